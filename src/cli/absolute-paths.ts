@@ -7,7 +7,7 @@ const PATH_FLAGS: ReadonlySet<string> = new Set([
   ...["data-dir", "wal-dir", "source-wal-dir", "output", "salvage-report"],
 ]);
 
-/** An empty text stays, and so does `-`, which means stdin or stdout. */
+/** Makes a path absolute. The empty string and `-` (stdin or stdout) are returned unchanged. */
 export function absolutePath(path: string): string {
   return path === "" || path === "-" || path.startsWith("/") ? path : resolve(path);
 }

@@ -1,4 +1,4 @@
-/** What `etcdctl console` and `etcd dev` share. */
+/** Flags and signal handling shared by `etcdctl console` and `etcd dev`. */
 import type { FlagSet, FlagSpec } from "./cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "./cobra/program.ts";
 import { endsWithTerminal } from "./signals.ts";
@@ -23,7 +23,10 @@ export function flagInRange(flags: FlagSet, name: string, { min, max }: Record<"
   return value;
 }
 
-/** Resolves on Ctrl-C, SIGTERM or a closed terminal. Repeats are absorbed: npm passes on a Ctrl-C a second time. */
+/**
+ * Resolves on Ctrl-C, SIGTERM or a closed terminal. Repeated signals are ignored, because npm forwards a Ctrl-C a
+ * second time.
+ */
 export function interruption(): Promise<void> {
   const signals = ["SIGINT", "SIGTERM", ...(endsWithTerminal() ? ["SIGHUP"] : [])];
   return new Promise((resolve) => {

@@ -6,7 +6,7 @@ import { runProcess } from "./etcdctl/etcdctl-process.ts";
 
 const args = process.argv.slice(2);
 if (args[1] === "member" && process.connected) {
-  // The channel closes when the parent exits, even if it is killed.
+  // The IPC channel closes when the parent exits, even if the parent is killed. The member must not outlive it.
   process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
   process.channel?.unref();
   process.argv.splice(2, 2);

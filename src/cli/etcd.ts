@@ -1,8 +1,10 @@
 /**
- * The program `etcd`: flags and environment, then the server until a signal or a failure ends it (etcd
- * server/etcdmain). In `dist/` it is `etcd.cjs`, which `etcd.js` starts (`launch.ts`); the sub-commands `gateway` and
- * `grpc-proxy` are `proxy.ts`. Exit statuses: 0 help and version, 1 refused configuration or failed start, 2 refused
- * flags; a signal ends the process as that signal does.
+ * The `etcd` program: parses flags and environment variables, then runs the server until a signal or a failure stops
+ * it. In `dist/` it is `etcd.cjs`, started by `etcd.js` (`launch.ts`). The subcommands `gateway` and `grpc-proxy` are
+ * in `proxy.ts`.
+ * Exit statuses: 0 for help and version, 1 for an invalid configuration or a failed start, 2 for invalid flags. After a
+ * shutdown on a signal, the process terminates with that signal.
+ * Source of behaviour: etcd server/etcdmain.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -86,7 +88,8 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   };
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
-  // A terminal that was closed takes the member with it. Without one (a service, nohup) the signal is logrotate's.
+  // On a terminal, SIGHUP means that the terminal closed, and stops the member. Without one (a service, nohup), it
+  // comes from logrotate and reopens the log files.
   if (endsWithTerminal()) process.on("SIGHUP", onSignal);
   else process.on("SIGHUP", () => void reopenLogs(logger));
   if (!inspectDataDir(config.dataDir, logger)) process.exit(1);
@@ -115,7 +118,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   endAfterFailure(reason, config, logger);
 }
 
-/** DIVERGES: SIGHUP ends etcd. */
+/** Reopens the log files on SIGHUP. DIVERGES: SIGHUP terminates etcd. */
 async function reopenLogs(logger: ServerLogger): Promise<void> {
   const results = await reopenLogFiles();
   logger.info(results.length === 0 ? "received SIGHUP; nothing to do" : "received SIGHUP; reopening log files");
@@ -124,7 +127,10 @@ async function reopenLogs(logger: ServerLogger): Promise<void> {
       logger.warn("failed to reopen a log file; writing on to the old one", { error: reasonOf(result.reason) });
 }
 
-/** DIVERGES: etcd's last line is "discovery failed", or a panic. */
+/**
+ * If the error means damaged data or another cluster's database, logs the next step and exits with status 1.
+ * DIVERGES: etcd's last log line is "discovery failed", or it panics.
+ */
 async function endIfDamaged(
   error: unknown,
   config: ServerConfig,
@@ -161,7 +167,7 @@ function endAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLo
   process.exit(1);
 }
 
-/** Says why the server did not start and what to do, and ends the program. */
+/** Logs why the server did not start and what to do about it, then exits with status 1. */
 function endAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
   const { discovery } = config;
   if (error instanceof DiscoveryError) {
@@ -189,8 +195,9 @@ function warnOfRemoval(config: ServerConfig, logger: ServerLogger): void {
 }
 
 /**
- * Says whether the directory is new and which files in it are none of etcd's. False, with a fatal line, when no member
- * can start there: it cannot be listed, or the proxy of etcd's releases before 3.6 lived in it.
+ * Logs whether the data directory is new, and warns about files that are not etcd's. Logs a fatal line and returns
+ * false if the directory cannot be listed, or belongs to the v2 proxy of etcd before 3.6.
+ * Source of behaviour: etcd server/etcdmain/etcd.go (identifyDataDirOrDie).
  */
 function inspectDataDir(dir: string, logger: ServerLogger): boolean {
   let names: string[] = [];

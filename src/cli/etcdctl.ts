@@ -1,4 +1,4 @@
-/** The program `etcdctl`: a client for the command line, with etcd's commands, flags, output and exit codes. */
+/** The `etcdctl` program: a command-line client with etcd's commands, flags, output and exit codes. */
 import { withExtensions } from "./cobra/extension.ts";
 import { runProgram } from "./cobra/program.ts";
 import { runProcess } from "./etcdctl/etcdctl-process.ts";

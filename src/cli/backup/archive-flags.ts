@@ -1,4 +1,4 @@
-/** The flags of all commands that read an archive. */
+/** The flags shared by all commands that read a backup archive. */
 import type { Archive } from "../../backup/archive/archive.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
 

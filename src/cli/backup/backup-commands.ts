@@ -1,4 +1,4 @@
-/** `etcdutl backup` and `etcdctl backup` as data for the command-line parser. */
+/** Command specs of `etcdutl backup` and `etcdctl backup`. */
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
@@ -13,7 +13,7 @@ path-style, ca-file, instance-metadata, sse and sse-kms-key-id, as in
 For Azure it is 'azblob://container/prefix?account=NAME', with the options endpoint, ca-file and instance-metadata.
 `;
 
-/** Where `backup restore` differs from `snapshot restore`. */
+/** Overrides for the flags whose meaning in `backup restore` differs from `snapshot restore`. */
 const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
   "bump-revision": {
     usage:

@@ -12,7 +12,10 @@ import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { Progress } from "../etcdctl/terminal/progress.ts";
 
-/** Renders a result as JSON or as lines, as --write-out asks. Call it before the work: it refuses other formats. */
+/**
+ * Returns a function that renders a result as JSON or as lines, according to --write-out. Throws for other formats, so
+ * call it before the command does any work.
+ */
 export function resultFormat(flags: FlagSet): (json: unknown, lines: readonly string[]) => string {
   const format = flags.text("write-out");
   if (format === "json") return (json) => `${JSON.stringify(json)}\n`;
@@ -30,7 +33,7 @@ export async function withProgress<T>(clock: Clock, work: (show: (text: string) 
   }
 }
 
-/** The first lines of a list that can have one for each object. */
+/** Labels the first 20 lines and counts the rest. For lists that can have one line per archive object. */
 export function firstLines(label: string, lines: readonly string[]): string[] {
   const shown = lines.slice(0, 20).map((line) => `${label}: ${line}`);
   return lines.length > shown.length
@@ -38,7 +41,7 @@ export function firstLines(label: string, lines: readonly string[]): string[] {
     : shown;
 }
 
-/** Says that the archive has no single newest state, and how to choose one. */
+/** Returns a warning if several backup histories could hold the newest state, with the command that chooses each. */
 export function conflictLines({ heads }: Pick<Lineage, "heads">, url: string): string[] {
   if (heads.length < 2) return [];
   return [

@@ -1,4 +1,4 @@
-/** `etcdutl backup check`. */
+/** `etcdutl backup check`: tests whether a store has the permissions and behaviour that backups need. */
 import { checkStore } from "../../backup/check/store-check.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";

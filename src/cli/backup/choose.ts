@@ -1,4 +1,4 @@
-/** `etcdutl backup choose`. */
+/** `etcdutl backup choose`: records in the archive which backup history holds the newest state. */
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { choiceNote } from "../../backup/lineage/new-notes.ts";
 import { newNoteName } from "../../backup/lineage/note.ts";
@@ -26,7 +26,8 @@ export async function choose({ environment, stdout }: CommandSurroundings, invoc
         const candidates = heads.length > 1 ? heads : selectHistories(catalog, undefined);
         throw new HistoryChoiceError("nothing was chosen yet", catalog, candidates);
       }
-      // A history whose end cannot be restored must not hide the others.
+      // Planning a restore fails if the end of this backup history cannot be restored. Such a history must not be
+      // chosen over the others.
       const { history, point } = await planRestore(archive, { history: name }, catalog);
       const note = choiceNote(catalog.lineage, history.id);
       await new StoreWriter(archive.store).putNote(history.id, newNoteName(note, new NodeRandom()), note);

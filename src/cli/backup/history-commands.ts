@@ -1,4 +1,7 @@
-/** Turns a refusal to guess among histories into commands that can be pasted. */
+/**
+ * When a command cannot tell which backup history to use, adds a ready-to-paste command for each candidate to its
+ * error.
+ */
 
 import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
@@ -11,13 +14,16 @@ import { environmentName } from "../flags/flag-definition.ts";
 
 export interface ChoiceContext {
   readonly url: string;
-  /** Flag values in place of the given ones, such as the moment that `10m ago` meant. */
+  /** Flag values that replace the user's in the printed commands, such as the absolute time that `10m ago` meant. */
   readonly fixed?: Readonly<Record<string, string>>;
-  /** For a command that needs more than --history. */
+  /** Builds the printed command for one backup history, where adding --history is not enough. */
   readonly commandFor?: (history: string, candidates: readonly string[]) => PrintedCommand;
 }
 
-/** Runs `work`. If it needs --history, its error repeats the command line for each candidate. */
+/**
+ * Runs `work`. If it fails because --history is needed, the error gets the user's command once for each candidate
+ * backup history.
+ */
 export async function withHistoryCommands<T>(
   invocation: Invocation,
   { url, fixed = {}, commandFor }: ChoiceContext,
@@ -38,12 +44,15 @@ export async function withHistoryCommands<T>(
   }
 }
 
-/** With absolute paths, and without passwords, for which etcdctl then asks. */
+/**
+ * Rebuilds the words of the user's command, with `fixed` flag values and absolute paths. Passwords are left out, so
+ * etcdctl will prompt for them.
+ */
 export function repeatedCommand(
   { command, flags, args: givenArgs }: Invocation,
   fixed: Readonly<Record<string, string>>,
 ): string[] {
-  // etcdctl refuses a flag whose variable is set too.
+  // Omit flags that are set in the environment: etcdctl rejects a flag whose variable is set too.
   const isInEnvironment = (name: string): boolean =>
     command.root.name === "etcdctl" && Boolean(process.env[environmentName("ETCDCTL", name)]);
   const given = flags
@@ -53,17 +62,18 @@ export function repeatedCommand(
     );
   const words = [...given.map(flagWord), ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`)];
   const path = command.path.split(" ");
-  // The arguments of etcdutl are paths or archives, and those of etcdctl are keys.
+  // The arguments of etcdutl are paths or archive URLs and are made absolute. Those of etcdctl are keys and stay
+  // unchanged.
   const absolute = path[1] === "backup" ? absoluteArchiveUrl : absolutePath;
   const args = command.root.name === "etcdutl" ? givenArgs.map(absolute) : givenArgs;
   return args.some((arg) => arg.startsWith("-")) ? [...path, ...words, "--", ...args] : [...path, ...args, ...words];
 }
 
-/** The parser reads the word back as the same value, except that a password is left out. */
+/** Formats a flag as one argument that parses back to the same value. The password in --user is left out. */
 export function flagWord(flag: Flag): string {
   const { spec, value } = flag;
   if (value === true) return `--${spec.name}`;
-  // A list of one empty text must not read as an empty list.
+  // Quote an empty element: a list of one empty string must not parse back as an empty list.
   if (Array.isArray(value))
     return `--${spec.name}=${value.map((text) => csvField(absoluteValue(spec.name, text)) || '""').join(",")}`;
   return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : absoluteValue(spec.name, flag.valueText())}`;

@@ -1,4 +1,4 @@
-/** `etcdutl backup list`. */
+/** `etcdutl backup list`: shows an archive's backup histories, with their restorable periods, gaps and sizes. */
 import { listNamed } from "../../backup/archive/catalog.ts";
 import type { Period } from "../../backup/archive/coverage.ts";
 import { comparePositions } from "../../backup/archive/object-names.ts";
@@ -38,7 +38,10 @@ export async function list({ environment, stdout }: CommandSurroundings, { args,
   stdout(format(json, lines.length > 0 ? lines : ["There is no backup at this URL."]));
 }
 
-/** Unlike a directory or a bucket, a prefix exists only while it has objects. */
+/**
+ * True if the URL names a prefix in an object store. Unlike a directory or a bucket, a prefix exists only while it has
+ * objects, so an empty listing may mean a wrong URL.
+ */
 function hasPrefix(url: string): boolean {
   const parsed = parseArchiveUrl(url);
   return parsed.ok && parsed.location.kind !== "file" && parsed.location.prefix !== "";

@@ -1,4 +1,4 @@
-/** `etcdutl backup prune`. */
+/** `etcdutl backup prune`: removes superseded backup histories. Without --yes it only prints the plan. */
 
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { pointText } from "../../backup/moment.ts";
@@ -25,7 +25,7 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
   const ageMs = flags.durationMs("older-than");
   const only = historyOf(flags);
   if (ageMs < 0) throw new ToolError("--older-than must not be negative", ExitCode.BadArgs);
-  // An unset shell variable must not widen the removal.
+  // An unset shell variable in `--history=$ID` must not extend the removal to all backup histories.
   if (flags.changed("history") && only === undefined) throw new ToolError("--history is empty", ExitCode.BadArgs);
   const nowMs = clock.wallNow();
   const cutoffMs = ageMs === 0 ? Number.POSITIVE_INFINITY : nowMs - ageMs;

@@ -1,4 +1,4 @@
-/** `etcdutl backup restore`. */
+/** `etcdutl backup restore`: restores an archive to a data directory, a snapshot file or stdout. */
 
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
@@ -42,7 +42,7 @@ interface Request {
   readonly archive: Archive;
   readonly url: string;
   readonly invocation: Invocation;
-  /** Flag values for a repeated command. */
+  /** Flag values that replace the user's when the command is printed for repeating, such as the absolute --to-time. */
   readonly fixed: Readonly<Record<string, string>>;
   readonly flags: FlagSet;
   readonly target: RestoreTarget;
@@ -53,7 +53,7 @@ interface Outcome extends Reached {
   readonly path: string;
   readonly revisionBump: number;
   readonly nextSteps: readonly string[];
-  /** With --member: the whole text, and further fields of the JSON. */
+  /** Set with --member: the lines that replace the usual report, and extra fields for the JSON output. */
   readonly oneStep?: { readonly lines: readonly string[]; readonly fields: object };
 }
 
@@ -99,7 +99,10 @@ export async function restore(
   report(format({ ...outcome, time: momentText(outcome.timeMs), ...oneStep?.fields }, oneStep?.lines ?? lines));
 }
 
-/** Flag values for a second restore. Only --member and stdout can take the place of the first one's result. */
+/**
+ * Returns path flags with which a second restore does not collide with the first one's output. None are needed with
+ * --member, which sets old data aside, or for stdout.
+ */
 function vacantPaths(flags: FlagSet, written: string, history: string): Record<string, string> {
   if (isOneStep(flags) || flags.text("output") === "-") return {};
   const beside = (path: string): string => `${resolve(path)}.${history}`;
@@ -194,14 +197,15 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
   const name = flags.text("name");
   const dataDir = flags.text("data-dir") || `${name}.etcd`;
   const walDir = flags.text("wal-dir");
-  // First, so that the commands of a refusal among histories work.
+  // Check this before choosing a backup history. If the choice is ambiguous, the error prints commands, and those must
+  // not fail on an occupied directory.
   await requireVacant(environment.fileSystem, dataDir);
   const plan = await listAndPlan(archive, target, onProgress);
   const members = cleanUrlList(flags.text("initial-cluster"));
   const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
   const hasPeers = members.some((member) => !member.startsWith(`${name}=`));
   const hasToken = flags.changed("initial-cluster-token");
-  // The info lines of `snapshot restore` would bury the result.
+  // Log only warnings: the info lines of `snapshot restore` would bury the result.
   const logger = { ...SILENT_LOGGER, warn: environment.logger.warn.bind(environment.logger) };
   const reached = await restoreMember({ ...environment, logger }, archive, plan, {
     name,
@@ -209,7 +213,8 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     walDir,
     peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
     initialCluster: members.join(","),
-    // A lone member has nobody to agree with, so each attempt can reject the members of an earlier one.
+    // A single member need not share its token with peers, so it gets a random one. Each restore then has its own
+    // cluster ID and rejects members of an earlier restore.
     initialClusterToken: hasPeers || hasToken ? flags.text("initial-cluster-token") : randomUUID(),
     revisionBump,
     onProgress,

@@ -14,7 +14,7 @@ import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts
 import { withoutChecksum, writeChunks } from "../../offline/replay/snapshot-checksum.ts";
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 
-/** A download that receives nothing for this long fails, so that the schedule goes on. */
+/** A download that receives nothing for this long fails, so that later scheduled backups still run. */
 const STALL_MS = 120_000;
 
 export interface DownloadParts extends CommandSurroundings {
@@ -78,7 +78,10 @@ function explained(error: unknown, endpoint: string): unknown {
   return error instanceof GrpcError ? new ToolError(`the snapshot of ${endpoint} has failed: ${error.details}`) : error;
 }
 
-/** If that cannot be told, the gateway is the safe choice. */
+/**
+ * False only if the endpoint serves an RPC that only etcd-ts has. Any error counts as stock etcd, because downloading
+ * through the HTTP gateway is safe with both.
+ */
 function mayBeStockEtcd(client: EtcdClient, endpoint: string): Promise<boolean> {
   return client.maintenance.followStatus({ endpoint }).then(
     () => false,

@@ -109,7 +109,7 @@ async function saveOnce(schedule: Schedule): Promise<void> {
           throw new ToolError(
             `a snapshot of ${humanBytes(member.dbSize)} does not fit into ${tmpdir()}: no space left on device`,
           ).withHint("set TMPDIR to a directory with more free space.");
-        // A store that does not respond is found out before the cluster has sent anything.
+        // Probe the store first, so that an unreachable store fails the run before the cluster sends a snapshot.
         await archive.store.folders(ROOT);
         begin();
         const snapshot = await download(schedule, member, `${directory}/db`, step("downloading"));
@@ -127,14 +127,18 @@ async function saveOnce(schedule: Schedule): Promise<void> {
       "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
         `Compare them with: ${shellCommand(reading`etcdutl backup list ${schedule.url}`)}\n`,
     );
-  // The snapshot is safe, so a failure here must not cause another one a minute later.
+  // The snapshot is already stored. A retention failure is only a warning, so that it does not trigger a retry with
+  // another snapshot a minute later.
   const { problems } = await expireSnapshots({ archive, writer, history }, policy, base.timeMs).catch(
     (error: unknown) => ({ problems: [reasonOf(error)] }),
   );
   for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
 }
 
-/** Learners serve no snapshots, and a member without a leader may be far behind. */
+/**
+ * Picks the voter that has a leader and the highest applied index. Learners serve no snapshots, and a member without a
+ * leader may be far behind.
+ */
 async function mostCurrentMember({ client, endpoints }: Schedule): Promise<StatusResponse & { endpoint: string }> {
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({ ...(await client.maintenance.status({ endpoint })), endpoint })),

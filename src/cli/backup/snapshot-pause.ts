@@ -1,7 +1,7 @@
 /**
- * A pause before the next snapshot of a cluster, after one that was taken in vain. A supervisor may restart the command
- * at once, and it may have been killed, so the failures are counted in a small file in $TMPDIR. Without that file
- * there is no pause: it must never prevent a backup.
+ * Backoff before the next snapshot of a cluster, after a snapshot was requested but not saved. A supervisor may restart
+ * the command at once, and the command may have been killed, so failures are counted in a small file in $TMPDIR. If
+ * that file is unusable there is no backoff: it must never prevent a backup.
  */
 import { createHash } from "node:crypto";
 import { lstatSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,11 +16,17 @@ const FORGOTTEN_MS = 600_000;
 
 interface Failures {
   readonly count: number;
-  /** Absent while the last attempt runs, and so after it was killed. */
+  /**
+   * Wall-clock time at which the last attempt failed. Absent while an attempt runs, and therefore also if the process
+   * was killed.
+   */
   readonly endedMs?: number | undefined;
 }
 
-/** Waits, and then runs `save`, which calls `begin` before it asks for the snapshot. */
+/**
+ * Waits for the backoff, then runs `save`. `save` must call `begin` before it requests the snapshot: only later
+ * failures are counted.
+ */
 export async function withPauseAfterFailures<T>(
   clock: Clock,
   endpoints: readonly string[],
@@ -32,7 +38,7 @@ export async function withPauseAfterFailures<T>(
   const endedMs = Math.min(found?.endedMs ?? Number.POSITIVE_INFINITY, clock.wallNow());
   const count = found === undefined || clock.wallNow() - endedMs > FORGOTTEN_MS ? 0 : found.count;
   if (count > 0) {
-    // So the pause also ends for a command that is killed during it.
+    // Store the start time of the backoff, so that it still expires if the command is killed while waiting.
     writeFailures(path, { count, endedMs });
     const waitMs = endedMs + PAUSES_MS[Math.min(count, PAUSES_MS.length) - 1]! - clock.wallNow();
     if (waitMs > 2000 && isatty(2)) writeError(`The last snapshot failed; waiting ${Math.ceil(waitMs / 1000)} s\n`);
@@ -52,7 +58,10 @@ export async function withPauseAfterFailures<T>(
   }
 }
 
-/** Other users can create files in $TMPDIR too. */
+/**
+ * Reads the failure count. Ignores a file that this user does not own, because other users can create files in $TMPDIR
+ * too.
+ */
 function readFailures(path: string): Failures | undefined {
   try {
     const stat = lstatSync(path);

@@ -1,4 +1,4 @@
-/** `etcdutl backup verify`. */
+/** `etcdutl backup verify`: checks every object of a backup archive. */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { listNamed } from "../../backup/archive/catalog.ts";
 import { selectHistories } from "../../backup/restore/restore-plan.ts";
@@ -13,14 +13,14 @@ import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-
 interface Report {
   readonly ok: boolean;
   readonly objects: number;
-  /** How deeply all objects were checked. */
+  /** How thoroughly the objects were checked: checksums only, decoding, or a full replay. */
   readonly level: keyof typeof LEVELS;
   readonly gaps: number;
   readonly problems: readonly string[];
   readonly foreign: readonly string[];
-  /** The ends of the lines of descent. */
+  /** IDs of the backup histories at the end of each lineage. More than one means that the newest state is ambiguous. */
   readonly heads: readonly string[];
-  /** Histories with both encrypted objects and others. */
+  /** IDs of the backup histories that have both encrypted and plaintext objects. */
   readonly partlyPlaintext: readonly string[];
 }
 

@@ -1,7 +1,7 @@
 /**
- * A tree of commands, as data and at run time. A command is found by walking the words of the command line (a unique
- * prefix of a name is enough where the program allows it), its flags are its own, its persistent ones and those of its
- * parents.
+ * The command tree: declarative specs, and the `Command` objects built from them. A command is found by following the
+ * words of the command line; a unique prefix of a name is enough if the program allows it. A command accepts its own
+ * flags, its persistent flags and its parents' persistent flags.
  * Source of behaviour: cobra 1.10.2 (command.go, args.go).
  */
 import { latin1, utf8 } from "../../base/bytes.ts";
@@ -9,7 +9,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { editDistance } from "../../base/text/closest-names.ts";
 import { Flag, FlagSet, type FlagSpec } from "./flag-set.ts";
 
-/** What a command gets when it runs. */
+/** The argument of a command's `run`: the command, its parsed flags and its positional arguments. */
 export interface Invocation {
   readonly command: Command;
   readonly flags: FlagSet;
@@ -29,20 +29,23 @@ export interface CommandSpec {
   readonly example?: string;
   readonly group?: string;
   readonly flags?: readonly FlagSpec[];
-  /** Flags of this command and of all below. */
+  /** Flags of this command that all its subcommands inherit. */
   readonly persistentFlags?: readonly FlagSpec[];
   readonly commands?: readonly CommandSpec[];
   readonly groups?: readonly CommandGroup[];
-  /** Gives the refusal of positional arguments, or undefined. */
+  /** Validates the positional arguments. Returns an error message, or undefined if they are valid. */
   readonly checkArgs?: (command: Command, args: readonly string[]) => string | undefined;
-  /** The values of `--write-out` that it and its subcommands take with these flags. Default: the flag's choices. */
+  /**
+   * Returns the `--write-out` values that this command and its subcommands support with the given flags. Default: the
+   * flag's `choices`.
+   */
   readonly formats?: (flags: FlagSet) => readonly string[] | undefined;
   readonly validArgs?: readonly string[];
   readonly disableFlagsInUseLine?: boolean;
   readonly hidden?: boolean;
-  /** etcd lacks it. Set by `withExtensions()`. */
+  /** True for a command that etcd does not have. Set by `withExtensions()`. */
   readonly isExtension?: boolean;
-  /** Without it the command shows its help. Throw {@link CommandExit} to end with an exit code. */
+  /** Runs the command. A command without `run` shows its help. Throw {@link CommandExit} to set the exit code. */
   readonly run?: (invocation: Invocation) => void | Promise<void>;
 }
 
@@ -50,11 +53,11 @@ export interface CommandSpec {
 export interface ProgramSpec extends CommandSpec {
   readonly prefixMatching?: boolean;
   readonly helpGroup?: string;
-  /** The root declares `-h, --help` itself, and hides it in its usage. */
+  /** If true, the root command declares `-h, --help` itself and hides the flag from its usage text. */
   readonly hideRootHelpFlag?: boolean;
-  /** A refusal of the command line is printed once more after the usage (etcdutl). */
+  /** If true, a command-line error is printed again after the usage text, as etcdutl does. */
   readonly repeatsRefusal?: boolean;
-  /** As {@link repeatsRefusal}, but bare: without `Error:` and without a newline (the sub-commands of etcd). */
+  /** Like {@link repeatsRefusal}, but without the `Error:` prefix and the newline, as the subcommands of `etcd` do. */
   readonly echoesRefusal?: boolean;
   /** Written to stdout after every help text. */
   readonly helpFooter?: string;
@@ -62,13 +65,13 @@ export interface ProgramSpec extends CommandSpec {
   readonly relatedCommands?: readonly string[];
   /** Hints for unknown flags, by name. */
   readonly flagHints?: ReadonlyMap<string, string>;
-  /** The hint for a command that failed without one. */
+  /** Returns a hint for a command that failed with `reason` and supplied no hint of its own. */
   readonly explain?: (reason: string | undefined) => Promise<string | undefined>;
 }
 
 export interface FoundCommand {
   readonly command: Command;
-  /** What is left of the command line. */
+  /** The arguments that remain after the command names are removed. */
   readonly args: readonly string[];
   readonly refusal: string | undefined;
 }
@@ -78,7 +81,7 @@ export class Command {
   readonly program: ProgramSpec;
   readonly parent: Command | undefined;
   readonly name: string;
-  /** In the order of their names. */
+  /** The subcommands, sorted by name. */
   readonly commands: readonly Command[];
   readonly #own: readonly Flag[];
   readonly #persistent: readonly Flag[];
@@ -103,7 +106,7 @@ export class Command {
     return this.parent === undefined ? this : this.parent.root;
   }
 
-  /** The words that lead here: `etcdctl lease grant`. */
+  /** The full name of the command, such as `etcdctl lease grant`. */
   get path(): string {
     return this.parent === undefined ? this.name : `${this.parent.path} ${this.name}`;
   }
@@ -116,18 +119,20 @@ export class Command {
     return this.parent !== undefined && this.parent.parent === undefined && this.name === "help";
   }
 
-  /** Else cobra adds `--help` only once the command is found. */
+  /**
+   * True if the command declares `--help` itself. Otherwise cobra adds the flag only after it has found the command.
+   */
   get declaresHelpFlag(): boolean {
     return this.parent === undefined && this.program.hideRootHelpFlag === true;
   }
 
-  /** Whether help lists it and a misspelled name may suggest it. */
+  /** True if the command is listed in help and may be suggested for a misspelled name. */
   get available(): boolean {
     if (this.spec.hidden === true || this.isHelp) return false;
     return this.runnable || this.commands.some((child) => child.available);
   }
 
-  /** Every flag it understands: own, persistent, those of the parents, and help. */
+  /** All flags that the command accepts: its own, its persistent ones, inherited ones and `--help`. */
   flags(): FlagSet {
     if (this.#flags === undefined) {
       const set = new FlagSet([...this.#own, ...this.#persistent]);
@@ -146,18 +151,18 @@ export class Command {
     return this.#flags;
   }
 
-  /** Its own and its persistent flags, and help. */
+  /** The flags that are not inherited: the command's own, its persistent ones and `--help`. */
   localFlags(): FlagSet {
     this.flags();
     return new FlagSet([...this.#own, ...this.#persistent, this.#help!]);
   }
 
-  /** Flags of its own that reach the commands below. */
+  /** The flags that this command declares for its subcommands to inherit. */
   persistentFlags(): FlagSet {
     return new FlagSet(this.#persistent);
   }
 
-  /** The persistent flags of its parents. */
+  /** The persistent flags of the command's parents. */
   inheritedFlags(): FlagSet {
     const set = new FlagSet();
     for (let at = this.parent; at !== undefined; at = at.parent) for (const flag of at.#persistent) set.add(flag);
@@ -175,7 +180,7 @@ export class Command {
       : line;
   }
 
-  /** Walks down by the words of the command line. */
+  /** Finds the subcommand that `args` names, descending one level per word. */
   find(args: readonly string[]): FoundCommand {
     const { word, rest } = this.firstWord(args);
     const child = word === undefined ? undefined : this.#child(word);
@@ -191,9 +196,9 @@ export class Command {
     return { command: this, args, refusal };
   }
 
-  /** A block that offers names near to the typed one, or nothing. */
+  /** Returns cobra's "Did you mean this?" text with the subcommands similar to `typed`, or "" if there are none. */
   suggestions(typed: string): string {
-    // Distances are in bytes.
+    // Edit distances are counted in UTF-8 bytes, as in cobra.
     const lower = latin1(utf8(typed.toLowerCase()));
     const inOrder = (this.spec.commands ?? []).flatMap(({ use }) =>
       this.commands.filter((child) => child.spec.use === use),
@@ -205,7 +210,7 @@ export class Command {
     return `\n\nDid you mean this?\n${near.map((child) => `\t${child.name}\n`).join("")}`;
   }
 
-  /** Names of required flags that were not given, in order. */
+  /** The sorted names of the required flags that were not given. */
   missingFlags(): string[] {
     return this.flags()
       .sorted()
@@ -222,7 +227,7 @@ export class Command {
     return preferred.length === 1 ? preferred[0] : undefined;
   }
 
-  /** The first argument that is not a flag or the value of one, and all others. */
+  /** Splits `args` into the first argument that is neither a flag nor a flag's value, and the remaining arguments. */
   firstWord(args: readonly string[]): { word: string | undefined; rest: readonly string[] } {
     for (let i = 0; i < args.length && args[i] !== "--"; i++) {
       const arg = args[i]!;
@@ -233,7 +238,7 @@ export class Command {
     return { word: undefined, rest: args };
   }
 
-  /** So does a flag that is not known. */
+  /** True if `arg` is a flag that takes the next argument as its value. An unknown flag is assumed to take one. */
   #takesNext(arg: string): boolean {
     if (arg.includes("=")) return false;
     if (arg === "--help" || arg === "-h") return !this.declaresHelpFlag;
@@ -242,7 +247,7 @@ export class Command {
   }
 }
 
-/** Exactly `count` arguments, for {@link CommandSpec.checkArgs}. */
+/** Returns a {@link CommandSpec.checkArgs} function that requires exactly `count` arguments. */
 export function exactArgs(count: number): (command: Command, args: readonly string[]) => string | undefined {
   return (_command, args) => (args.length === count ? undefined : `accepts ${count} arg(s), received ${args.length}`);
 }

@@ -11,7 +11,7 @@ export const COMPLETION_COMMAND: CommandSpec = {
   run: async (invocation) => (await import("./completion-script.ts")).printCompletionScript(invocation),
 };
 
-/** Only those listed in {@link CommandSpec.validArgs}. */
+/** Rejects arguments that are not listed in {@link CommandSpec.validArgs}. */
 function onlyValidArgs(command: Command, args: readonly string[]): string | undefined {
   const wrong = args.find((arg) => command.spec.validArgs?.includes(arg) !== true);
   return wrong === undefined ? undefined : `invalid argument ${goQuote(wrong)} for "${command.path}"`;

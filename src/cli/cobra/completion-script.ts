@@ -1,4 +1,7 @@
-/** Completion scripts for shells. Each asks the program itself (`__complete`), so they never go out of date. */
+/**
+ * Shell completion scripts. Each script gets its candidates from the program's `__complete` command, so it never goes
+ * out of date.
+ */
 import { unreachable } from "../../base/assert.ts";
 import { writeOut } from "../print/output.ts";
 import type { Invocation } from "./command.ts";

@@ -1,6 +1,7 @@
 /**
- * The hidden commands `__complete` and `__completeNoDesc` that shells call: candidates one a line (name, tab,
- * description), then `:` and a directive of bits. Source of behaviour: cobra 1.10.2 (completions.go).
+ * The hidden commands `__complete` and `__completeNoDesc`, which shell completion scripts call. They print one
+ * candidate per line (name, tab, description), then `:` and a bit mask of directives for the shell.
+ * Source of behaviour: cobra 1.10.2 (completions.go).
  */
 import type { Command } from "./command.ts";
 import type { Flag } from "./flag-set.ts";
@@ -13,7 +14,7 @@ type Candidate = readonly [word: string, description?: string];
 interface Completion {
   readonly directive: keyof typeof DIRECTIVE_BITS;
   readonly candidates?: readonly Candidate[];
-  /** Why the line cannot be completed. */
+  /** The error message if the command line cannot be completed. */
   readonly refusal?: string;
 }
 
@@ -34,7 +35,7 @@ function completionOf(root: Command, before: readonly string[], typed: string): 
   const given = value?.flag !== undefined && !value.isJoined ? args.slice(0, -1) : args;
   const parsed = flags.parse(given);
   if (!parsed.ok) return refused(`Error while parsing flags from args [${given.join(" ")}]: ${parsed.reason}`);
-  // Behind `--`, another one is a word.
+  // Detect an earlier `--`, which ends the flags: after it, a second `--` parses as a positional argument.
   const further = flags.parse([...given, "--"]);
   const takesFlags = further.ok && further.args.length === parsed.args.length;
   if (takesFlags && value !== undefined && value.flag === undefined)
@@ -50,8 +51,8 @@ function refused(refusal: string): Completion {
 }
 
 /**
- * The flag whose value is being typed: behind `=`, or as a word of its own. No `flag`: the command has none of that
- * name.
+ * Finds the flag whose value is being typed, either after `=` or as a separate word. `flag` is undefined if the command
+ * has no flag of that name.
  */
 function valueAtCursor(
   command: Command,
@@ -59,7 +60,7 @@ function valueAtCursor(
   typed: string,
 ): { name: string; flag: Flag | undefined; start: string; isJoined: boolean } | undefined {
   const isJoined = typed.startsWith("-");
-  // Of joined shorthands, the last one takes the value.
+  // In combined shorthands such as `-ab`, the last letter takes the value.
   const match = isJoined
     ? /^(?:--([^=]+)|-[^=]*([^=-]))=(.*)$/s.exec(typed)
     : /^(?:--([^=]+)|-[^=]*([^=-]))$/.exec(previous);
@@ -73,7 +74,7 @@ function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
   if (spec.isDirectory === true) return { directive: "FilterDirs" };
   const formats =
     spec.name === "write-out" ? (command.spec.formats ?? command.parent?.spec.formats)?.(command.flags()) : undefined;
-  // DIVERGES: cobra gives all, and its scripts choose.
+  // DIVERGES: cobra returns all choices and lets its scripts filter them by prefix.
   return {
     directive: "Default",
     candidates: beginning(
@@ -83,7 +84,7 @@ function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
   };
 }
 
-/** Those that must be given come alone. */
+/** Completes a flag name. While required flags are missing, only those are offered. */
 function flagsOf(command: Command, typed: string): Completion {
   const required = flagNames(command, typed, isMissing);
   const mayCome = ({ spec, changed }: Flag): boolean => !changed || spec.kind === "stringSlice";
@@ -92,7 +93,7 @@ function flagsOf(command: Command, typed: string): Completion {
 
 function wordsOf(command: Command, words: readonly string[], typed: string): Completion {
   if (command.isHelp) {
-    // Behind `help` stand the words of the command that it explains.
+    // The arguments of `help` name a command, so offer that command's subcommands.
     const named = command.root.find(words);
     return {
       directive: "NoFileComp",
@@ -123,7 +124,7 @@ function isMissing({ spec, changed }: Flag): boolean {
   return spec.required === true && !changed;
 }
 
-/** The parents' flags, then the command's own. */
+/** The matching flag names: inherited flags first, then the command's own. */
 function flagNames(command: Command, typed: string, isWanted: (flag: Flag) => boolean): Candidate[] {
   const names: Candidate[] = [];
   for (const flag of [...command.inheritedFlags().sorted(), ...command.localFlags().sorted()]) {

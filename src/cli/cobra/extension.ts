@@ -1,4 +1,7 @@
-/** Commands and flags that etcd lacks. They have their own sections in `--help` and never take over an abbreviation. */
+/**
+ * Adds commands and flags that etcd lacks. They get their own sections in `--help`, and never change what an
+ * abbreviation of an etcd command means.
+ */
 import { assert } from "../../base/assert.ts";
 import type { CommandSpec, ProgramSpec } from "./command.ts";
 import type { FlagSpec } from "./flag-set.ts";
@@ -8,7 +11,7 @@ export interface Extension {
   readonly under?: string;
   readonly commands?: readonly CommandSpec[];
   readonly flags?: readonly FlagSpec[];
-  /** The description and the examples in the help of the extended command. */
+  /** `long` and `example` replace the description and the examples in the extended command's help. */
   readonly long?: string;
   readonly example?: string;
   readonly formats?: NonNullable<CommandSpec["formats"]>;

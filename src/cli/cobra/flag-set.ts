@@ -1,8 +1,8 @@
 /**
  * Command-line flags with the semantics of pflag (GNU style): `--name value`, `--name=value`, `-n value`, `-nvalue`,
- * `-n=value`, joined booleans (`-ab`); booleans take a value only after `=`; flags and words may be mixed until `--`.
- * Values are checked as Go's strconv and time packages do, and refusals carry their texts. Source of behaviour: pflag
- * 1.0.10.
+ * `-n=value` and combined booleans (`-ab`). Booleans take a value only after `=`. Flags and positional arguments may be
+ * mixed until `--`. Values are parsed as by Go's strconv and time packages, with the same error messages.
+ * Source of behaviour: pflag 1.0.10.
  */
 import { unreachable } from "../../base/assert.ts";
 import { goDurationText, nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
@@ -20,13 +20,13 @@ export type FlagKind =
   | "uint32"
   | "uint64"
   | "duration"
-  /** A duration that may have days: `7d`. */
+  /** A duration that also accepts days, such as `7d`. */
   | "longDuration"
   /** Bytes, with or without a unit: `8GiB`. */
   | "size"
   | "stringSlice";
 
-/** A flag as data; `default` is the text that pflag shows (`[a,b]` for a list). */
+/** The declaration of a flag. `default` is the text that pflag shows (`[a,b]` for a list). */
 export interface FlagSpec {
   readonly name: string;
   readonly shorthand?: string;
@@ -34,7 +34,7 @@ export interface FlagSpec {
   readonly default: string;
   readonly usage: string;
   readonly hidden?: boolean;
-  /** etcd lacks it. Set by `withExtensions()`. */
+  /** True for a flag that etcd does not have. Set by `withExtensions()`. */
   readonly isExtension?: boolean;
   readonly required?: boolean;
   /** For completion: values to offer. */
@@ -45,11 +45,11 @@ export interface FlagSpec {
 
 export type FlagValue = boolean | string | bigint | readonly string[];
 
-/** One flag with its present value: integers as bigint, durations as nanoseconds. */
+/** A flag with its current value. Integers are stored as bigint, and durations as bigint nanoseconds. */
 export class Flag {
   readonly spec: FlagSpec;
   value: FlagValue;
-  /** True once it was given on the command line or by {@link FlagSet.set}. */
+  /** True once the flag has been given on the command line or through {@link FlagSet.set}. */
   changed: boolean;
 
   constructor(spec: FlagSpec) {
@@ -62,7 +62,7 @@ export class Flag {
     }
   }
 
-  /** Sets the value from text; gives the reason when the text is refused. */
+  /** Parses `text` and sets the value. Returns an error message if the text is invalid. */
   assign(text: string): string | undefined {
     const { kind } = this.spec;
     switch (kind) {
@@ -109,14 +109,15 @@ export class Flag {
     }
   }
 
-  /** Whether the text means the present value, as `1m` does for `60s`. */
+  /** True if `text` parses to the flag's current value, as `1m` does for `60s`. */
   hasValue(text: string): boolean {
     const other = new Flag(this.spec);
     return other.assign(text) === undefined && other.valueText() === this.valueText();
   }
 
   #assignInteger(text: string, signed: boolean, bits: 32 | 64): string | undefined {
-    // etcd's flags for sizes are plain integers, in which a leading 0 means octal.
+    // etcd's size flags are plain integers, in which a leading 0 means octal. Parse the text as a size only if it ends
+    // in a unit.
     const size = /-(bytes|size)$/.test(this.spec.name) && /\D$/.test(text) ? parseSize(text) : undefined;
     const parsed = parseGoInteger(size?.ok === true ? String(size.bytes) : text, { signed, bits });
     if (!parsed.ok) {
@@ -127,7 +128,7 @@ export class Flag {
     return undefined;
   }
 
-  /** The value as Go prints it (`ETCDCTL_X=value` of --debug). */
+  /** The value formatted as Go prints it, for example in the `ETCDCTL_X=value` lines of --debug. */
   valueText(): string {
     if (Array.isArray(this.value)) return `[${this.value.join(",")}]`;
     const { kind } = this.spec;
@@ -139,7 +140,7 @@ export type FlagParseResult =
   | { readonly ok: true; readonly args: readonly string[] }
   | { readonly ok: false; readonly reason: string };
 
-/** Where no flag for help is defined. */
+/** pflag's error for `--help` or `-h` when the set defines no such flag. */
 const HELP_REQUESTED = "pflag: help requested";
 
 /** The flags that one command understands, by name and by shorthand. */
@@ -167,7 +168,7 @@ export class FlagSet {
     return this.#byShorthand.get(letter);
   }
 
-  /** All flags in the order of their names. */
+  /** All flags, sorted by name. */
   sorted(): Flag[] {
     return [...this.#byName.values()].sort((a, b) => (a.spec.name < b.spec.name ? -1 : 1));
   }
@@ -188,7 +189,7 @@ export class FlagSet {
     return this.#flag(name).value as readonly string[];
   }
 
-  /** An integer; beyond 2^53 it loses digits, see {@link bigint}. */
+  /** The value of an integer flag. Loses precision above 2^53; use {@link bigint} for such values. */
   number(name: string): number {
     return Number(this.#flag(name).value as bigint);
   }
@@ -197,12 +198,14 @@ export class FlagSet {
     return this.#flag(name).value as bigint;
   }
 
-  /** A duration in milliseconds. */
+  /** The value of a duration flag, in milliseconds. */
   durationMs(name: string): number {
     return nsToMs(this.#flag(name).value as bigint);
   }
 
-  /** Sets a flag from text as if it had been given; gives pflag's refusal, or undefined. */
+  /**
+   * Sets a flag as if it had been given on the command line. Returns pflag's error message, or undefined on success.
+   */
   set(name: string, text: string): string | undefined {
     return assignGiven(this.#flag(name), text);
   }
@@ -227,7 +230,7 @@ export class FlagSet {
     return { ok: true, args: words };
   }
 
-  /** The index of the next argument, or a refusal. */
+  /** Parses one `--name` flag. Returns the index of the next unparsed argument, or an error message. */
   #parseLong(arg: string, args: readonly string[], next: number): number | string {
     const body = arg.slice(2);
     if (body.startsWith("-") || body.startsWith("=")) return `bad flag syntax: ${arg}`;
@@ -288,7 +291,7 @@ function sliceDefault(text: string): readonly string[] {
 
 type CommaList = { readonly ok: true; readonly values: string[] } | { readonly ok: false; readonly reason: string };
 
-/** The first line that is not empty: comma-separated values with optional double quotes, as encoding/csv reads them. */
+/** Parses the first non-empty line as comma-separated values with optional double quotes, as Go's encoding/csv does. */
 function parseCommaList(lines: string): CommaList {
   const text = lines.split(/\r?\n|\r$/).find((line) => line !== "") ?? "";
   const values: string[] = [];

@@ -1,4 +1,4 @@
-/** Where a program writes. */
+/** The stdout and stderr of a program. */
 export interface ProgramOutput {
   stdout(text: string): void;
   stderr(text: string): void;

@@ -1,6 +1,7 @@
 /**
- * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls
- * it, and gives the exit code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
+ * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, then prints help, prints an
+ * error or runs the command, and returns the exit code.
+ * Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
  */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";
@@ -12,7 +13,9 @@ import { helpText, usageText } from "./usage-text.ts";
 
 export { ExitCode };
 
-/** Ends the command with an exit code, and `Error: <reason>` on stderr unless the reason is undefined. */
+/**
+ * Thrown to stop a command with an exit code. `Error: <reason>` is printed on stderr unless the reason is undefined.
+ */
 export class CommandExit extends Error {
   override readonly name = "CommandExit";
   readonly code: number;
@@ -28,11 +31,11 @@ export class CommandExit extends Error {
   }
 }
 
-/** Runs to the end and resolves to the exit code; writes help, usage and errors itself. */
+/** Runs the command that `args` names and resolves to the exit code. Prints help, usage and errors itself. */
 export async function runProgram(spec: ProgramSpec, args: readonly string[], output: ProgramOutput): Promise<number> {
   const program: ProgramSpec = { ...spec, commands: [...(spec.commands ?? []), helpCommand(spec, output)] };
   const root = new Command(program, program, undefined);
-  // Flags come before it where the shell calls a wrapper that adds them.
+  // `__complete` need not be the first argument: the shell may call a wrapper that inserts flags before it.
   const { word, rest } = root.firstWord(args);
   if (word === "__complete" || word === "__completeNoDesc") {
     const { complete } = await import("./completion.ts");
@@ -44,7 +47,7 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   const flags = command.flags();
   const parsed = flags.parse(found.args);
   const stray = command.firstWord(found.args).word ?? (parsed.ok && !flags.bool("help") ? parsed.args[0] : undefined);
-  // DIVERGES: below the root, cobra answers an unknown subcommand with help and exit code 0.
+  // DIVERGES: for an unknown subcommand below the root, cobra prints help and exits with 0. Here it is an error.
   if (!command.runnable && stray !== undefined && stray !== "help") {
     const reason = found.refusal ?? `unknown command ${goQuote(stray)} for "${command.path}"`;
     output.stderr(`Error: ${reason}\nRun '${command.path} --help' for usage.\n`);
@@ -70,7 +73,10 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   return runInvocation({ command, flags, args: parsed.args }, output);
 }
 
-/** The command that `args` would run; undefined where {@link runProgram} would show help or refuse them. */
+/**
+ * Parses `args` into an invocation. Returns undefined if {@link runProgram} would print help or an error instead of
+ * running a command.
+ */
 export function validInvocation(spec: ProgramSpec, args: readonly string[]): Invocation | undefined {
   const { command, args: rest } = new Command(spec, spec, undefined).find(args);
   const flags = command.flags();
@@ -122,7 +128,7 @@ function helpCommand(program: ProgramSpec, output: ProgramOutput): CommandSpec {
   };
 }
 
-/** Go's `%#q`. */
+/** Quotes a string like Go's `%#q`: with backquotes if possible, otherwise with double quotes. */
 function backQuoted(text: string): string {
   return /^(?:[\t -_a-~]|[^\p{ASCII}\p{Cs}\ufeff])*$/u.test(text) ? `\`${text}\`` : goQuote(text);
 }

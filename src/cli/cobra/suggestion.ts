@@ -1,4 +1,7 @@
-/** Hints for an unknown command or flag: misspelled, a synonym, in another group, or in another program. */
+/**
+ * Hints for an unknown command or flag, which may be misspelled, a synonym, or belong to another parent command or
+ * program.
+ */
 import { editDistance } from "../../base/text/closest-names.ts";
 import type { Command } from "./command.ts";
 
@@ -15,7 +18,7 @@ const SYNONYMS: readonly (readonly string[])[] = [
 ];
 const SUGGESTIONS_MAX = 3;
 
-/** `typed` is not a subcommand of `parent`. */
+/** Returns a hint for `typed`, which is not a subcommand of `parent`. */
 export function commandHint(parent: Command, typed: string): string | undefined {
   const word = typed.toLowerCase();
   const names = parent.commands.filter((child) => child.available).map(({ name }) => name);
@@ -35,12 +38,12 @@ export function commandHint(parent: Command, typed: string): string | undefined 
   ].find((paths) => paths.length > 0);
   if (parent !== parent.root)
     return candidates === undefined ? `the subcommands are ${names.join(", ")}.` : didYouMean(candidates);
-  // At the root, cobra's message has suggestions of its own.
+  // At the root, cobra's error message already has suggestions. Add a hint only if it offers something new.
   const offered = here(parent.suggestions(typed).match(/(?<=\t).+/g) ?? []);
   return candidates?.some((path) => !offered.includes(path)) === true ? didYouMean(candidates) : undefined;
 }
 
-/** For the first flag in `args` that `command` lacks. */
+/** Returns a hint for the first flag in `args` that `command` does not have. */
 export function flagHint(command: Command, args: readonly string[]): string | undefined {
   const flags = command.flags();
   for (const arg of args) {
@@ -57,7 +60,10 @@ export function flagHint(command: Command, args: readonly string[]): string | un
   return undefined;
 }
 
-/** The names with the fewest edits among those that are similar, share a prefix, or have the same words. */
+/**
+ * Returns the names closest to `typed` by edit distance, among those that are similar, share a prefix or contain all
+ * its words.
+ */
 function nearest(typed: string, names: readonly string[]): string[] {
   const words = typed.split("-");
   const similar = names

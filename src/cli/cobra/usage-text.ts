@@ -1,6 +1,6 @@
 /**
- * Usage and help texts of commands in cobra's layout. Source of behaviour: cobra 1.10.2 (default usage and help), pflag
- * 1.0.10 (FlagUsages).
+ * Usage and help texts of commands, in cobra's layout.
+ * Source of behaviour: cobra 1.10.2 (default usage and help), pflag 1.0.10 (FlagUsages).
  */
 import { goQuote } from "../../base/go/go-quote.ts";
 import type { Command } from "./command.ts";
@@ -32,7 +32,10 @@ export function flagUsages(flags: readonly Flag[]): string {
     .join("");
 }
 
-/** A name in back quotes inside of the usage stands for the type. */
+/**
+ * Returns the type name and the usage text of a flag. As in pflag, a backquoted word in the usage text replaces the
+ * type name.
+ */
 function usageParts(flag: Flag): { type: string; usage: string } {
   const { usage, kind } = flag.spec;
   const quoted = /`([^`]*)`/.exec(usage);
@@ -55,7 +58,7 @@ function defaultPart(kind: string, text: string): string {
   return ` (default ${kind === "string" ? goQuote(text) : text})`;
 }
 
-/** Everything from `Usage:` on, ending in a newline. */
+/** The part of a command's help that starts at `Usage:`. Ends in a newline. */
 export function usageText(command: Command): string {
   let out = "Usage:";
   if (command.runnable) out += `\n  ${command.useLine()}`;
@@ -96,7 +99,7 @@ function flagSection(title: string, flags: readonly Flag[]): string {
   return text === "" ? "" : `\n\n${title}:\n${text.trimEnd()}`;
 }
 
-/** The description, then the usage. */
+/** A command's full help: its description, then its usage text. */
 export function helpText(command: Command): string {
   const { long, short } = command.spec;
   const description = (long === undefined || long === "" ? short : long).trimEnd();

@@ -1,4 +1,7 @@
-/** Finds URLs of a member that contradict each other. It goes by their text alone, and resolves no name. */
+/**
+ * Warns about listen, advertise and initial-cluster URLs that contradict each other. Only their text is compared; no
+ * name is resolved.
+ */
 import { isIp } from "../../base/go/go-address.ts";
 import { type GoUrl, isSecure, parseGoUrl } from "../../base/go/go-url.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
@@ -6,15 +9,15 @@ import { shortestSpelling, withoutMapping } from "../../net/transport/socket/bin
 import type { ServerConfig } from "../../server/config/config.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
-/** A TCP address, with the option that gives it. */
+/** A TCP address, with the option that it comes from. */
 interface Address {
   readonly option: string;
   readonly url: GoUrl;
-  /** One spelling for each host; {@link ANY} for all addresses. */
+  /** The host in canonical spelling; {@link ANY} for a wildcard address. */
   readonly host: string;
 }
 
-/** `nameOf` gives the flag or the key of an option's name. */
+/** Maps an option name to the way the user writes it: a flag, an environment variable or a configuration key. */
 type NameOf = (option: string) => string;
 
 const ANY = "0.0.0.0";
@@ -26,7 +29,7 @@ export function listenOverlaps(config: ServerConfig, nameOf: NameOf): (SettingWa
     all.slice(at + 1).flatMap((second) => {
       if (first.url.port !== second.url.port) return [];
       const isOneOption = first.option === second.option;
-      // Those share a listener.
+      // No conflict: equal hosts in one option share a listener, and SO_REUSEPORT allows the overlap.
       if (isOneOption && (first.url.host === second.url.host || config.socketReusePort)) return [];
       if (first.host !== second.host && first.host !== ANY && second.host !== ANY) return [];
       const narrower = first.host === ANY ? second : first;
@@ -38,7 +41,9 @@ export function listenOverlaps(config: ServerConfig, nameOf: NameOf): (SettingWa
   );
 }
 
-/** `given` has the names of the options that were set: a default URL is no claim of the user's. */
+/**
+ * Returns all warnings about URLs. `given` names the options that the user set; default advertise URLs are not checked.
+ */
 export function addressWarnings(config: ServerConfig, given: ReadonlySet<string>, nameOf: NameOf): SettingWarning[] {
   const advertised = [
     ...addresses("advertise-client-urls", config.advertiseClientUrls),
@@ -74,7 +79,8 @@ function advertisedFault({ option, url, host }: Address, all: readonly Address[]
   if (other !== undefined) return `which is the port of ${nameOf(other.option)}`;
   if (!isLoopback(host) && own.every((each) => isLoopback(each.host)))
     return onlyProxied("has only loopback addresses");
-  // With a wildcard or another address, a container's port mapping or NAT explains another port.
+  // If the listener binds a wildcard or another address, port mapping or NAT can explain the different port, so do not
+  // warn.
   return own.some((each) => each.host === host) && own.every((each) => each.host !== ANY)
     ? onlyProxied("has that address only with another port")
     : undefined;
@@ -119,7 +125,7 @@ function addresses(option: string, urls: readonly GoUrl[]): Address[] {
     .filter(({ scheme }) => !scheme.startsWith("unix"))
     .map((url) => {
       const host = withoutMapping(shortestSpelling(url.hostname));
-      // Both wildcards take IPv4 and IPv6.
+      // `::` and `0.0.0.0` are equivalent: a listener on either accepts both IPv4 and IPv6.
       return { option, url, host: host === "localhost" ? "127.0.0.1" : host === "::" || host === "" ? ANY : host };
     });
 }

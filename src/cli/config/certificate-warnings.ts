@@ -1,6 +1,6 @@
 /**
- * Finds certificates of a member that load, but that the other end of a connection will reject. A file that cannot be
- * read or parsed is passed over: the start and `--check-config` report it as an error.
+ * Warns about a member's certificates that load, but that the other side of a connection will reject. A file that
+ * cannot be read or parsed is skipped, because startup and `--check-config` report it as an error.
  */
 
 import type { X509Certificate } from "node:crypto";
@@ -18,7 +18,7 @@ import type { SettingWarning } from "./setting-warnings.ts";
 export interface CertificateSources {
   readonly readFile: (path: string) => Uint8Array;
   readonly nowMs: number;
-  /** Gives the flag or the key of an option's name. */
+  /** Maps an option name to the way the user writes it: a flag, an environment variable or a configuration key. */
   readonly nameOf: (option: string) => string;
 }
 
@@ -37,10 +37,10 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
     for (const fault of chain.length === 0 ? [] : faultsOf(chain))
       if (fault !== undefined) warnings.push({ setting, message: `${setting} ${fault}` });
   };
-  // With DNS discovery, callers may expect the domain in place of the host.
+  // Skip the host name check with DNS discovery, where callers may expect the domain instead of the host.
   const names = (chain: Chain, option: string, urls: readonly GoUrl[]): string | undefined =>
     config.discoverySrv === "" ? nameFault(chain[0]!, urls, nameOf(option)) : undefined;
-  // A bundle may keep expired CAs that nothing uses.
+  // Warn only if no CA in the bundle is currently valid: a bundle may keep expired CAs that nothing uses.
   const authorityFaults = (bundle: Chain): (string | undefined)[] =>
     bundle.every((each) => timeFault(each, nowMs) !== undefined) ? [timeFault(bundle[0]!, nowMs)] : [];
 
@@ -77,7 +77,11 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
   return warnings;
 }
 
-/** `hasUsers`: other settings serve only a cluster with authentication. A standby's login is its source's. */
+/**
+ * Warns if the peer port would accept client certificates, which bypasses authentication. `hasUsers` is true if other
+ * settings imply that authentication is enabled. With --follow, the join certificate logs in to the source cluster, so
+ * it does not count.
+ */
 export function peerPortWarning(
   config: ServerConfig,
   { readFile, nameOf }: CertificateSources,
@@ -99,7 +103,9 @@ function timeFault({ validFrom, validTo }: X509Certificate, nowMs: number): stri
   return Date.parse(validFrom) > nowMs ? `is not valid before ${validFrom}: check this machine's clock` : undefined;
 }
 
-/** Node's `keyUsage` is the extended key usage. A certificate without one allows all. */
+/**
+ * Checks the extended key usage, which Node calls `keyUsage`. A certificate without that extension allows every usage.
+ */
 function usageFault({ keyUsage }: X509Certificate, usage: keyof typeof USAGES, judges: string): string | undefined {
   if (keyUsage === undefined || keyUsage.includes(USAGES[usage]) || keyUsage.includes(ANY_USAGE)) return undefined;
   return `lacks the extended key usage ${usage}, so ${judges} reject it`;
@@ -114,7 +120,10 @@ function nameFault(leaf: X509Certificate, urls: readonly GoUrl[], setting: strin
   return `does not name ${missing.join(", ")}, which ${setting} has. Its alternative names are: ${has}`;
 }
 
-/** Only the link to the trusted file is checked. A certificate that is in that file is trusted as it is. */
+/**
+ * True if a certificate of the chain is one of the authorities or is signed by one. Signatures within the chain are not
+ * checked.
+ */
 function isSignedBy(chain: Chain, authorities: Chain): boolean {
   return chain.some((each) => authorities.some(({ raw, publicKey }) => raw.equals(each.raw) || each.verify(publicKey)));
 }

@@ -1,4 +1,7 @@
-/** `etcd --check-config`: the effective settings, and the errors that a start would only meet later. It only reads. */
+/**
+ * `etcd --check-config`: reports the effective settings, and errors that would otherwise appear only during startup.
+ * Writes no files.
+ */
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, isSecure, urlTexts } from "../../base/go/go-url.ts";

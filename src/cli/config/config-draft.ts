@@ -1,6 +1,6 @@
 /**
- * Settings as they were given, before they are checked: what flags and files both lead to. Mutable, and only seen
- * inside of this folder.
+ * The server's settings before validation. Flags and configuration files are both parsed into this form. It is mutable
+ * and used only in this folder.
  */
 
 import { goDurationText } from "../../base/go/go-duration.ts";
@@ -15,7 +15,7 @@ import { splitUrls } from "../flags/natural-values.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Settings of the server that no flag gives, or that are given in another form. */
+/** The `ServerConfig` fields that a draft omits, because no flag sets them, or declares with another type. */
 type Formed =
   | "advertiseClientUrls"
   | "autoCompaction"
@@ -35,7 +35,7 @@ type Formed =
   | "walSegmentBytes";
 
 export interface ConfigDraft extends Mutable<Omit<Required<ServerConfig>, Formed>> {
-  /** undefined: must be given and was not. */
+  /** Undefined if --listen-client-urls was given without --advertise-client-urls, which validation rejects. */
   advertiseClientUrls: readonly GoUrl[] | undefined;
   backendFreelistType: string;
   features: FeatureGates;
@@ -61,7 +61,7 @@ export interface LogDraft {
   rotationJson: string;
 }
 
-/** The draft of a parsed command line (or, with nothing parsed, of the defaults). */
+/** Builds a draft from parsed flags. Flags that were not given contribute their defaults. */
 export function draftFromFlags(flags: FlagSet): ConfigDraft {
   const draft = settingsFrom(OPTIONS, (option) => flags.setting(option)) as ConfigDraft;
   draft.clientTls = { ...NO_TLS, ...draft.clientTls };
@@ -81,6 +81,7 @@ export function draftFromFlags(flags: FlagSet): ConfigDraft {
 
 export function initialClusterOf(flags: FlagSet): string {
   const [name, members] = [flags.text("name"), flags.text("initial-cluster")];
-  // A name with a stray space must still match its entry.
+  // If --name starts with a stray space, do not trim the entries of --initial-cluster: the name must still match its
+  // entry.
   return name === name.trimStart() ? splitUrls(members).join(",") : members;
 }

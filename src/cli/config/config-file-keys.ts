@@ -8,13 +8,13 @@ function fileOnly(name: string, kind: OptionKind, field: string): TableOption {
   return { name, kind, field, default: "", help: "", group: "", isOwn: false };
 }
 
-/** Settings that have no flag. Their name is their key. */
+/** Options that only a configuration file can set. `name` is the key in the file. */
 export const FILE_ONLY_OPTIONS: readonly TableOption[] = [
   fileOnly("client-transport-security.allowed-cn", "strings", "clientTls.allowedCNs"),
   fileOnly("client-transport-security.skip-client-san-verification", "bool", "clientTls.skipClientSanVerification"),
 ];
 
-/** Older keys that allow a single name. */
+/** Legacy keys that each allow one common name or host name instead of a list. */
 const SINGLE_NAME_OPTIONS = ["ClientTLSInfo", "PeerTLSInfo"].flatMap((section) =>
   ["AllowedCN", "AllowedHostname"].map((name) => fileOnly(`${section}.${name}`, "string", "")),
 );
@@ -37,7 +37,10 @@ export function isSection(path: string): boolean {
   return FILE_OPTIONS.some((option) => keyOf(option).toLowerCase().startsWith(`${path.toLowerCase()}.`));
 }
 
-/** Says why a key is not read, and what to write instead. `section` is empty or ends with a dot. */
+/**
+ * Explains why a key of the configuration file is ignored, and what to write instead. `section` is empty or ends with a
+ * dot.
+ */
 export function unknownKeyReason(section: string, key: string): string {
   const name = key
     .toLowerCase()

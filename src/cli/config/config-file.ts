@@ -12,14 +12,16 @@ import { readYaml } from "./yaml-document.ts";
 export type FileResult =
   | { readonly kind: "ok"; readonly draft: ConfigDraft }
   | { readonly kind: "refused"; readonly reason: string }
-  /** etcd prints the text and ends: status 1, or 2 for a panic. */
+  /** An error for which etcd prints `text` and exits: with status 1, or 2 where it panics. */
   | { readonly kind: "exit"; readonly text: string; readonly status: 1 | 2 };
 
 const URL_KEYS = SERVER_FLAGS.filter(({ kind }) => kind === "urls").map(({ name }) => name);
-/** What the file has as one text, and the flags as something else. */
+/**
+ * Keys whose value in a file is one comma-separated string, which needs parsing before it can be used as a flag value.
+ */
 const TEXT_KEYS: readonly string[] = [...URL_KEYS, "cors", "host-whitelist", "feature-gates"];
 
-/** Reads the text of a file, and adds to `warnings` what has no effect in it. */
+/** Parses the text of a configuration file. Adds a warning to `warnings` for each part that has no effect. */
 export function draftFromFile(source: string, warnings: SettingWarning[] = []): FileResult {
   const document = readYaml(source);
   if (!document.ok) return refused(document.reason);
@@ -69,7 +71,7 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
   draft.v2Deprecation = String(draft.v2Deprecation).split(",").filter(Boolean);
   if (draft.initialClusterState === "") draft.initialClusterState = "new";
   if (draft.selfSignedCertValidity === 0) draft.selfSignedCertValidity = 1;
-  // No flags say these.
+  // These two settings have no flag.
   draft.clientTls.allowedCNs = (values.get("client-transport-security.allowed-cn") ?? []) as readonly string[];
   draft.clientTls.skipClientSanVerification =
     values.get("client-transport-security.skip-client-san-verification") === true;
@@ -77,7 +79,10 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
   return reason === undefined ? { kind: "ok", draft } : refused(reason);
 }
 
-/** The older fields with one allowed name. Returns why they are refused. */
+/**
+ * Copies the legacy `AllowedCN` and `AllowedHostname` keys into the corresponding lists. Returns an error message if
+ * the list is set too.
+ */
 function takeSingleNames(
   tls: ConfigDraft["peerTls"],
   side: "Client" | "Peer",

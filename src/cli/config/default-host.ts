@@ -1,7 +1,8 @@
 /**
- * The machine's address on its default route: what is advertised when listeners bind to 0.0.0.0 and nothing is
- * advertised by name.
- * Source of behaviour: etcd pkg/netutil.GetDefaultHost (which asks netlink; here the same tables are read from /proc).
+ * Finds the machine's address on its default route. The member advertises it if a listener binds to 0.0.0.0 and the
+ * advertise URL has its default value.
+ * Source of behaviour: etcd pkg/netutil.GetDefaultHost, which uses netlink. Here the routing tables are read from
+ * /proc.
  */
 import { networkInterfaces } from "node:os";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -12,10 +13,10 @@ export type DefaultHost =
   | { readonly ok: false; readonly reason: string };
 
 export interface HostSources {
-  /** Text of /proc/net/route and /proc/net/ipv6_route; undefined where there are none. */
+  /** The contents of /proc/net/route and /proc/net/ipv6_route; undefined if the file does not exist. */
   readonly routes4: string | undefined;
   readonly routes6: string | undefined;
-  /** Addresses of each interface, as os.networkInterfaces() gives them. */
+  /** The addresses of each interface, as returned by os.networkInterfaces(). */
   readonly interfaces: Readonly<
     Record<string, readonly { readonly family: string; readonly address: string }[] | undefined>
   >;
@@ -37,7 +38,8 @@ export function defaultHost(sources: HostSources): DefaultHost {
 }
 
 /**
- * Lines `Iface Destination Gateway Flags RefCnt Use Metric Mask ...`; the default route has destination and mask zero.
+ * Returns the interface of the IPv4 default route, whose destination and mask are zero. Columns: `Iface Destination
+ * Gateway Flags RefCnt Use Metric Mask ...`.
  */
 function device4(text: string): string | undefined {
   for (const line of text.split("\n").slice(1)) {
@@ -47,7 +49,10 @@ function device4(text: string): string | undefined {
   return undefined;
 }
 
-/** Lines `destination prefix source prefix gateway metric refcnt use flags device`; unreachable routes are on lo. */
+/**
+ * Returns the interface of the IPv6 default route. Routes on `lo` are unreachable routes and are skipped. Columns:
+ * `destination prefix source prefix gateway metric refcnt use flags device`.
+ */
 function device6(text: string): string | undefined {
   for (const line of text.split("\n")) {
     const fields = line.trim().split(/\s+/);
@@ -56,13 +61,13 @@ function device6(text: string): string | undefined {
   return undefined;
 }
 
-/** The default host of this machine, from the tables of its network. */
+/** Reads this machine's interfaces and routing tables, and returns its default host. */
 export function readDefaultHost(readInterfaces: typeof networkInterfaces = networkInterfaces): DefaultHost {
   let interfaces: HostSources["interfaces"];
   try {
     interfaces = readInterfaces();
   } catch (error) {
-    // It takes a netlink socket, which systemd's RestrictAddressFamilies may forbid.
+    // Listing the interfaces needs a netlink socket, which systemd's RestrictAddressFamilies may forbid.
     return { ok: false, reason: reasonOf(error) };
   }
   return defaultHost({

@@ -1,5 +1,5 @@
 /**
- * Reads the settings out of a parsed configuration file. A value that etcd accepts means what it means there.
+ * Extracts the settings from a parsed configuration file. A value that etcd accepts has the same meaning here.
  * DIVERGES: any other value is parsed as the flag of the same name would parse it, and unknown keys are reported.
  */
 import { nsToMs } from "../../base/go/go-duration.ts";
@@ -15,19 +15,19 @@ export type DocumentValue = string | boolean | number | readonly string[];
 type DocumentMap = Readonly<Record<string, unknown>>;
 
 const LIST_KINDS: readonly OptionKind[] = ["strings", "unique-strings"];
-/** Kept as one comma-separated string, which is parsed later. */
+/** Option kinds whose values are kept as one comma-separated string and parsed later. */
 const JOINED_KINDS: readonly OptionKind[] = ["urls", "origins", "feature-gates"];
 const STRING_KINDS: readonly OptionKind[] = ["string", "enum", "enums", ...JOINED_KINDS];
 
 export class DocumentDecoder {
-  /** By option name. */
+  /** The decoded values, by option name. */
   readonly values: Map<string, DocumentValue> = new Map();
   readonly warnings: SettingWarning[] = [];
   readonly errors: string[] = [];
 
   /** `written` is `map` with each scalar as it was typed, so that `name: 007` keeps its zeros. */
   decode(map: DocumentMap, written: DocumentMap, section: string = ""): void {
-    // etcd reads the keys in sorted order, which decides between `Name` and `name`.
+    // etcd reads the keys in sorted order, which decides the winner if a file has both `Name` and `name`.
     for (const key of Object.keys(map).sort()) {
       const path = section + key;
       const option = optionAt(path);

@@ -8,13 +8,14 @@ import type { FlagSet } from "../flags/flag-set.ts";
 export type EnvironmentOutcome =
   | { readonly kind: "ok" }
   | { readonly kind: "refused"; readonly reason: string }
-  /** A variable and its flag have different values. DIVERGES: etcd refuses equal ones too. */
+  /** An environment variable and its flag have different values. DIVERGES: etcd also rejects equal values. */
   | { readonly kind: "conflict"; readonly variable: string };
 
 const PREFIX = "ETCD";
 
 /**
- * Sets flags that were not given from their variables; says what it used and which ETCD_ variables it does not know.
+ * Sets each flag that was not given from its environment variable. Logs the variables used, and warns about unknown
+ * ETCD_* variables.
  */
 export function setFromEnvironment(
   flags: FlagSet,

@@ -1,4 +1,4 @@
-/** For `--check-config`: loads the files that the settings name as a start would, and collects the errors. */
+/** For `--check-config`: loads the files that the settings refer to, as startup would, and collects the errors. */
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isSecure } from "../../base/go/go-url.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -47,7 +47,7 @@ export function fileErrors(config: ServerConfig, readFile: ReadFile): string[] {
 
 function loadTls(config: ServerConfig, kind: "client" | "peer"): void {
   const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
-  // --auto-tls would write its certificate.
+  // Disable --auto-tls, which would write a certificate to disk.
   const withoutAuto = {
     ...config,
     clientTls: { ...config.clientTls, autoTls: false },

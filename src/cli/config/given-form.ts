@@ -1,4 +1,7 @@
-/** The form in which a member was configured, and the option table as `base/text/settings-form.ts` needs it. */
+/**
+ * Detects whether a member is configured by flags or by environment variables, so that advice can name options the same
+ * way. Also converts the option table for `settings-form.ts`.
+ */
 import type { ServerOptions, SettingsForm } from "../../base/text/settings-form.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
@@ -10,7 +13,10 @@ export const SERVER_OPTIONS: ServerOptions = new Map(
   ]),
 );
 
-/** For a member without a configuration file. `isFlag`: the option is on the command line. */
+/**
+ * Picks flags or variables, whichever sets more options, for a member without a configuration file. `isFlag` reports
+ * whether an option is on the command line.
+ */
 export function formWithoutFile(
   isFlag: (name: string) => boolean,
   environment: Readonly<Record<string, string | undefined>>,

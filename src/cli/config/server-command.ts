@@ -1,7 +1,7 @@
 /**
- * From the command line of the server to its configuration and log, with etcd's output and exit statuses on the way:
- * help and --version 0, refused flags 2, refused configurations 1. Source of behaviour: etcd etcdmain/config.go and
- * etcd.go.
+ * Turns the server's command line into its configuration and logger, with etcd's output and exit statuses: 0 for help
+ * and --version, 2 for invalid flags, 1 for an invalid configuration.
+ * Source of behaviour: etcd etcdmain/config.go and etcd.go.
  *
  *   const command = serverCommand({ args: process.argv.slice(1), environment: process.env, ...});
  *   if (command.kind === "exit") process.exit(command.status);
@@ -38,13 +38,13 @@ import { rotationWarnings, validateLogging } from "./validate-logging.ts";
 import { typingHint, yamlText } from "./yaml-document.ts";
 
 export interface Outside {
-  /** The program and its arguments. */
+  /** The program name, followed by its arguments. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Throws the system's error. */
+  /** Reads a whole file. Throws the system error on failure. */
   readonly readFile: (path: string) => Uint8Array;
   readonly openLogger: (config: LoggingConfig) => LoggerResult;
-  /** Called before any file is created, the log included. */
+  /** Called with the data directory before any file is created, including the log file. */
   readonly onDataDir?: (dataDir: string) => void;
   readonly defaultHost: () => DefaultHost;
   readonly stdout: (text: string) => void;
@@ -57,7 +57,7 @@ export type ServerCommand =
   | {
       readonly kind: "start";
       readonly config: ServerConfig;
-      /** Its advice is in the form of `settingsForm`. */
+      /** A logger that rewrites option names in advice to match `settingsForm` (flags, variables or file keys). */
       readonly logger: ServerLogger;
       readonly settingsForm: SettingsForm;
       /** True when the data directory was not given and {@link ServerConfig.dataDir} is the default. */
@@ -65,9 +65,9 @@ export type ServerCommand =
     };
 
 interface Context extends Outside {
-  /** `--check-config`: plain lines replace the log, whose files are not opened. */
+  /** True for `--check-config`, which prints plain lines instead of logging and opens no log file. */
   readonly isCheck: boolean;
-  /** Not yet reported. */
+  /** Warnings collected so far, to be printed or logged later. */
   readonly warnings: SettingWarning[];
   readonly wording: Wording;
 }
@@ -122,7 +122,7 @@ function refuseWord(outside: Context, index: number): ServerCommand {
   return refused;
 }
 
-/** Ends `--check-config`. */
+/** Prints the warnings and errors of `--check-config`. The exit status is 1 if there are any. */
 function verdict({ warnings, stderr }: Context, errors: readonly string[]): ServerCommand {
   const lines = [...warnings.map(({ message }) => `warning: ${message}`), ...errors.map((error) => `error: ${error}`)];
   for (const line of lines) stderr(`${terminalText(redactUrls(line))}\n`);
@@ -139,7 +139,7 @@ function exit(status: number): ServerCommand {
   return { kind: "exit", status };
 }
 
-/** Says why the configuration is refused, in the given log or an early one. */
+/** Logs why the configuration is invalid and returns exit status 1. Without `logger`, logs to stderr. */
 function refuse(
   outside: Context,
   logger: ServerLogger | undefined,
@@ -225,10 +225,11 @@ function fromFile(outside: Context, path: string): ServerCommand {
   return finish(outside, read.draft, path);
 }
 
-/** Opens the log, checks the rest and fills in what depends on the machine. */
+/** Opens the logger, validates the remaining settings and fills in the defaults that depend on the machine. */
 function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
   const { wording } = outside;
-  // The lines of --check-config are not etcd's, so all of them are reworded.
+  // Rewrite option names the way the user gave them. The log keeps etcd's own messages as they are, but --check-config
+  // need not match etcd and rewrites all.
   const advice = (text: string): string => (outside.isCheck ? reworded : logText)(text, wording);
   const warn = (warnings: readonly SettingWarning[]): void => {
     for (const { setting, message } of warnings) outside.warnings.push({ setting, message: advice(message) });
@@ -250,7 +251,7 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
   const checks = logger.with({ caller: "embed/config.ts" });
   for (const { message, fields } of validation.warnings) checks.warn(message, fields);
   const { result } = validation;
-  // A refused file leaves nothing behind, not even its log.
+  // As in etcd, an invalid configuration file is reported on stderr, not in the log that the file configures.
   if (!result.ok && path !== undefined) {
     logger.flushSync();
     return refuse(outside, undefined, advice(result.reason), result.advertiseMissing);
@@ -272,7 +273,8 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
   warn([...addressWarnings(config, draft.given, nameOf), ...certificateWarnings(config, sources)]);
   if (outside.isCheck) {
     const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
-    // A member that runs knows whether there are users, and warns by itself.
+    // Only --check-config needs this warning. A running member knows whether authentication is enabled, and warns by
+    // itself.
     const shared = peerPortWarning(config, sources);
     if (shared?.hasUsers === true) warn([shared]);
     const remark = shared?.hasUsers === false ? `# If authentication is enabled, ${advice(shared.message)}\n` : "";
@@ -287,8 +289,8 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
 }
 
 /**
- * The default URLs to advertise become the machine's address when the listener binds to all; the default initial
- * cluster follows the name and the peer URLs.
+ * Replaces a default advertise URL with the machine's address if the listener binds to 0.0.0.0. Also derives the
+ * default initial cluster from the member's name and peer URLs.
  */
 function withDefaultHost(config: ServerConfig, found: DefaultHost, log: ServerLogger): ServerConfig {
   let { advertisePeerUrls, advertiseClientUrls, initialCluster } = config;

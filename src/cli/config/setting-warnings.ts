@@ -1,4 +1,7 @@
-/** Finds settings that have no effect or look mistyped. They never stop a start, but they fail `--check-config`. */
+/**
+ * Finds settings that have no effect or look mistyped. These warnings never prevent startup, but they fail
+ * `--check-config`.
+ */
 import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
@@ -9,23 +12,26 @@ import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
 export interface SettingWarning {
-  /** The flag, variable or key. */
+  /** The flag, environment variable or configuration key that the warning is about. */
   readonly setting: string;
-  /** Names the setting, and holds no secret. */
+  /** The warning text. It names the setting and contains no secret. */
   readonly message: string;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const BESIDE_FILE = "with a configuration file, flags and ETCD_* variables are ignored; set it in the file";
-/** Not meant as options: Kubernetes sets most of these for a Service whose name starts with `etcd`. */
+/**
+ * ETCD_* variables that are not meant as options. Kubernetes sets most of them for a Service whose name starts with
+ * `etcd`.
+ */
 const FOREIGN_VARIABLE = /^ETCD_(TS_|VERSION$|UNSUPPORTED_ARCH$)|_SERVICE_(HOST|PORT)|_PORT($|_\d)/;
 
 export function noEffect(setting: string, reason: string): SettingWarning {
   return { setting, message: `${setting} has no effect: ${reason}` };
 }
 
-/** Call this before the environment is read into `flags`. */
+/** Warns about flags that are ignored or repeated. Call it before environment variables are applied to `flags`. */
 export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[] {
   return SERVER_FLAGS.filter(({ name }) => flags.given(name)).flatMap(({ name, kind }) => {
     const flag = `--${name}`;
@@ -36,7 +42,10 @@ export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[]
   });
 }
 
-/** `file` is the path of the configuration file, or empty. */
+/**
+ * Warns about ETCD_* variables that have no effect. `file` is the path of the configuration file, or "" if there is
+ * none.
+ */
 export function variableWarnings(environment: Environment, file: string): SettingWarning[] {
   const set = Object.keys(environment).filter((variable) => variable.startsWith("ETCD_") && environment[variable]);
   if (set.length === 0) return [];
@@ -54,7 +63,7 @@ export function variableWarnings(environment: Environment, file: string): Settin
   });
 }
 
-/** Warnings about values, wherever they came from. `nameOf` gives the flag or the key. */
+/** Warns about suspicious values from any source. `nameOf` returns an option's name as the user writes it. */
 export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) => string): SettingWarning[] {
   return OPTIONS.filter(({ name }) => draft.given.has(name)).flatMap((option) => {
     const setting = nameOf(option);
@@ -73,7 +82,10 @@ export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) 
   });
 }
 
-/** Typical leftovers of an environment file: Docker keeps its quotes, and a shell keeps Windows line endings. */
+/**
+ * Describes stray characters in a value. They typically come from an environment file: Docker keeps its quotes, and a
+ * shell keeps Windows line endings.
+ */
 function strayCharacters(value: unknown): string | undefined {
   if (typeof value !== "string") return undefined;
   if (value.includes("\r")) return "a carriage return (CR) from a Windows line ending";
@@ -119,7 +131,7 @@ function unusedReason(name: string, draft: ConfigDraft): string | undefined {
   }
 }
 
-/** For the options that clients and peers both have. */
+/** Returns why a TLS option has no effect, for the options that exist in both a client and a `peer-` variant. */
 function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   const [prefix, tls] = name.startsWith("peer-") ? ["peer-", draft.peerTls] : ["", draft.clientTls];
   const hasFiles = tls.certFile !== "" || tls.keyFile !== "";
@@ -128,19 +140,23 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   const judgesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
   if (!judgesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
   if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
-  // A member applies its lists to the peers that it dials too: `harmfulValue` has those.
+  // Peer allow lists and revocation lists also apply to outgoing connections, so they always have some effect.
+  // `harmfulValue` warns about them instead.
   const isAsked = tls.clientCertAuth || tls.trustedCaFile !== "";
   return isAsked ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
 }
 
-/** The smallest database file: four pages. */
+/** The size of the smallest database file: four pages. */
 const DATABASE_BYTES_MIN = 4 * 4096;
-/** A member's own records take several more pages before the first key. */
+/** The smallest useful quota. A member's own metadata takes several more pages before the first key is stored. */
 const QUOTA_BYTES_MIN = 16 * 4096;
-/** The IDs and field tags of the request in which a member publishes its name and client URLs, rounded up. */
+/** The size of the IDs and field tags in the request that publishes a member's name and client URLs, rounded up. */
 const PUBLICATION_OVERHEAD_BYTES = 48;
 
-/** Values that are accepted, but do not do what they seem to. Continues a sentence whose subject is the setting. */
+/**
+ * Describes a value that is accepted but does not do what it seems to. The caller puts the setting's name before the
+ * returned text.
+ */
 function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
   const { peerTls, autoCompaction } = draft;
   switch (name) {
@@ -167,7 +183,8 @@ function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
     case "peer-cert-file":
     case "peer-auto-tls": {
       const isSet = name === "peer-auto-tls" ? peerTls.autoTls : peerTls.certFile !== "";
-      // It still serves to dial the peers that use TLS, as during a change to TLS.
+      // The certificate is not useless: it is still used to dial peers that use TLS, for example during a migration to
+      // TLS.
       return isSet && !draft.listenPeerUrls.some(isSecure)
         ? "does not protect this member's peer port: no URL in listen-peer-urls uses https"
         : undefined;

@@ -1,4 +1,4 @@
-/** The fields of the line "starting an etcd server": the settings that took effect, by etcd's names. */
+/** The fields of the log line "starting an etcd server": the effective settings, under etcd's field names. */
 import { join } from "node:path";
 import { goDurationText, goDurationTextMs } from "../../base/go/go-duration.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -8,7 +8,10 @@ import { compactionPolicy } from "../../server/config/compaction-policy.ts";
 import { electionTicks, type ServerConfig } from "../../server/config/config.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../server/config/member-config.ts";
 
-/** `memberInitialized`: the member has data, and the initial cluster plays no part. */
+/**
+ * `memberInitialized` is true if the member already has data, in which case the initial cluster is ignored and not
+ * logged.
+ */
 export function startFields(config: ServerConfig, facts: { readonly memberInitialized: boolean }): LogFields {
   const { discovery } = config;
   const compaction = compactionPolicy(config.autoCompaction);

@@ -1,4 +1,4 @@
-/** Checks the settings of the log, with etcd's texts. Source of behaviour: etcd embed.Config setupLogging. */
+/** Validates the logging settings, with etcd's error messages. Source of behaviour: etcd embed.Config setupLogging. */
 import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../server/config/config.ts";
@@ -9,7 +9,7 @@ import type { SettingWarning } from "./setting-warnings.ts";
 export type LoggingResult =
   | { readonly kind: "ok"; readonly logging: LoggingConfig }
   | { readonly kind: "refused"; readonly reason: string }
-  /** etcd panics. Only its exit status is kept. */
+  /** An error on which etcd panics. Only the exit status matches etcd's; the text differs. */
   | { readonly kind: "panic"; readonly text: string };
 
 const DEFAULT_OUTPUT = "default";
@@ -25,7 +25,7 @@ const LEVELS: ReadonlyMap<string, LogLevel> = new Map([
   ["fatal", "fatal"],
 ]);
 
-/** The log's settings: they are checked first, since the rest is said in that log. */
+/** Validates the logging settings. This runs first, because errors in the other settings are written to that log. */
 export function validateLogging(log: LogDraft): LoggingResult {
   const refuse = (reason: string): LoggingResult => ({ kind: "refused", reason });
   if (log.logger === "capnslog") return refuse("--logger=capnslog is removed in v3.5");
@@ -48,7 +48,7 @@ export function validateLogging(log: LogDraft): LoggingResult {
   if (level === undefined) return { kind: "panic", text: levelRefusal(log.level) };
   if (!["json", "console", ""].includes(log.format))
     return refuse(`unknown log format: ${log.format}, supported values json, console`);
-  // There is no journal client here: what would go to systemd's journal goes to stderr, which systemd takes as well.
+  // There is no journald client. Output for systemd's journal goes to stderr, which systemd also collects.
   const named = outputs.map((output) =>
     output === DEFAULT_OUTPUT || output === "systemd/journal" ? "stderr" : output,
   );
@@ -63,7 +63,10 @@ function levelRefusal(typed: string): string {
   return `invalid log-level: unrecognized level: ${goQuote(typed)}, expected one such as debug, info, warn or error.${hint}\n`;
 }
 
-/** Settings for rotation in a form that is refused, or with keys that etcd ignores. `name`: as the user spells it. */
+/**
+ * Warns about log rotation settings that are not valid JSON or have keys that etcd ignores. `name` is the option's name
+ * as the user writes it.
+ */
 export function rotationWarnings({ rotates, rotationJson }: LogDraft, name: string): SettingWarning[] {
   if (!rotates) return [];
   let json: unknown;
@@ -138,7 +141,10 @@ function parseRotation(
   };
 }
 
-/** Go's wording for the two faults that are easily told apart without a parser of its own. */
+/**
+ * Returns Go's message for a JSON syntax error. Only two errors are recognized, which are easy to detect without a JSON
+ * parser of our own.
+ */
 function syntaxReason(text: string): string {
   const trimmed = text.trimStart();
   if (trimmed === "") return "unexpected end of JSON input";

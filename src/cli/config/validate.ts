@@ -1,6 +1,6 @@
 /**
- * Checks a draft and makes the server's configuration of it, in etcd's order and with its texts. Source of behaviour:
- * etcd embed.Config Validate.
+ * Validates a `ConfigDraft` and builds the `ServerConfig` from it. Checks run in etcd's order and use its messages.
+ * Source of behaviour: etcd embed.Config Validate.
  */
 
 import { isIp, splitHostPort } from "../../base/go/go-address.ts";
@@ -25,14 +25,14 @@ export interface Warning {
 }
 
 export interface Validation {
-  /** Said in any case, before the refusal. */
+  /** Warnings to log whether or not validation succeeds, before any error. */
   readonly warnings: readonly Warning[];
   readonly result:
     | { readonly ok: true; readonly config: ServerConfig }
     | { readonly ok: false; readonly reason: string; readonly advertiseMissing: boolean };
 }
 
-/** Everything but the log, which must be valid already. */
+/** Validates all settings except logging, which the caller has already validated. */
 export function validateDraft(draft: ConfigDraft, logging: LoggingConfig): Validation {
   const warnings: Warning[] = [];
   const reason = refusal(draft, warnings) ?? ownRefusal(draft, ({ name }) => `--${name}`);
@@ -90,8 +90,8 @@ function refusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
 }
 
 /**
- * Node puts U+FFFD for bytes of arguments and variables that are not UTF-8. The member would start empty, beside the
- * directory that was meant.
+ * Rejects directory paths that are not UTF-8. Node replaces such bytes in arguments and variables with U+FFFD, so the
+ * member would start empty in a different directory.
  */
 function directoryRefusal({ dataDir, walDir }: ConfigDraft): string | undefined {
   for (const [flag, path] of Object.entries({ "data-dir": dataDir, "wal-dir": walDir }))
@@ -137,7 +137,7 @@ function tlsRefusal(draft: ConfigDraft): string | undefined {
   return undefined;
 }
 
-/** Listeners bind to addresses, not to names, except localhost. */
+/** Rejects listen URLs whose host is neither an IP address nor localhost. */
 function bindRefusal(urls: readonly GoUrl[]): string | undefined {
   return addressRefusal(urls, (host) => host === "localhost" || isIp(host), "expected IP in URL for binding");
 }
@@ -146,7 +146,10 @@ function hostRefusal(urls: readonly GoUrl[]): string | undefined {
   return addressRefusal(urls, (host) => host !== "", "unexpected empty host");
 }
 
-/** Of the first URL that has no host and port, or whose host will not do. Unix sockets have neither. */
+/**
+ * Returns the error for the first URL that lacks `host:port` or whose host is not acceptable. Unix socket URLs are
+ * skipped.
+ */
 function addressRefusal(urls: readonly GoUrl[], willDo: (host: string) => boolean, reason: string): string | undefined {
   for (const url of urls) {
     if (url.scheme === "unix" || url.scheme === "unixs") continue;
@@ -161,7 +164,7 @@ function quotedList(urls: readonly GoUrl[]): string {
   return goQuote(urlTexts(urls).join(","));
 }
 
-/** What the draft has in common with the configuration is taken over as it is. */
+/** Converts a valid draft to a `ServerConfig`. Fields with the same type in both are copied unchanged. */
 function configOf(draft: ConfigDraft, logging: LoggingConfig): ServerConfig {
   const { given, program, ...same } = draft;
   return {

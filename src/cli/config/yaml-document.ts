@@ -1,4 +1,4 @@
-/** YAML as Go's sigs.k8s.io/yaml reads it, with the words of its errors. */
+/** Parses YAML as Go's sigs.k8s.io/yaml does, with its error messages. */
 
 import type { Document, ScalarTag, YAMLParseError } from "yaml";
 import { markedEncoding } from "../../base/text/byte-order-mark.ts";
@@ -19,7 +19,7 @@ export type YamlResult =
   | {
       readonly ok: true;
       readonly root: unknown;
-      /** As `root`, with numbers and booleans as the strings that were typed. */
+      /** The same document as `root`, but numbers and booleans are the strings that the user typed. */
       readonly written: unknown;
       readonly unread: readonly UnreadPart[];
     }
@@ -30,8 +30,8 @@ function refused(reason: string): RefusedYaml {
 }
 
 /**
- * The text of a file: UTF-8, or UTF-16 where a byte order mark says so. A file in another encoding would be read as
- * something else.
+ * Decodes a file as UTF-8, or as UTF-16 if it has that byte order mark. Other encodings are rejected, because they
+ * would be misread.
  */
 export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text: string } | RefusedYaml {
   const encoding = markedEncoding(bytes);
@@ -45,8 +45,8 @@ export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text:
 }
 
 /**
- * `name: e1` and `data-dir: .` are texts to Go. Our library would take them for numbers, though no digit is before the
- * exponent.
+ * Go reads `name: e1` and `data-dir: .` as strings. The `yaml` package would read them as numbers, although no digit
+ * precedes the exponent.
  */
 const NO_NUMBER: ScalarTag = {
   tag: "tag:yaml.org,2002:str",
@@ -55,7 +55,7 @@ const NO_NUMBER: ScalarTag = {
   resolve: (text) => text,
 };
 
-/** Go takes for a text what no double can hold, such as the short hash `12e3456`. */
+/** Go reads a number that overflows a double as a string, such as the short hash `12e3456`. */
 const LARGE_EXPONENT: ScalarTag = {
   tag: "tag:yaml.org,2002:float",
   default: true,
@@ -64,19 +64,21 @@ const LARGE_EXPONENT: ScalarTag = {
 };
 
 export function readYaml(text: string): YamlResult {
-  // Line breaks of old Macs are some in YAML 1.1, as in Go's library.
+  // A lone CR is a line break in YAML 1.1 and in Go's library.
   const source = text.replace(/\r(?!\n)/g, "\n");
-  // Our library takes them for text. Zeros are what a crash leaves of the end of a file.
+  // Reject control characters, which the `yaml` package would accept as text. A crash can leave NUL bytes at the end of
+  // a file.
   const control = source.search(/[^\P{Cc}\t\n\r\x85]/u);
   if (control >= 0) {
     const line = source.slice(0, control).split("\n").length;
     return refused(`line ${line}: control characters are not allowed`);
   }
-  // Loaded here, because it costs every other start 50 ms of CPU.
+  // Loaded lazily: the package would cost 50 ms of CPU on every start without a configuration file.
   const yaml = packageRequire(import.meta.url)("yaml") as typeof import("yaml");
   const { parseDocument, visit } = yaml;
   const document = parseDocument(source, {
-    // As Go's library: `yes` and `no` are booleans. But dates and `12:30` are texts there.
+    // YAML 1.1, as in Go's library: `yes` and `no` are booleans. Go reads dates and `12:30` as strings, so those tags
+    // are removed.
     version: "1.1",
     customTags: (tags) => [
       NO_NUMBER,
@@ -87,11 +89,11 @@ export function readYaml(text: string): YamlResult {
     uniqueKeys: false,
     merge: true,
   });
-  // Of several documents the first one counts, as in etcd.
+  // If the file has several documents, only the first is used, as in etcd.
   const error = document.errors.find(({ code }) => code !== "MULTIPLE_DOCS");
   if (error !== undefined) return refused(yamlReason(error, source));
-  // Our library ends a block of text (`>`, `|`) with a line break even where the file has none: that would be another
-  // directory or token.
+  // The `yaml` package ends a block scalar (`>`, `|`) with a line break even if the file has none. Remove it, because
+  // it would change a path or a token.
   if (source.slice(source.lastIndexOf("\n") + 1).trim() !== "")
     visit(document, {
       Scalar(_key, node) {
@@ -110,7 +112,7 @@ export function readYaml(text: string): YamlResult {
   } catch (error) {
     if (error instanceof Error && error.message.startsWith("Merge sources"))
       return refused("map merge requires map or sequence of maps as the value");
-    // An alias without its anchor, or one that stands for too much.
+    // The `yaml` package throws ReferenceError for an alias without an anchor, and for excessive alias expansion.
     if (!(error instanceof ReferenceError)) throw error;
     const anchor = /^Unresolved alias .*: (.*)$/.exec(error.message)?.[1];
     const reason = anchor === undefined ? error.message : `unknown anchor '${anchor}' referenced`;
@@ -137,8 +139,8 @@ function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, sou
 }
 
 /**
- * Go's library words its errors differently; the commonest ones are translated. All of them begin with the line, but
- * for the first one, as there.
+ * Translates the most common errors of the `yaml` package into Go's wording. As in Go, the message starts with the line
+ * number unless the error is on line 1.
  */
 function yamlReason(error: YAMLParseError, source: string): string {
   const line = error.linePos?.[0].line ?? 1;
@@ -149,7 +151,7 @@ function reasonWithoutLine(error: YAMLParseError, lineBefore: string): string {
   if (error.message.startsWith("Nested mappings are not allowed"))
     return "mapping values are not allowed in this context";
   if (error.code === "TAB_AS_INDENT") {
-    // Behind a plain value the tab could go on with it.
+    // After an unquoted value, the tab could continue that value, and Go then reports a different error.
     const isBehindPlainValue = /[^\s:"'\]}]$/.test(lineBefore) && !/(^|\s)#/.test(lineBefore);
     return `found ${isBehindPlainValue ? "a tab character that violates indentation" : "character that cannot start any token"}`;
   }
@@ -164,7 +166,7 @@ const TYPING_SLIPS: readonly (readonly [RegExp, string])[] = [
   [/^```/, "is a Markdown fence; remove it"],
 ];
 
-/** A likely cause to append to the error for a refused file, or the empty string. */
+/** Returns a likely typing mistake to append to the error for an invalid file, or "" if none is found. */
 export function typingHint(text: string): string {
   const lines = text.split("\n");
   for (const [pattern, hint] of TYPING_SLIPS) {

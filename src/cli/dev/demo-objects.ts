@@ -1,4 +1,7 @@
-/** Sample objects in the shape and under the keys that Kubernetes uses. Each has the label `sample-data`. */
+/**
+ * Sample objects for `etcd dev --demo`, with the structure and the keys that Kubernetes uses. Each has the label
+ * `sample-data`.
+ */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 
 export interface SampleObject {
@@ -13,7 +16,7 @@ export interface App {
   readonly replicas: number;
 }
 
-/** The API version and the key segment of each kind. */
+/** For each Kubernetes kind: its API version and its path segment under `/registry`. */
 const KINDS = {
   Namespace: ["v1", "namespaces"],
   Node: ["v1", "minions"],
@@ -62,7 +65,7 @@ function sample(
   };
 }
 
-/** The objects that the traffic leaves alone. */
+/** The sample objects that are written once and never updated by the demo traffic. */
 export function fixedObjects(): SampleObject[] {
   const capacity = { cpu: "16", memory: "64Gi", pods: "110" };
   const panels = Array.from({ length: 250 }, (_, i) => `- title: Panel ${i}\n  query: rate(sample_${i}_total[5m])\n`);

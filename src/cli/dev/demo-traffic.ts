@@ -1,4 +1,4 @@
-/** `etcd dev --demo`: writes the sample objects, and then keeps them changing as a control plane would. */
+/** `etcd dev --demo`: writes the sample objects, then keeps updating them as a Kubernetes control plane would. */
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -34,7 +34,7 @@ const DOOMED_AFTER_MS = 10_000;
 const RETRY_MS = 500;
 const EVENT_TTL_SECONDS = 45;
 
-/** Resolves when the data is written. The traffic runs until the process exits. */
+/** Resolves once the initial data is written. The traffic continues until the process exits. */
 export async function startDemo(client: EtcdClient): Promise<void> {
   const workloads = APPS.map((app) => ({
     app,
@@ -62,7 +62,7 @@ export async function startDemo(client: EtcdClient): Promise<void> {
   void repeat(2000, () => roll(client, pick(active)));
 }
 
-/** Authentication stays disabled. */
+/** Creates sample users and roles. Authentication stays disabled. */
 async function addUsers({ auth }: EtcdClient): Promise<void> {
   for (const [user, role, access, prefix] of [
     ["sample-apiserver", "sample-registry", "readwrite", "/registry/"],
@@ -75,13 +75,13 @@ async function addUsers({ auth }: EtcdClient): Promise<void> {
   }
 }
 
-/** False if the user deleted the object, which then stays deleted. */
+/** Updates an object if it still exists. Returns false if the user has deleted it. */
 async function update(client: EtcdClient, object: SampleObject, changes: object): Promise<boolean> {
   const put = op.put(object.key, encode(object, changes));
   return (await client.txn().if(compare.exists(object.key)).then(put).commit()).succeeded;
 }
 
-/** Rolls out a new image and replaces one pod. */
+/** Simulates a rollout: sets a new image on the deployment and replaces one pod. */
 async function roll(client: EtcdClient, workload: Workload): Promise<void> {
   const { app, pods } = workload;
   if (!(await update(client, workload.deployment, rollout(app, ++workload.release)))) return;
@@ -103,7 +103,10 @@ async function repeat(meanPauseMs: number, step: () => Promise<unknown>): Promis
   }
 }
 
-/** Waits out elections and stopped members. A step that the cluster refuses, as after `auth enable`, is dropped. */
+/**
+ * Runs `step`, retrying while the cluster is unavailable (an election, stopped members). A step that the cluster
+ * rejects, for example after `auth enable`, is dropped.
+ */
 async function retried(step: () => Promise<unknown>): Promise<void> {
   try {
     await step();

@@ -1,4 +1,7 @@
-/** The member processes of `etcd dev`. Each keeps one command line for life, so a wiped member rejoins by itself. */
+/**
+ * Manages the member processes of `etcd dev`. A member always starts with the same flags, which let it rejoin by itself
+ * after its data is wiped.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -24,7 +27,7 @@ export class DevCluster implements MemberControl {
   readonly #members: readonly DevMember[];
   #isClosed = false;
 
-  /** Takes two ports for each member, and starts none. */
+  /** `ports` has two ports per member: client, then peer. The constructor starts no member. */
   constructor(directory: string, ports: readonly number[]) {
     this.#directory = directory;
     this.#members = Array.from({ length: ports.length / 2 }, (_, i) => ({
@@ -36,7 +39,7 @@ export class DevCluster implements MemberControl {
     }));
     this.endpoints = this.#members.map(({ clientUrl }) => clientUrl);
     this.backupUrl = pathToFileURL(join(directory, "backup")).href;
-    // The console may read it before a member has written to it.
+    // Create the backup directory here, because the console may read it before any member has written to it.
     mkdirSync(join(directory, "backup"), { recursive: true, mode: 0o700 });
   }
 
@@ -50,7 +53,7 @@ export class DevCluster implements MemberControl {
     if (action === "start") return this.#start(member);
     await kill(member);
     if (action === "stop") return;
-    // Synchronous, so that no start comes in between.
+    // Remove the data directory synchronously, so that the member cannot be started halfway through.
     rmSync(join(this.#directory, name), { recursive: true, force: true });
     member.state = "wiped";
   }
@@ -64,10 +67,11 @@ export class DevCluster implements MemberControl {
     if (member.state === "running" || this.#isClosed) return;
     const logPath = join(this.#directory, `${member.name}.log`);
     const log = openSync(logPath, "a");
-    // ETCD_ variables may describe a real member on this machine.
+    // Drop ETCD_* variables, which may configure a real member on this machine.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
     const args = [...(isSingleExecutable() ? [] : [process.argv[1]!]), "dev", "member", ...this.#flags(member)];
-    // Detached, so that Ctrl-C reaches only the parent. The IPC channel ties the member's life to it (cli/dev.ts).
+    // Spawn detached, so that Ctrl-C reaches only the parent. The member exits when the IPC channel to the parent
+    // closes (see dev.ts).
     const child = spawn(process.execPath, args, {
       argv0: process.argv0,
       env,
@@ -99,7 +103,10 @@ export class DevCluster implements MemberControl {
   }
 }
 
-/** Like a crash: a leader that stops gracefully hands over without an election. */
+/**
+ * Uses SIGKILL to simulate a crash. A leader that stops gracefully would transfer leadership, and the user would see no
+ * election.
+ */
 async function kill({ child, state }: DevMember): Promise<void> {
   if (state === "running" && child?.kill("SIGKILL")) await once(child, "exit");
 }

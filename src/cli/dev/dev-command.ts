@@ -1,4 +1,4 @@
-/** `etcd dev` as data for the command-line parser. */
+/** The command spec of `etcd dev`. */
 import type { ProgramSpec } from "../cobra/command.ts";
 import { CONSOLE_FLAGS } from "../console-flags.ts";
 

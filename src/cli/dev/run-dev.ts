@@ -1,4 +1,4 @@
-/** Runs `etcd dev`. */
+/** `etcd dev`: runs a temporary local cluster and the web console until interrupted. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
@@ -35,7 +35,10 @@ export async function runDev({ flags }: Invocation): Promise<void> {
   writeOut("\nStopped the cluster and deleted its data.\n");
 }
 
-/** The console and the sample traffic run until the process exits. */
+/**
+ * Starts the console, the members and, with --demo, the sample traffic. The console and the traffic run until the
+ * process exits.
+ */
 async function start(
   members: DevCluster,
   settings: Pick<ConsoleOptions, "port" | "allowWrites" | "isDemo">,

@@ -1,13 +1,13 @@
 /**
- * Arguments of the command line and inside of lines (txn, interactive watch): splitting, Go's escapes, and bytes that
- * are not UTF-8, which travel as base/text/raw-text.ts says. Source of behaviour: etcdctl/ctlv3/command/util.go
- * (Argify).
+ * Splits and unquotes arguments, including those in the input lines of `txn` and interactive `watch`. Handles Go's
+ * escape sequences. Bytes that are not UTF-8 are represented in strings as raw-text.ts describes.
+ * Source of behaviour: etcdctl/ctlv3/command/util.go (Argify).
  */
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 
 const WORDS = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
 
-/** The words of a line, quotes resolved; undefined when a quoted word has a wrong escape. */
+/** Splits a line into words and removes their quotes. Returns undefined if a quoted word has an invalid escape. */
 export function splitArguments(line: string): string[] | undefined {
   const words: string[] = [];
   for (const [word] of line.matchAll(WORDS)) {
@@ -33,7 +33,7 @@ const SIMPLE: Readonly<Record<string, string>> = {
   '"': '"',
 };
 
-/** The text of a Go string literal in double or back quotes; undefined when it is none. */
+/** Returns the value of a double-quoted or backquoted Go string literal, or undefined if the literal is invalid. */
 export function unquote(literal: string): string | undefined {
   if (literal.startsWith("`")) return literal.slice(1, -1);
   let out = "";
@@ -68,7 +68,7 @@ export function unquote(literal: string): string | undefined {
   return out;
 }
 
-/** The text with escaped bytes that together form UTF-8 made readable. */
+/** Normalizes an argument: escaped bytes that together form valid UTF-8 become ordinary characters. */
 export function argumentText(text: string): string {
   return rawText(rawBytes(text));
 }

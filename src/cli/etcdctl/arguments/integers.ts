@@ -1,17 +1,18 @@
-/** Integers of arguments as strconv.ParseInt and ParseUint read them: no prefixes, no underscores, 64 bits. */
+/**
+ * Parses 64-bit integer arguments as Go's strconv.ParseInt and ParseUint do with a fixed base: no `0x` prefix and no
+ * underscores.
+ */
 import { goQuote } from "../../../base/go/go-quote.ts";
 
 export type IntegerText =
   | { readonly ok: true; readonly value: bigint }
-  /** strconv's error text. */
+  /** `reason` is the error message of Go's strconv. */
   | { readonly ok: false; readonly reason: string };
 
-/** A signed integer. */
 export function parseInt64(text: string, base: 10 | 16): IntegerText {
   return parse(text, base, true);
 }
 
-/** An unsigned integer. */
 export function parseUint64(text: string, base: 10 | 16): IntegerText {
   return parse(text, base, false);
 }

@@ -1,5 +1,5 @@
 /**
- * Requests from the flags and arguments of get, put and del; the lines of txn use them too.
+ * Builds requests from the flags and arguments of `get`, `put` and `del`. `txn` uses the same code for its input lines.
  * Source of behaviour: etcdctl/ctlv3/command (get, put, del), client/v3/op.go.
  */
 
@@ -19,7 +19,7 @@ import { badArgs } from "../connection/session.ts";
 import { readAllStdin } from "../terminal/stdin.ts";
 import { parseInt64 } from "./integers.ts";
 
-/** From here to the end of all keys. */
+/** The range end `\0`, which selects every key from the start key on. */
 const OPEN_END = new Uint8Array(1);
 const EVERY_KEY = new Uint8Array(1);
 
@@ -41,7 +41,10 @@ function badFeature(reason: string): CommandExit {
   return new CommandExit(ExitCode.BadFeature, reason);
 }
 
-/** True for serializable reads. Throws {@link CommandExit} for an unknown consistency, which names `shown`. */
+/**
+ * Parses --consistency: true for `s`, false for `l`. Any other value throws a {@link CommandExit} whose message quotes
+ * `shown`.
+ */
 export function isSerializable(consistency: string, shown: string = consistency): boolean {
   if (consistency === "s") return true;
   if (consistency === "l") return false;
@@ -69,7 +72,7 @@ export function rangeRequest(flags: FlagSet, args: readonly string[]): Init<Rang
     ...keyRange(args, isPrefix, isFromKey),
     limit: flags.number("limit"),
     revision: Math.max(0, flags.number("rev")),
-    // Ascending keys are the order of the store: asking for it would only make the server sort.
+    // The store already returns keys in ascending order. Requesting that order would only make the server sort.
     sortOrder: sortTarget === SortTarget.KEY && order === SortOrder.ASCEND ? SortOrder.NONE : order,
     sortTarget,
     serializable,
@@ -94,7 +97,7 @@ function revisionLimits(flags: FlagSet): Init<RangeRequest> {
   };
 }
 
-/** Key and end of a range: one key, [key, end), a prefix, or everything from the key on. */
+/** Returns the key and range end for a single key, [key, end), a prefix, or everything from the key on. */
 function keyRange(
   args: readonly string[],
   isPrefix: boolean,
@@ -133,7 +136,7 @@ export function putRequest(flags: FlagSet, args: readonly string[]): Init<PutReq
 
 export interface Deletion {
   readonly request: Init<DeleteRangeRequest>;
-  /** A range without --range: the user gets a moment to think. */
+  /** True if a range is deleted without --range. The command then warns and pauses, so that the user can cancel. */
   readonly needsWarning: boolean;
 }
 
@@ -151,7 +154,7 @@ export function deleteRequest(flags: FlagSet, args: readonly string[]): Deletion
   };
 }
 
-/** A prefix as a range: all keys for the empty one. */
+/** The range of all keys with a prefix. The empty prefix selects every key. */
 export function prefixRange(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   const key = rawBytes(prefix);
   return key.length === 0 ? { key: EVERY_KEY, rangeEnd: OPEN_END } : { key, rangeEnd: prefixRangeEnd(key) };

@@ -1,4 +1,4 @@
-/** The commands of authentication as data. Source of behaviour: etcdctl/ctlv3/command (auth, user, role). */
+/** Command specs of `auth`, `user` and `role`. Source of behaviour: etcdctl/ctlv3/command. */
 import type { CommandSpec } from "../../../cobra/command.ts";
 
 export const AUTH_GROUP = { id: "authentication", title: "Authentication commands" } as const;

@@ -14,7 +14,7 @@ async function withoutArguments(
   await withSession(invocation, work);
 }
 
-/** Where the user root has no role root yet, it is made and granted first. */
+/** If the user `root` lacks the role `root`, creates and grants that role first. */
 export async function runAuthEnable(invocation: Invocation): Promise<void> {
   await withoutArguments(invocation, "enable", async ({ connection, deadline }) => {
     try {

@@ -74,7 +74,7 @@ export async function runRoleRevokePermission(invocation: Invocation): Promise<v
 const EMPTY = new Uint8Array(0);
 const OPEN_END = new Uint8Array(1);
 
-/** The empty key with --prefix or --from-key means all keys. */
+/** Returns the key range of a permission. The empty key with --prefix or --from-key means all keys. */
 function permissionRange(flags: FlagSet, args: readonly string[]): { key: string; rangeEnd: Uint8Array } {
   const key = args[0]!;
   const isPrefix = flags.bool("prefix");

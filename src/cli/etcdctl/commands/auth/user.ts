@@ -21,7 +21,10 @@ export async function runUserAdd(invocation: Invocation): Promise<void> {
   });
 }
 
-/** The password comes from its flag, from behind a colon, from stdin or from a prompt. */
+/**
+ * Returns the name and password for `user add`. The password comes from --new-user-password, from `name:password`, from
+ * stdin or from a prompt.
+ */
 async function newUser({ args, flags }: Invocation): Promise<NewPassword & { name: string }> {
   const given = args[0]!;
   const fromFlag = flags.text("new-user-password");
@@ -99,12 +102,12 @@ export async function runUserRevokeRole(invocation: Invocation): Promise<void> {
 }
 
 /**
- * The password that `user add` and `user passwd` read from stdin. It is the one that etcd's etcdctl would store, and
- * a warning says where that differs from what the user sees.
+ * A password that `user add` or `user passwd` read from stdin. It is exactly what etcd's etcdctl would store, with
+ * warnings if that differs from what the user probably meant.
  */
 interface NewPassword {
   readonly password: string;
-  /** To print once the password is stored. They never quote it. */
+  /** Warnings to print after the password is stored. They never contain the password. */
   readonly warnings: readonly string[];
 }
 
@@ -135,7 +138,7 @@ async function askTwice(name: string): Promise<string> {
   const [first] = await askPassword(`Password of ${name}: `);
   if (first === "") throw badArgs("empty password");
   const [second] = await askPassword(`Type password of ${name} again for confirmation: `);
-  // A file with both lines has its byte order mark only before the first.
+  // If both lines are piped from a file, only the first has the file's byte order mark.
   if (second !== first && second !== trimmedLine(withoutMark(first))) throw badArgs("given passwords are different");
   if (second === "") throw badArgs("empty password");
   return second;

@@ -10,7 +10,7 @@ export async function runAlarmList(invocation: Invocation): Promise<void> {
   );
 }
 
-/** Asks for all alarms, then disarms each. */
+/** Lists all alarms, then disarms each one. */
 export async function runAlarmDisarm(invocation: Invocation): Promise<void> {
   if (invocation.args.length !== 0) throw badArgs("alarm disarm command accepts no arguments");
   await withAlarms(invocation, async ({ connection, deadline }) => {

@@ -1,4 +1,4 @@
-/** The commands of cluster maintenance as data. Source of behaviour: etcdctl/ctlv3/command. */
+/** Command specs of the cluster maintenance commands. Source of behaviour: etcdctl/ctlv3/command. */
 import type { CommandSpec } from "../../../cobra/command.ts";
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
 

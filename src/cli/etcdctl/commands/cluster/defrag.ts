@@ -1,4 +1,7 @@
-/** `etcdctl defrag`: the endpoints one after the other, since a member that defragments answers nobody. */
+/**
+ * `etcdctl defrag`. Endpoints are defragmented one at a time, because a member may not serve requests while it
+ * defragments.
+ */
 import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
 import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";

@@ -12,7 +12,7 @@ import type { Deadline } from "../../connection/deadline.ts";
 import { endpointsAsked, openMember } from "../../connection/endpoint-list.ts";
 import { clientSettings, clock, commandDeadline, failed } from "../../connection/session.ts";
 
-/** All endpoints at once, listed as their answers come. */
+/** Checks all endpoints concurrently and lists them in the order in which they respond. */
 export async function runEndpointHealth(invocation: Invocation): Promise<void> {
   const settings = await clientSettings(invocation);
   const endpoints = await endpointsAsked(invocation, settings);
@@ -48,7 +48,10 @@ async function healthOf(config: ConnectionConfig, invocation: Invocation): Promi
   }
 }
 
-/** A read of any key goes through consensus; being denied it shows as much. */
+/**
+ * Checks health with a linearizable read, which needs a quorum. PermissionDenied also counts as healthy. Returns the
+ * error message, or undefined if healthy.
+ */
 async function readProbe(connection: Connection, deadline: Deadline): Promise<string | undefined> {
   try {
     await connection.call(KVService.range, { key: utf8("health") }, deadline);
@@ -77,7 +80,9 @@ function messageOf(error: unknown): string {
   throw error;
 }
 
-/** Asks the endpoints one after the other; gives the last failure. */
+/**
+ * Calls `ask` for each endpoint in turn, and prints each failure. Returns the last failure and the first login failure.
+ */
 async function eachEndpoint(
   invocation: Invocation,
   what: string,
@@ -99,7 +104,8 @@ async function eachEndpoint(
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (connection === undefined) {
-        // DIVERGES: etcdctl shows no member if the login fails at one. A wrong password is wrong at all of them.
+        // DIVERGES: if the login fails at one endpoint, etcdctl prints no results at all. Here the other endpoints are
+        // still tried, unless the password is wrong, which would fail at all of them.
         if (endpoints.length === 1 || isKind(error, "AuthFailed")) throw failed(error, ExitCode.BadConnection);
         loginFailure ??= error;
       }

@@ -1,4 +1,7 @@
-/** The requests of `etcdctl member shrink`, each through the member that it concerns. They reject with EtcdError. */
+/**
+ * The requests of `etcdctl member shrink`. Each is sent to the member that it concerns, and rejects with an EtcdError
+ * on failure.
+ */
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
 import { createMember, type Member } from "../../../../core/membership/member.ts";
@@ -7,7 +10,7 @@ import type { FlagClientOptions } from "../../connection/flag-client.ts";
 import { clock } from "../../connection/session.ts";
 
 export class MemberClients {
-  /** When the last request for a removal ended, whatever its outcome. */
+  /** The time at which the last MemberRemove request finished, successfully or not. */
   lastRemovalMs: number | undefined;
   removals: number;
   readonly #options: FlagClientOptions;
@@ -22,7 +25,10 @@ export class MemberClients {
     this.#listEndpoints = options.endpoints;
   }
 
-  /** Linearizable. Asks all endpoints at once: a learner, or a member that is cut off, must not hide the quorum. */
+  /**
+   * Returns the linearizable member list. All endpoints are queried at once and the first success wins, so that a
+   * learner or a partitioned member cannot make the call fail.
+   */
   async list(): Promise<Member[]> {
     const lists = this.#listEndpoints.map((endpoint) => this.#client([endpoint]).cluster.members());
     const members = await Promise.any(lists).catch(({ errors }: AggregateError) => Promise.reject(errors[0] as Error));
@@ -38,7 +44,8 @@ export class MemberClients {
   }
 
   async remove({ member, through }: Record<"member" | "through", Member>): Promise<void> {
-    // --endpoints may name only members that leave.
+    // From here on, also list members through the member that stays: --endpoints may name only members that are being
+    // removed.
     this.#listEndpoints = [...new Set([...through.clientURLs, ...this.#listEndpoints])];
     try {
       await this.#client(through.clientURLs).cluster.remove(member.id);
@@ -56,7 +63,8 @@ export class MemberClients {
     if (isLearner || clientURLs.length === 0) return { problem: "it does not serve clients yet", isLeader: false };
     try {
       const client = this.#client(clientURLs);
-      // A member serves this only after it has applied everything that was committed before.
+      // A member serves this linearizable call only after it has applied all earlier commits, so success shows that it
+      // is caught up.
       await client.cluster.list({ linearizable: true });
       const { header, leader, errors } = await client.maintenance.status();
       if (header?.memberId !== id) return { problem: "its client URL leads to another member", isLeader: false };

@@ -64,7 +64,8 @@ export async function runMemberUpdate(invocation: Invocation): Promise<void> {
 }
 
 export async function runMemberList(invocation: Invocation): Promise<void> {
-  // A refusal names the flag of get, as etcdctl does.
+  // As in etcdctl, the error for an invalid value quotes "l", the default of `get --consistency`, instead of the given
+  // value.
   const linearizable = !isSerializable(invocation.flags.text("consistency"), "l");
   await withSession(invocation, async ({ connection, deadline, printer }) => {
     printer.memberList(await connection.call(ClusterService.memberList, { linearizable }, deadline));
@@ -78,7 +79,7 @@ export async function runMemberPromote(invocation: Invocation): Promise<void> {
   });
 }
 
-/** The URLs of the flag. Throws {@link CommandExit} when one is none. */
+/** Splits the value of --peer-urls. Throws {@link CommandExit} if a URL is invalid. */
 function checkedUrls(text: string): string[] {
   const urls = cleanUrlList(text);
   const parsed = parseUrlList(urls);

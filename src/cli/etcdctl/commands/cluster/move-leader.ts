@@ -1,4 +1,4 @@
-/** `etcdctl move-leader`: finds the leader among the endpoints and tells it to hand over. */
+/** `etcdctl move-leader`: finds the leader among the endpoints and asks it to transfer leadership. */
 import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { parseUint64 } from "../../arguments/integers.ts";

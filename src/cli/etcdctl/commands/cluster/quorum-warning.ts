@@ -1,4 +1,4 @@
-/** Tells the operator when `member add` or `member remove` leaves the cluster without a quorum. */
+/** Warns the operator when `member add` or `member remove` leaves the cluster without a quorum. */
 import { idHex } from "../../../../base/bytes.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { ClusterService, type Member } from "../../../../proto/generated/rpc.ts";
@@ -8,14 +8,15 @@ import { Connection } from "../../connection/connection.ts";
 
 const PROBE_MS = 1000;
 
-/** `members` is the list after the change. */
+/** `members` is the member list after the change. */
 export async function warnOfLostQuorum(connection: Connection, members: readonly Member[]): Promise<void> {
   const voters = members.filter((member) => !member.isLearner);
   const quorum = Math.floor(voters.length / 2) + 1;
   let running = voters.filter((member) => member.clientURLs.length > 0);
   if (running.length >= quorum) {
     running = await reachable(connection, running, quorum);
-    // Advertised URLs may be unreachable from here although the members reach each other.
+    // Confirm with a linearizable call: advertised URLs may be unreachable from this machine although the members reach
+    // each other.
     if (running.length >= quorum || (await hasQuorum(connection))) return;
   }
   const missing = voters.filter((member) => !running.includes(member));
@@ -27,7 +28,7 @@ export async function warnOfLostQuorum(connection: Connection, members: readonly
   );
 }
 
-/** The members that accept a connection; stops waiting at `enough`. No password or token is sent. */
+/** Returns the members that accept a connection. Stops waiting once `enough` have. No password or token is sent. */
 async function reachable({ config, clock }: Connection, members: readonly Member[], enough: number): Promise<Member[]> {
   const anonymous = { ...config, username: "", password: "", token: "", onNoAnswer: (): void => undefined };
   const probes = await Promise.all(

@@ -1,4 +1,4 @@
-/** Runs `etcdctl member shrink`. `core/membership/shrink-step.ts` decides. */
+/** `etcdctl member shrink`: removes several members, one at a time. `shrink-step.ts` decides each step. */
 import { readFileSync } from "node:fs";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
@@ -17,7 +17,10 @@ import { badArgs, clock } from "../../connection/session.ts";
 import { MemberClients } from "./member-clients.ts";
 
 const RETRY_MS = 1000;
-/** An empty member that waits for its turn asks every second, and takes the place of a removed learner. */
+/**
+ * How long to keep checking after the last removal. A member without data that is waiting to join retries every second,
+ * and would take the place of a removed learner.
+ */
 const SETTLE_MS = 3000;
 const CREDENTIAL_ERRORS: readonly unknown[] = ["AuthFailed", "PermissionDenied", "UserEmpty"];
 
@@ -52,7 +55,7 @@ function goalOf({ flags, args }: Invocation): ShrinkGoal {
   return goal;
 }
 
-/** 0 without the file, as before the first deployment. */
+/** Reads the cluster size from --size-file. Returns 0 if the file does not exist, as before the first deployment. */
 function deployedSize(path: string): number {
   let text: string;
   try {
@@ -108,7 +111,7 @@ async function advance(clients: MemberClients, goal: ShrinkGoal): Promise<Outcom
     case "remove":
       await clients.remove(step);
       say(`Removed ${memberText(step.member)}`);
-      // One that keeps adding itself must not hold the command beyond --wait.
+      // A learner that keeps adding itself back must not keep the command running beyond --wait.
       return step.member.isLearner && clients.removals > goal.remove.length
         ? { kind: "wait", reason: `${step.member.peerURLs.join()} keeps joining: stop its process` }
         : "progress";

@@ -1,6 +1,6 @@
 /**
- * The database as the Maintenance service streams it, written to a file and checked: the last 32 bytes are the SHA-256
- * of all before them. The stream holds back while the disk is behind, so memory stays bounded.
+ * Downloads a snapshot from the Maintenance service to a file and verifies it: the last 32 bytes are the SHA-256 of the
+ * preceding bytes. The stream is paused while disk writes lag (back-pressure), so memory stays bounded.
  */
 import { createHash } from "node:crypto";
 import { equalBytes } from "../../../../base/bytes.ts";
@@ -23,30 +23,30 @@ import { Progress } from "../../terminal/progress.ts";
 
 export const SHA256_BYTES = 32;
 /**
- * Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same
- * speed (bench/tools.ts).
+ * The limit on bytes received but not yet written. With 8 MiB the process grew to 150-183 MB; with this value it grows
+ * to 105 MB at the same speed (bench/tools.ts).
  */
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 const RETRY_MS = 100;
 const RETRY_MS_MAX = 2000;
 
 export interface DownloadLimits {
-  /** For the whole download. */
+  /** The deadline for the whole download. */
   readonly deadline: Deadline;
-  /** For connecting and retrying. */
+  /** The deadline for connecting and starting the stream, including retries. */
   readonly startBy: Deadline;
-  /** The same for a later attempt. */
+  /** Returns a new `startBy` deadline when the download is restarted. */
   readonly restartBy: () => Deadline;
 }
 
-/** A file or stdout. A write may be partial. */
+/** The destination of a download: a file or stdout. A write may be partial. */
 export interface DownloadTarget {
   writev(chunks: readonly Uint8Array[], at: number): Promise<{ bytesWritten: number }>;
-  /** Before the snapshot begins again. */
+  /** Discards the written data before the download restarts. */
   truncate?(): Promise<void>;
 }
 
-/** How `snapshot save` ends without a snapshot. */
+/** Creates the error with which `snapshot save` exits when it has no snapshot. */
 export function refusal(reason: string): CommandExit {
   return new CommandExit(ExitCode.Interrupted, reason);
 }
@@ -56,7 +56,7 @@ export function unwritten(path: string, error: unknown): CommandExit {
   return refusal(`could not write snapshot: write ${path}: ${fileErrorText(error)}`);
 }
 
-/** One snapshot stream into one file. */
+/** Downloads one snapshot into one file. */
 export class SnapshotDownload {
   readonly #file: DownloadTarget;
   readonly #path: string;
@@ -71,12 +71,12 @@ export class SnapshotDownload {
   #failure: CommandExit | undefined;
   #remainingBytes: number;
   #writtenBytes: number;
-  /** The last 32 bytes so far: not part of what the checksum covers. */
+  /** The last 32 bytes received. They are not hashed yet, because they may be the checksum. */
   #tail: Uint8Array;
   bytes: number;
   version: string;
 
-  /** A failure of `syncs` has to be a {@link refusal}. */
+  /** `syncs` must report its failures as a {@link refusal}. */
   constructor(file: DownloadTarget, path: string, syncs: IncrementalSync) {
     this.#file = file;
     this.#path = path;
@@ -96,7 +96,10 @@ export class SnapshotDownload {
     this.version = "";
   }
 
-  /** Until something has come it may begin again: a server that goes away may be back soon. */
+  /**
+   * Runs the download. If the server is unavailable before the first byte, retries with backoff, because it may be back
+   * soon. After a later failure, starts over if `attempts` allows it.
+   */
   async run(connection: Connection, limits: DownloadLimits, attempts: SnapshotLimits): Promise<void> {
     const { deadline } = limits;
     let { startBy } = limits;
@@ -128,7 +131,10 @@ export class SnapshotDownload {
     this.bytes = this.#writtenBytes = 0;
   }
 
-  /** Resolves to the error when the server went away before anything came. */
+  /**
+   * Receives one stream. Resolves to undefined on success, or to the error if the server was unavailable before the
+   * first byte. Other failures reject.
+   */
   async #receive(
     connection: Connection,
     deadline: Deadline,
@@ -159,7 +165,7 @@ export class SnapshotDownload {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.bytes === 0) {
         if (cause instanceof ClientError && cause.code === GrpcCode.Unavailable) return cause;
-        // The stream's own status is shown as it came.
+        // Report the stream's gRPC status unchanged.
         throw cause instanceof ClientError && cause.cause instanceof GrpcError ? refusal(cause.cause.message) : cause;
       }
       throw refusal(`could not write snapshot: ${(cause as Error).message}`);
@@ -233,7 +239,7 @@ export class SnapshotDownload {
   }
 }
 
-/** Resolves to the number of bytes. */
+/** Writes all chunks at offset `start`, continuing after partial writes. Resolves to their total size in bytes. */
 export async function writeAll(file: DownloadTarget, chunks: readonly Uint8Array[], start: number): Promise<number> {
   const { bytesWritten } = await file.writev(chunks, start);
   let offset = 0;

@@ -1,6 +1,7 @@
 /**
- * Holds a snapshot on its way to stdout, so that a slow or hung reader does not keep the member's database pinned. The
- * file has no name, and its key is only in memory: the pipe may be there to keep plaintext off the disk.
+ * A temporary file that buffers a snapshot on its way to stdout, so that a slow or hung reader does not keep the
+ * member's database pinned. The file is unlinked, and encrypted with a key that exists only in memory, because the user
+ * may be piping to keep plaintext off the disk.
  */
 import { createCipheriv, randomBytes, randomUUID } from "node:crypto";
 import { type FileHandle, open, rm, statfs } from "node:fs/promises";
@@ -8,10 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type DownloadTarget, writeAll } from "./snapshot-download.ts";
 
-/** statfs(2) on Linux. */
+/** The file system type that Linux's statfs(2) reports for tmpfs. */
 const TMPFS_MAGIC = 0x01021994;
 const CHUNK_BYTES = 1 << 20;
-/** In counter mode, encrypting twice gives the plaintext. */
+/** In counter mode, encryption and decryption are the same operation. */
 const CIPHER = "aes-256-ctr";
 
 export class SnapshotSpool implements DownloadTarget {
@@ -25,8 +26,8 @@ export class SnapshotSpool implements DownloadTarget {
   }
 
   /**
-   * Undefined if $TMPDIR is not writable, or if the snapshot would take over half of its space or a quarter of the
-   * memory.
+   * Creates the file. Returns undefined if $TMPDIR is not writable, or if the snapshot would take over half of its free
+   * space or, on tmpfs, over a quarter of the available memory.
    */
   static async open(sizeBytes: number): Promise<SnapshotSpool | undefined> {
     const path = join(tmpdir(), `etcd-ts-${randomUUID()}`);

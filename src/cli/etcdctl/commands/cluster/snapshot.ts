@@ -1,7 +1,7 @@
 /**
- * `etcdctl snapshot save`: the backend's file streamed to `<file>.part`, synced, then given its name. Source of
- * behaviour: client/v3/snapshot. The name is synced too: etcdctl says of a file that it is saved, and a power failure
- * may take it away again.
+ * `etcdctl snapshot save`: streams the database to `<file>.part`, fsyncs it and renames it. The directory is fsynced
+ * too. etcd's etcdctl omits that, so a power failure can lose a file that it reported as saved.
+ * Source of behaviour: client/v3/snapshot.
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
@@ -48,13 +48,16 @@ import {
 import { SnapshotSpool } from "./snapshot-spool.ts";
 
 const SECTOR_BYTES = 512;
-/** statfs(2) on Linux. */
+/** The file system type that Linux's statfs(2) reports for FUSE. */
 const FUSE_SUPER_MAGIC = 0x65735546;
 const STATUS_TIMEOUT_MS = 2000;
 
 interface Source extends DownloadLimits {
   readonly connection: Connection;
-  /** To be called before the snapshot is asked for. */
+  /**
+   * Must be called before the snapshot is requested, so that a later failure counts towards the backoff
+   * (snapshot-pause.ts).
+   */
   readonly begin: () => void;
 }
 
@@ -89,7 +92,7 @@ async function withConnection(
   config: ConnectionConfig,
   use: (connection: Connection, limits: DownloadLimits) => Promise<string>,
 ): Promise<string> {
-  // Without --command-timeout a snapshot may take as long as it takes.
+  // Without an explicit --command-timeout, the download has no deadline.
   const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
   let connection: Connection;
   try {
@@ -107,7 +110,10 @@ async function withConnection(
   }
 }
 
-/** Undefined if the member does not say. Whatever is wrong then, the Snapshot call reports it. */
+/**
+ * Returns the member's database size, or undefined if the Status call fails. The Snapshot call then reports the real
+ * error.
+ */
 async function databaseBytes({ connection, startBy, deadline }: Source): Promise<number | undefined> {
   await connection.ready(startBy);
   const by = Math.min(deadline ?? Number.POSITIVE_INFINITY, clock.now() + STATUS_TIMEOUT_MS);
@@ -115,14 +121,15 @@ async function databaseBytes({ connection, startBy, deadline }: Source): Promise
   return status?.dbSize;
 }
 
-/** Go says of a directory in the way that it exists. */
+/** Go reports EEXIST if the target of a rename is a directory. */
 function renameErrorText(error: unknown): string {
   return (error as NodeJS.ErrnoException).code === "EISDIR" ? "file exists" : fileErrorText(error);
 }
 
 /**
- * DIVERGES: etcdctl renames its file over whatever has the name, and `snapshot save /dev/stdout` by root leaves a
- * machine without that device (/dev/null likewise).
+ * Rejects a target that is a device or another special file.
+ * DIVERGES: etcdctl renames its file over any target, so `snapshot save /dev/stdout` (or /dev/null) run as root
+ * destroys that device node.
  */
 async function refuseDevice(path: string): Promise<void> {
   const found = await stat(systemPath(path)).catch(() => undefined);
@@ -136,8 +143,9 @@ function unsynced(error: unknown): never {
 }
 
 /**
- * DIVERGES: etcdctl syncs once, at the end, and a member on the same disk waits for all of it. On FUSE so does this
- * one: an object store that is mounted there may upload the whole file at each sync.
+ * Returns how many bytes to write between fsyncs.
+ * DIVERGES: etcdctl fsyncs once, at the end, which stalls a member on the same disk for the whole flush. On FUSE this
+ * command also fsyncs only once, because a mounted object store may upload the whole file at each fsync.
  */
 async function syncStepBytes(path: string): Promise<number> {
   const found = await statfs(systemPath(path)).catch(() => undefined);
@@ -150,7 +158,10 @@ function requireChecksum(download: SnapshotDownload): void {
   if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");
 }
 
-/** DIVERGES: etcdctl saves to a file named "-". */
+/**
+ * Writes the snapshot to stdout, through a temporary file if there is space. DIVERGES: etcdctl saves to a file named
+ * "-".
+ */
 async function pipe(source: Source): Promise<string> {
   const sizeBytes = await databaseBytes(source);
   const spool = sizeBytes === undefined ? undefined : await SnapshotSpool.open(sizeBytes);
@@ -170,11 +181,11 @@ async function pipe(source: Source): Promise<string> {
   });
 }
 
-/** What was written cannot be taken back, so there is only one attempt. */
+/** Streams the snapshot straight to stdout. Written output cannot be taken back, so there is only one attempt. */
 async function pipeDirectly(source: Source, sizeBytes: number | undefined): Promise<string> {
   let giveUp = (): void => undefined;
   let hasStalled = false;
-  // One chunk at a time, so that a slow reader shows its progress.
+  // Write one chunk at a time, so that a slow reader that makes progress does not hit the stall timeout.
   const writev = async (chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> => {
     const timer = clock.setTimer(RECEIVER_STALL_MS, () => {
       hasStalled = true;
@@ -223,12 +234,12 @@ async function save(source: Source, path: string): Promise<string> {
     });
     await new NodeFileSystem().syncDirectory(dirname(path)).catch(unsynced);
   } catch (error) {
-    // The reason why it failed matters more, and the next one writes over what stays.
+    // Ignore cleanup errors: the first error matters more, and the next save overwrites a leftover file.
     await rm(systemPath(partPath), { force: true, recursive: true }).catch(() => undefined);
     await file.close().catch(() => undefined);
     throw error;
   }
-  // Last of all: with it the lock ends, and the name may be somebody else's.
+  // Close last. Closing releases the lock, after which another process may own the `.part` name.
   await file.close().catch((error: unknown) => {
     throw refusal(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
   });
@@ -236,8 +247,9 @@ async function save(source: Source, path: string): Promise<string> {
 }
 
 /**
- * DIVERGES: two etcdctl that save to one name at the same time write into one file, and what gets the name is neither's
- * snapshot. Here the file is locked. What a killed one has left is written over.
+ * Opens and locks the `.part` file. A leftover from a killed process is overwritten.
+ * DIVERGES: etcdctl takes no lock, so two concurrent saves to one name write into the same file and produce a corrupt
+ * snapshot.
  */
 async function openPart(path: string): Promise<FileHandle> {
   const unopened = (error: unknown): never => {
@@ -256,7 +268,8 @@ async function openPart(path: string): Promise<FileHandle> {
       if (size > 0) await file.truncate().catch(unopened);
       return file;
     }
-    // Whoever had the lock has finished meanwhile: this is a whole snapshot by now.
+    // The previous lock holder renamed this file after we opened it, so it is a finished snapshot. Retry with a new
+    // file.
     await file.close();
   }
 }

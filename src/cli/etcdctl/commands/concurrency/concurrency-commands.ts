@@ -1,4 +1,4 @@
-/** The concurrency commands as data. Source of behaviour: etcdctl/ctlv3/command. */
+/** Command specs of `elect` and `lock`. Source of behaviour: etcdctl/ctlv3/command. */
 import type { CommandSpec } from "../../../cobra/command.ts";
 
 export const CONCURRENCY_GROUP = { id: "concurrency", title: "Concurrency commands" } as const;

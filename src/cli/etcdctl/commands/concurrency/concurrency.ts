@@ -1,7 +1,7 @@
 /**
- * A session (a lease kept alive) and what waits in line on it. Contenders put a key under a prefix with their lease;
- * the one with the smallest create revision has its turn. Source of behaviour: client/v3/concurrency (session, mutex,
- * election, key).
+ * The session (a lease that is kept alive) and the wait queue behind `lock` and `elect`. Each contender puts a key with
+ * its lease under a prefix. The key with the lowest create revision holds the lock or the leadership.
+ * Source of behaviour: client/v3/concurrency (session, mutex, election, key).
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
@@ -30,7 +30,7 @@ import { WatchStream } from "../../connection/watch-stream.ts";
 export interface LeaseSession {
   readonly lease: bigint;
   readonly ttlMs: number;
-  /** Resolves when the lease is gone. */
+  /** Resolves when the lease has expired or been revoked. */
   readonly expired: Promise<void>;
 }
 
@@ -39,7 +39,10 @@ export async function newLeaseSession(connection: Connection, ttlSeconds: number
   return { lease: id, ttlMs: ttl * 1000, expired: keepLease(connection, id, () => undefined) };
 }
 
-/** One place in the line under `prefix`. When `stop` resolves, what it waits for rejects, and it leaves the line. */
+/**
+ * One entry in the wait queue of a lock or an election. When `stop` resolves, pending waits reject and the contender
+ * deletes its key.
+ */
 export class Contender {
   readonly key: string;
   readonly #connection: Connection;
@@ -48,7 +51,7 @@ export class Contender {
   readonly #ttlMs: number;
   readonly #watches: WatchStream;
   readonly #stop: Promise<void>;
-  /** Of our key; 0 before {@link join}. */
+  /** The create revision of this contender's key; 0 before {@link join}. */
   createRevision: number;
   header: ResponseHeader | undefined;
 
@@ -64,7 +67,7 @@ export class Contender {
     this.header = undefined;
   }
 
-  /** Puts our key unless it is there. True when it is our turn at once. */
+  /** Creates this contender's key unless it exists. Returns true if the contender is first in the queue. */
   async join(value: string): Promise<boolean> {
     const key = rawBytes(this.key);
     const owner = {
@@ -88,7 +91,7 @@ export class Contender {
     return first === undefined || first.createRevision === this.createRevision;
   }
 
-  /** Waits until all who came before us are gone. */
+  /** Waits until all keys with a lower create revision have been deleted. */
   async waitForTurn(): Promise<void> {
     for (;;) {
       const reading = this.#connection.call(
@@ -124,20 +127,23 @@ export class Contender {
     }
   }
 
-  /** Leaves the line. False if our key was gone already. */
+  /** Leaves the queue by deleting the key. Returns false if the key was already gone. */
   async leave(): Promise<boolean> {
     const reply = await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.lastMoment());
     return reply.deleted > 0;
   }
 
-  /** The first failure is the one to tell of, and a place that stays ends with the lease. */
+  /**
+   * Leaves the queue and ignores errors. The earlier failure is the one to report, and a leftover key expires with its
+   * lease.
+   */
   async leaveAfterFailure(): Promise<void> {
     await this.leave().catch(() => undefined);
   }
 
   /**
-   * Who leaves waits no longer for a cluster that is away: without renewals the lease ends by itself, and the place
-   * with it. The original waits for ever.
+   * The deadline for leaving the queue: one TTL from now. Waiting longer for an unreachable cluster is pointless,
+   * because the lease then expires and deletes the key. etcd's etcdctl waits forever.
    */
   lastMoment(): Deadline {
     return this.#connection.clock.now() + this.#ttlMs;
@@ -149,7 +155,7 @@ export class Contender {
   }
 }
 
-/** Watches until a result is the one that was waited for. Rejects when `stop` resolves first. */
+/** Watches until `isDone` accepts a result. Rejects if `stop` resolves first. */
 export async function watchUntil(
   watches: WatchStream,
   request: Init<WatchCreateRequest>,
@@ -160,7 +166,7 @@ export async function watchUntil(
   const end = watches.watch(request, {
     onResult: (result) => {
       if (!isDone(result)) return;
-      // At once: more results may have come with this one.
+      // Cancel the watch synchronously: further results may already have arrived, and must not reach `isDone`.
       end();
       resolve();
     },
@@ -182,7 +188,7 @@ export function unlessStopped<T>(work: Promise<T>, stop: Promise<void>): Promise
   });
 }
 
-/** Resolves at the first SIGINT or SIGTERM, which then no longer ends the process. */
+/** Resolves on the first SIGINT or SIGTERM. After this call, those signals no longer terminate the process. */
 export function firstSignal(): Promise<void> {
   return new Promise((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => resolve());

@@ -1,5 +1,5 @@
 /**
- * `etcdctl elect`: takes part in an election, or with -l listens to it. Source of behaviour:
+ * `etcdctl elect`: campaigns in an election or, with -l, observes it. Source of behaviour:
  * etcdctl/ctlv3/command/elect_command.go.
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
@@ -53,7 +53,7 @@ async function campaign({ connection, printer }: Session, name: string, proposal
   await resign(connection, contender);
 }
 
-/** Gives the leadership up if it is still ours. */
+/** Gives up the leadership if this contender still holds it. */
 async function resign(connection: Connection, contender: Contender): Promise<void> {
   const key = rawBytes(contender.key);
   await connection.call(
@@ -68,7 +68,7 @@ async function resign(connection: Connection, contender: Contender): Promise<voi
   );
 }
 
-/** Prints every leader, and each of its proclamations, until a signal. Exported for tests. */
+/** Prints each leader and each value that it proclaims, until a signal arrives. Exported for tests. */
 export async function observe({ connection, printer }: Session, name: string): Promise<void> {
   await newLeaseSession(connection, SESSION_TTL_SECONDS);
   const signal = firstSignal();
@@ -88,7 +88,8 @@ export async function observe({ connection, printer }: Session, name: string): P
         await watchUntil(watches, request, signal, (result) => {
           leader = result.events.find((event) => event.type === EventType.PUT)?.kv;
           if (leader === undefined) return false;
-          // Later events of the same message may tell of this leader's end: they are to come again.
+          // Resume after this event, not after the whole response: a later event in the same response may delete this
+          // leader's key, and the next watch must see it.
           header = { ...result.header, revision: leader.modRevision };
           return true;
         });

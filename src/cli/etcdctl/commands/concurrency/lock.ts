@@ -23,7 +23,7 @@ export async function runLock(invocation: Invocation): Promise<void> {
       isExpired = true;
     });
     if (!(await mutex.join(""))) await waitForLock(mutex);
-    // After a long outage the key may still be there, but nobody renews its lease.
+    // After a long outage the key may still exist, but its lease is no longer being renewed.
     if (isExpired) throw new CommandExit(ExitCode.Error, "mutex: session is expired");
     if (command.length > 0) {
       await runHolding(mutex, new Tenure(connection, mutex, session), command);
@@ -49,10 +49,14 @@ async function waitForLock(mutex: Contender): Promise<void> {
   mutex.header = own.header;
 }
 
-/** The program's exit code becomes ours. DIVERGES: etcdctl lets it run on without the lock, and reports its success. */
+/**
+ * Runs the command while holding the lock, and exits with its exit code. The command is terminated if the lock is lost.
+ * DIVERGES: etcdctl lets the command continue without the lock, and reports its success.
+ */
 async function runHolding(mutex: Contender, tenure: Tenure, command: readonly string[]): Promise<void> {
   const marks = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0) };
-  // As in etcdctl, the variables of an outer lock win. They mark that lock's processes, which are not ours to end.
+  // As in etcdctl, ETCD_LOCK_* variables inherited from an outer `etcdctl lock` take precedence. Processes with those
+  // values belong to the outer lock, so only this lock's own values select the processes to terminate.
   const running = runToEnd(command, { ...marks, ...process.env }, { when: tenure.lost, marks });
   const loss = await tenure.holdUntil(running);
   const done = await running;

@@ -1,6 +1,6 @@
 /**
- * The time during which a lock or a leadership is held. It is lost when its key is deleted, and counts as lost when its
- * lease has not been renewed for a whole TTL: from then on somebody else may hold it.
+ * Detects the loss of a held lock or leadership. It is lost when its key is deleted. It also counts as lost when its
+ * lease has not been renewed for a whole TTL, because another client may hold it from then on.
  */
 import { settlement } from "../../../../base/settlement.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
@@ -23,7 +23,7 @@ export class Tenure {
   readonly #end: () => void;
   #isOver: boolean;
 
-  /** The contender has its turn. */
+  /** The contender must already hold the lock or the leadership. */
   constructor(connection: Connection, contender: Contender, { lease, expired }: LeaseSession) {
     const { promise: ended, resolve } = settlement<void>();
     this.#connection = connection;
@@ -33,7 +33,7 @@ export class Tenure {
     this.lost = Promise.race([expired.then(() => "expired" as const), this.#keyDeleted(contender, ended)]);
   }
 
-  /** Resolves to undefined when `done` does, or to the reason if it is lost before. */
+  /** Resolves to undefined when `done` resolves, or to the reason if the lock or leadership is lost first. */
   async holdUntil(done: Promise<unknown>): Promise<string | undefined> {
     const loss = await Promise.race([this.lost, done.then(() => undefined)]);
     this.#isOver = true;
@@ -43,8 +43,9 @@ export class Tenure {
   }
 
   /**
-   * A restore can remove the key without an event, and lower the revision, so that a resumed watch would stay silent.
-   * So each watch starts at the present revision, and the key is read once the watch exists.
+   * Resolves when the contender's key is deleted. A restore can remove the key without an event and lower the revision,
+   * so a resumed watch would stay silent. Each watch therefore starts at the current revision, and the key is read once
+   * the watch is created.
    */
   #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
     const key = rawBytes(text);

@@ -1,4 +1,4 @@
-/** Runs `etcdctl console`. */
+/** `etcdctl console`: serves the web console for a cluster, a snapshot, a data directory or a backup. */
 import { resolve } from "node:path";
 import { openArchive } from "../../../../backup/open-archive.ts";
 import { absoluteArchiveUrl, isArchiveUrl } from "../../../../backup/store/archive-url.ts";
@@ -16,7 +16,7 @@ import { badArgs } from "../../connection/session.ts";
 import { surveyBackup } from "../doctor/archive-age.ts";
 import { Inspection } from "../inspect/inspection.ts";
 
-/** The default of doctor's --backup-max-age. */
+/** The same value as the default of `etcdctl doctor --backup-max-age`. */
 const BACKUP_AGE_MS_MAX = 2 * 3_600_000;
 
 export async function runConsole(invocation: Invocation): Promise<void> {
@@ -37,7 +37,8 @@ export async function runConsole(invocation: Invocation): Promise<void> {
       `Console: ${url}\n${settings.allowWrites ? "Writes are allowed" : "It is read-only"}. Press Ctrl-C to stop.\n`,
     );
     await interrupted;
-    // Closing the sources would wait for a replay in progress. Temporary files are removed on exit.
+    // Exit at once: closing the data sources would wait for a backup replay in progress. Temporary files are removed on
+    // exit.
     process.exit(0);
   });
 }
@@ -66,7 +67,7 @@ async function backupOf({ flags }: Invocation): Promise<BackendOptions["backup"]
   const url = flags.text("backup-url") || (isArchiveUrl(flags.text("from")) ? flags.text("from") : "");
   if (url === "") return undefined;
   const backup = { url: absoluteArchiveUrl(url), identityFiles: flags.list("identity").map((path) => resolve(path)) };
-  // A bad URL or key file fails now rather than in the page.
+  // Open the archive once, so that a bad URL or key file fails at startup rather than in the browser.
   (await openArchive(url, backup)).close();
   return backup;
 }

@@ -1,11 +1,17 @@
-/** `doctor --backup-url`: the newest backup in an archive, for clusters that do not report one in their metrics. */
+/**
+ * `doctor --backup-url`: finds the time of the newest backup in an archive, for clusters that do not report it in their
+ * metrics.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { listEnds } from "../../../../backup/archive/catalog.ts";
 import { isMissingLocation, openArchive } from "../../../../backup/open-archive.ts";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { type ArchiveSurvey, failure } from "../../../../doctor/survey.ts";
 
-/** `newestMs` is of the cluster, or of any if its ID is unknown; 0 if there is none. Never rejects. */
+/**
+ * `newestMs` is the time of this cluster's newest backup, or of any cluster's if `clusterId` is undefined. It is 0 if
+ * there is no backup. Never rejects.
+ */
 export async function surveyBackup(
   url: string,
   clusterId: string | undefined,
@@ -19,7 +25,8 @@ export async function surveyBackup(
       return { url, newestMs: failure("timeout", "listing it took longer than --command-timeout") };
     const histories = catalog.histories.filter((history) => history.clusterId === (clusterId ?? history.clusterId));
     const { heads } = catalog.lineage;
-    // A superseded history may have ended by a clock that was ahead.
+    // Prefer backup histories that are not superseded: a superseded one may have a later end time from a clock that ran
+    // ahead.
     const current = histories.filter(({ id }) => heads.includes(id));
     const endsMs = (current.length > 0 ? current : histories).map(({ periods }) => periods.at(-1)?.to.timeMs ?? 0);
     const isPartlyPlaintext = current.some(({ encryption }) => encryption === "partial");

@@ -1,4 +1,7 @@
-/** Runs `etcdctl follow status`, `promote` and `reset`. The member decides; this only asks and prints. */
+/**
+ * `etcdctl follow status`, `promote` and `reset`. The standby member makes all decisions; these commands only send the
+ * request and print the response.
+ */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { progressText } from "../../../../base/text/human-bytes.ts";
 import { changing, reading } from "../../../../base/text/printed-command.ts";
@@ -20,7 +23,7 @@ const COMMAND_TIMEOUT_MS = 3_600_000;
 interface Target {
   readonly maintenance: MaintenanceClient;
   readonly status: FollowStatus;
-  /** The first words of a command for this member. */
+  /** The start of a printed etcdctl command that targets this member: the program name and its connection flags. */
   readonly etcdctl: readonly string[];
   readonly isJson: boolean;
 }

@@ -1,4 +1,4 @@
-/** `etcdctl diff`. */
+/** `etcdctl diff`: shows the keys that were added, changed and removed between two states. */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { type DiffSide, diffKeys, type KeyDifference } from "../../../../inspect/diff.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl du`. */
+/** `etcdctl du`: shows key counts and sizes by prefix, or by Kubernetes resource and namespace. */
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import type { FileSpace } from "../../../../doctor/file-space.ts";
 import { type SpaceUsage, spaceUsage, type Usage } from "../../../../inspect/space-usage.ts";

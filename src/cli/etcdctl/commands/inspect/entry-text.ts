@@ -1,4 +1,4 @@
-/** A version of a key, or the change between two, as the inspection commands print it. */
+/** Formats a version of a key, or the change between two versions, for the inspection commands. */
 import { isatty } from "node:tty";
 import { isDeepStrictEqual } from "node:util";
 import { equalBytes, utf8Text } from "../../../../base/bytes.ts";
@@ -20,7 +20,7 @@ export function decodedText(value: DecodedValue, flags: FlagSet): string {
   return valueText(value, { showManagedFields: flags.bool("show-managed-fields") });
 }
 
-/** The key as a YAML comment. */
+/** Formats the key and its revision as a YAML comment line. */
 export function heading(entry: Entry, label: string = ""): string {
   return `# ${label}${terminalText(entry.key)} (revision ${entry.modRevision})\n`;
 }
@@ -30,7 +30,10 @@ function isMasked(entry: Entry | undefined, flags: FlagSet): boolean {
   return isSecret(rawText(entry.key), decodeValue(entry.value));
 }
 
-/** Without `resourceVersion`, which would differ every time. A terminal gets secrets masked. */
+/**
+ * Formats a change as a unified diff. `resourceVersion` is left out, because it differs in every version. Secrets are
+ * masked on a terminal.
+ */
 export function changeText(change: Change, flags: FlagSet): string {
   const { before, after } = change;
   if (before && after && equalBytes(before.value, after.value)) return "(same value)\n";
@@ -40,7 +43,7 @@ export function changeText(change: Change, flags: FlagSet): string {
   const diff = diffText([older, newer], flags);
   if (diff !== "") return diff;
   if (newer?.object === undefined) return "(the change is in encrypted or undecoded bytes)\n";
-  // Decoding rounds long decimals, so equal objects may come from different numbers.
+  // Diff the raw JSON: decoding rounds long decimals, so different stored numbers can decode to equal objects.
   if (newer.format === "json" && isDeepStrictEqual(older, newer)) return diffText(displayedSides(change, true), flags);
   return "(only managed fields or the encoding changed)\n";
 }
@@ -58,14 +61,16 @@ export function valueJson(value: DecodedValue): Document {
   return value.format === "text" ? value.text : value.format === "binary" ? { hex: value.hex } : value.object;
 }
 
-/** With the field names of `get -w json`, but key and value are not in base64. */
+/**
+ * Converts an entry to JSON with the field names of `get -w json`, but the key and the value are not base64-encoded.
+ */
 export function entryJson(entry: Entry | undefined, keysOnly: boolean = false): object | undefined {
   if (entry === undefined) return undefined;
   const value = keysOnly || entry.version === 0 ? undefined : decodeValue(entry.value, entry);
   return fieldsJson(entry, value);
 }
 
-/** As {@link entryJson}, with the masks and the `--raw` of {@link changeText}. */
+/** Like {@link entryJson}, but masks secrets and honours `--raw`, as {@link changeText} does. */
 export function shownJson(entry: Entry | undefined, flags: FlagSet): object | undefined {
   if (entry === undefined || entry.version === 0) return entryJson(entry);
   const value = flags.bool("raw") ? displayedValue(entry.value, { raw: true }) : decodeValue(entry.value, entry);

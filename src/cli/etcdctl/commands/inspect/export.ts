@@ -1,4 +1,4 @@
-/** `etcdctl export`. */
+/** `etcdctl export`: prints the keys and values of one revision as JSON Lines or YAML. */
 import { exportKeys } from "../../../../inspect/transfer/export.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";

@@ -26,7 +26,7 @@ interface Query {
   readonly flags: FlagSet;
   readonly source: Source;
   readonly request: RangeRequest;
-  /** The source's newest revision, and the one that is read. */
+  /** `newest` is the source's latest revision, and `revision` is the one to read at. */
   readonly newest: number;
   readonly revision: number;
 }
@@ -57,7 +57,7 @@ function entriesOf({ source, request, revision, inspection }: Query): AsyncItera
   return queryRange(source, request, { revision, onProgress: inspection.onProgress });
 }
 
-/** Visits the result, and resolves to the other fields of a Range response. */
+/** Calls `visit` for each entry in the range. Resolves to the `count` and `more` fields of a Range response. */
 async function visitRange(
   query: Query,
   visit: (entry: Entry, index: number) => void,
@@ -74,7 +74,10 @@ async function visitRange(
   return { count, more: false };
 }
 
-/** As `get` prints a cluster's response. A file or a pipe gets the exact bytes. */
+/**
+ * Prints the result as plain `get` does. Control characters are escaped on a terminal; a file or a pipe gets the exact
+ * bytes.
+ */
 async function printUndecoded(query: Query, format: string): Promise<void> {
   const isHex = query.flags.bool("hex");
   const escapes = format === "simple" && !isHex && isatty(1);
@@ -113,7 +116,10 @@ async function printJson(query: Query): Promise<void> {
   inspection.print(`${unwritten}],"more":${more},"count":${count}}\n`);
 }
 
-/** One key as its object and a range as a List, written item by item. Notes go to stderr. */
+/**
+ * Prints JSON as kubectl does: one key as its object, and a range as a `List`, streamed item by item. Decoding notes go
+ * to stderr.
+ */
 async function printAsKubectl(query: Query): Promise<void> {
   const { inspection, request } = query;
   const isList = request.rangeEnd.length > 0;

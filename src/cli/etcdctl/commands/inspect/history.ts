@@ -1,4 +1,4 @@
-/** `etcdctl history`. */
+/** `etcdctl history`: shows the versions and deletions of a key as diffs. */
 import { momentText } from "../../../../backup/moment.ts";
 import { ToolError } from "../../../../base/errors/tool-error.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl import`. */
+/** `etcdctl import`: compares a file of keys with the cluster, and writes the differences with --yes. */
 import { createReadStream } from "node:fs";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";

@@ -1,4 +1,4 @@
-/** Reads and checks the arguments that several inspection commands have. Refusals are thrown as CommandExit. */
+/** Parses and validates the arguments that several inspection commands share. Errors are thrown as CommandExit. */
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { trimEnd } from "../../../../base/text/trim-end.ts";
 import { GROUP_BY, type GroupOptions } from "../../../../inspect/grouping.ts";
@@ -8,7 +8,10 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { environmentVariable } from "../../../exact-process.ts";
 import { badArgs } from "../../connection/session.ts";
 
-/** Call it once, before connecting. */
+/**
+ * Validates and returns the --write-out format. Call it once, before connecting, because it resets the value `yaml` to
+ * `simple`.
+ */
 export function outputFormat({ command, flags }: Invocation): string {
   const formats = command.spec.formats!(flags)!;
   const wanted = flags.changed("write-out")
@@ -17,13 +20,13 @@ export function outputFormat({ command, flags }: Invocation): string {
   const format = formats.find((each) => each === wanted);
   if (format === undefined)
     throw new CommandExit(ExitCode.BadFeature, `unsupported output format; use one of: ${formats.join(", ")}`);
-  // Connecting creates one of etcd's printers, and none of them has YAML.
+  // Connecting creates one of etcd's standard printers, and would reject `yaml`.
   if (format === "yaml" && flags.changed("write-out")) flags.set("write-out", "simple");
   if (format === "yaml" && process.env.ETCDCTL_WRITE_OUT === format) process.env.ETCDCTL_WRITE_OUT = "simple";
   return format;
 }
 
-/** Only a prefix may be empty. */
+/** Returns the command's only argument. A prefix may be empty; a key may not. */
 export function soleArgument({ command, args }: Invocation, name: "key" | "prefix"): Uint8Array {
   if (args.length !== 1 || (name === "key" && args[0] === ""))
     throw badArgs(`${command.path} needs one argument as ${name}`);
@@ -37,7 +40,7 @@ export function revisionFlag(flags: FlagSet, name: string = "rev"): number | und
 
 export function rootsFlag(flags: FlagSet): readonly string[] | undefined {
   const prefix = flags.text("kubernetes-prefix");
-  // The API server adds the same slashes.
+  // Add a leading and a trailing slash, as the Kubernetes API server does with its prefix.
   return prefix === "" ? undefined : [`${trimEnd(prefix.startsWith("/") ? prefix : `/${prefix}`, "/")}/`];
 }
 

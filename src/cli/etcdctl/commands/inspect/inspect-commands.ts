@@ -1,4 +1,4 @@
-/** The inspection commands, and the flags that they add to `get` and `watch`, as data. */
+/** Specs of the inspection commands, and of the inspection flags that are added to `get` and `watch`. */
 import { ARCHIVE_FLAGS } from "../../../backup/archive-flags.ts";
 import type { CommandSpec } from "../../../cobra/command.ts";
 import type { Extension } from "../../../cobra/extension.ts";

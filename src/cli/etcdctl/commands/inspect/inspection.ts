@@ -1,4 +1,7 @@
-/** What the inspection commands share: sources from flags, output beside a progress line, and errors as exits. */
+/**
+ * The shared context of the inspection commands. It opens the data sources that the flags name, keeps output and the
+ * progress line apart, and converts errors to exit codes.
+ */
 import { momentText, parseMoment } from "../../../../backup/moment.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
@@ -21,7 +24,7 @@ import { badArgs, clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 
 export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCompactions"> {
-  /** The flags that name the source and its moment. Default: `from` and `at`. */
+  /** The names of the flags that give the source's location and point in time. Default: `from` and `at`. */
   readonly locationFlag?: string;
   readonly timeFlag?: string;
   readonly serializable?: boolean | undefined;
@@ -86,12 +89,12 @@ export class Inspection {
     return this.#cluster;
   }
 
-  /** Undefined unless the cluster was read. */
+  /** Returns how the database file's space is used. Undefined if the command has not connected to the cluster. */
   async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
     return this.#cluster && (await fileSpace(this.#cluster.client, { ...this.#clientOptions, scannedBytes }));
   }
 
-  /** The source that the flags name, or else the cluster. */
+  /** Opens the snapshot, data directory or backup that the flags name, or the cluster if they name none. */
   async source(choice: SourceChoice = {}): Promise<Source> {
     const { locationFlag = "from", timeFlag = "at" } = choice;
     const { flags } = this.#invocation;
@@ -131,7 +134,7 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   if (!wantsSalvage(flags)) return undefined;
   const { entryCheck } = await import("../../../../server/member/entry-check.ts");
   const path = flags.text("salvage-report");
-  // The second source of a diff has a report of its own.
+  // If `diff` salvages two sources, the second one writes its report to a separate file.
   const isSecond = path !== "" && locationFlag !== "from" && flags.changed("from");
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }

@@ -1,10 +1,10 @@
-/** Columns and JSON lines that are safe for a terminal. */
+/** Formats columns and JSON lines, with control characters escaped so that they are safe on a terminal. */
 import { momentText } from "../../../../backup/moment.ts";
 import { alignedColumns } from "../../../../base/text/aligned-columns.ts";
 import { escapeControls, terminalText } from "../../../../base/text/terminal-text.ts";
 import { renderTable } from "../../../print/table.ts";
 
-/** Numbers aligned to the right, then a name of any length. The first row is the header. */
+/** Formats rows of right-aligned numbers that end with a name of any length. The first row is the header. */
 export function columns(format: string, rows: readonly (readonly string[])[]): string {
   const safe = rows.map((row) => row.map((cell) => terminalText(cell || "(no prefix)")));
   if (format === "table") return renderTable(safe[0]!, safe.slice(1));
@@ -21,7 +21,10 @@ export function originText({
   return `From revision ${revision}${timeMs === undefined ? "" : ` (${momentText(timeMs)})`}`;
 }
 
-/** Valid JSON that {@link jsonLine} embeds with its own numbers, escapes and order of fields. */
+/**
+ * Stored JSON text that {@link jsonLine} embeds without re-encoding it, so that its numbers, escapes and field order
+ * are preserved.
+ */
 export class StoredJson {
   readonly text: string;
 
@@ -34,12 +37,15 @@ export class StoredJson {
   }
 }
 
-/** One line of JSON. A byte that is not UTF-8 stays an escape from `\udc80` to `\udcff`, so keys stay distinct. */
+/**
+ * Formats a value as one line of JSON. A byte that is not UTF-8 is written as an escape from `\udc80` to `\udcff`, so
+ * that different keys stay distinct.
+ */
 export function jsonLine(value: object): string {
   return `${escapeControls(jsonText(value))}\n`;
 }
 
-/** As JSON.stringify, which refuses bigints. */
+/** Like JSON.stringify, but also supports bigints and {@link StoredJson}. */
 function jsonText(value: unknown): string {
   if (value instanceof StoredJson) return value.text;
   if (typeof value === "bigint") return String(value);

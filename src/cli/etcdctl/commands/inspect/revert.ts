@@ -1,4 +1,4 @@
-/** `etcdctl revert`. */
+/** `etcdctl revert`: sets keys back to their values at an earlier revision or time. */
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { applyRevert } from "../../../../inspect/revert/apply.ts";
 import { planRevert, type RevertPlan } from "../../../../inspect/revert/plan.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl top`. */
+/** `etcdctl top`: shows live write rates by prefix, and the most written keys. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl undelete`. */
+/** `etcdctl undelete`: restores deleted keys or a deleted Kubernetes namespace. */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl watch --decode`: the ordinary watch with another printer. */
+/** `etcdctl watch --decode`: the ordinary watch with a printer that decodes values. */
 import { displayedValue } from "../../../../inspect/value-text.ts";
 import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
 import type { Invocation } from "../../../cobra/command.ts";
