@@ -1,15 +1,18 @@
 /**
- * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as
- * clientv3). Only the server's word ends a lease: after a restart of the server it has its full time again, whatever
- * our clock says.
+ * Keeps all leases of a client alive on one stream. As in clientv3, each is renewed after a third of its TTL. A lease
+ * counts as lost only when the server says so, because a server restart resets the TTL whatever our clock says.
  *
- * A renewal without an answer is repeated only after half of the lease's time; clientv3 asks again every half second. A
- * stream loses nothing, and a follower of etcd makes a round trip to its leader for each request in turn: copies would
- * make the answers late, and late answers more copies. But on a slow connection the answer may wait behind a long reply
- * for longer than the lease lives.
+ * A keep-alive without a response is resent only after half the TTL, whereas clientv3 resends every half second. A
+ * stream loses no messages, and an etcd follower forwards keep-alives to the leader one at a time, so duplicates would
+ * delay the responses and cause more duplicates. Resending is still needed on a slow connection, where the response can
+ * queue behind a large one for longer than the TTL.
  *
- * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease
- * lives. So an overdue renewal is also asked of another endpoint, and the stream moves there if that one answers first.
+ * A paused or powered-off member does not close its streams, and pings take longer to detect that than many leases
+ * last. So an overdue keep-alive is also sent to another endpoint (a "probe"), and the stream moves there if that
+ * endpoint responds first.
+ *
+ * The proxy's keep-alive-link.ts and etcdctl's lease-keeper.ts are separate because the rules above are all that this
+ * class does, and they follow none of them: the proxy schedules no renewals, and etcdctl gives up by its own clock.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";

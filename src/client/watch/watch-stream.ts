@@ -1,13 +1,6 @@
 /**
- * Many watches of a client on one stream. When it breaks it is opened again, on another endpoint if there is one, and
- * every watch asks to go on at its own next revision.
- *
- * Watch numbers are chosen here and never used twice on a stream, so an answer that comes late cannot meet another
- * watch. A creation that is refused carries the number -1: the server answers creations in order, so it is the oldest
- * that is still open.
- *
- * etcd's grpc-proxy gives numbers of its own, from 0 on, and not in order. So the first creation of a stream is sent
- * alone; when its answer has another number, the others follow one by one, as in clientv3, and otherwise all at once.
+ * Carries many watches of a client on one gRPC stream. When the stream breaks, it is reopened, on another endpoint if
+ * there is one, and each watch resumes at its own next revision. {@link WatchMultiplexer} tracks the watch IDs.
  */
 
 import { ownBytes } from "../../base/bytes.ts";
@@ -26,7 +19,7 @@ import type { Caller } from "../connection/caller.ts";
 import { channelAfterLogin } from "../connection/reply-stream.ts";
 import { isStaleToken, reopenAfterLogin } from "../connection/token-keeper.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "../errors.ts";
-import { answeredCreation, creationWaits } from "./answered-creation.ts";
+import { WatchMultiplexer } from "./watch-multiplexer.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
 const BACKOFF_MIN_MS = 20;
@@ -40,18 +33,7 @@ export interface WatchStreamOptions {
 export class WatchStream implements WatchCarrier, CallListener {
   readonly #caller: Caller;
   readonly #metadata: Readonly<Record<string, string>> | undefined;
-  /** All watches, also while there is no stream. */
-  readonly #watchers: Set<Watcher>;
-  /** Those that the server has begun, by their numbers on the present stream. */
-  #byId: Map<number, Watcher>;
-  #ids: Map<Watcher, number>;
-  /** By number, those whose creation is not answered yet, oldest first; also such as were given up meanwhile. */
-  #creating: Map<number, Watcher>;
-  /** Those whose creation has yet to be sent. */
-  #unsent: Set<Watcher>;
-  /** The server takes the numbers that are chosen here. */
-  #takesNumbers: boolean;
-  #nextId: number;
+  readonly #watchers: WatchMultiplexer<Watcher>;
   #call: GrpcClientCall | undefined;
   /** Of the last stream. */
   #channel: GrpcChannel | undefined;
@@ -69,13 +51,10 @@ export class WatchStream implements WatchCarrier, CallListener {
   constructor(caller: Caller, options: WatchStreamOptions) {
     this.#caller = caller;
     this.#metadata = options.requireLeader ? { hasleader: "true" } : undefined;
-    this.#watchers = new Set();
-    this.#byId = new Map();
-    this.#ids = new Map();
-    this.#creating = new Map();
-    this.#unsent = new Set();
-    this.#takesNumbers = false;
-    this.#nextId = 1;
+    this.#watchers = new WatchMultiplexer({
+      sendCreate: (watcher, watchId) => this.#sendCreate(watcher, watchId),
+      sendCancel: (watchId) => this.#send({ cancelRequest: { watchId } }),
+    });
     this.#call = undefined;
     this.#channel = undefined;
     this.#token = undefined;
@@ -93,7 +72,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   has(watcher: Watcher): boolean {
-    return this.#watchers.has(watcher);
+    return this.#watchers.all.has(watcher);
   }
 
   add(watcher: Watcher): void {
@@ -102,20 +81,13 @@ export class WatchStream implements WatchCarrier, CallListener {
       return;
     }
     this.#watchers.add(watcher);
-    if (this.#call !== undefined) this.#create(watcher);
+    if (this.#call !== undefined) this.#watchers.create(watcher);
     else this.#open();
   }
 
   remove(watcher: Watcher): void {
-    this.#watchers.delete(watcher);
-    this.#unsent.delete(watcher);
-    const id = this.#ids.get(watcher);
-    if (id !== undefined) {
-      this.#ids.delete(watcher);
-      this.#byId.delete(id);
-      this.#send({ cancelRequest: { watchId: id } });
-    }
-    if (this.#watchers.size === 0) this.#stop();
+    this.#watchers.remove(watcher);
+    if (this.#watchers.all.size === 0) this.#stop();
   }
 
   requestProgress(): void {
@@ -126,21 +98,10 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#call?.send(WatchRequestCodec.encode(request));
   }
 
-  #create(watcher: Watcher): void {
-    this.#unsent.add(watcher);
-    this.#sendCreations();
-  }
-
-  #sendCreations(): void {
-    for (const watcher of this.#unsent) {
-      if (creationWaits(this.#creating.size, this.#watchers.size, this.#takesNumbers)) return;
-      this.#unsent.delete(watcher);
-      const id = this.#nextId++;
-      this.#creating.set(id, watcher);
-      // etcd's time to cut a response into fragments is quadratic in its events: over a minute for 50,000.
-      const fragment = this.#caller.pool.limitsMessages;
-      this.#send({ createRequest: { ...watcher.createRequest, fragment, watchId: id } });
-    }
+  #sendCreate(watcher: Watcher, watchId: number): void {
+    // etcd's time to cut a response into fragments is quadratic in its events: over a minute for 50,000.
+    const fragment = this.#caller.pool.limitsMessages;
+    this.#send({ createRequest: { ...watcher.createRequest, fragment, watchId } });
   }
 
   #open(): void {
@@ -166,15 +127,15 @@ export class WatchStream implements WatchCarrier, CallListener {
     // Not a moment later: a watch that comes after what is decided here has to open the stream itself.
     this.#opening = false;
     // Meanwhile the last watch may have gone, or the client.
-    if (this.#closed || this.#watchers.size === 0) return;
+    if (this.#closed || this.#watchers.all.size === 0) return;
     const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
     this.#channel = channel;
     this.#token = this.#caller.tokens?.token;
     const call = channel.open(WatchService.watch.path, this, options);
     this.#call = call;
-    for (const watcher of this.#watchers) this.#create(watcher);
+    for (const watcher of this.#watchers.all) this.#watchers.create(watcher);
     void reopenAfterLogin(this.#caller, channel, {
-      isSilent: () => this.#call === call && this.#ids.size === 0,
+      isSilent: () => this.#call === call && this.#watchers.running.size === 0,
       reopen: () => {
         this.#stop();
         this.#open();
@@ -196,38 +157,23 @@ export class WatchStream implements WatchCarrier, CallListener {
     if (watchId === -1) {
       // Progress of all watches of the stream.
       const revision = response.header?.revision ?? 0;
-      for (const watcher of this.#byId.values()) watcher.onProgressOfAll(revision);
+      for (const watcher of this.#watchers.running.values()) watcher.onProgressOfAll(revision);
       return;
     }
-    const watcher = this.#byId.get(watchId);
+    const watcher = this.#watchers.running.get(watchId);
     if (watcher === undefined) return;
     if (response.canceled) {
-      this.#byId.delete(watchId);
-      this.#ids.delete(watcher);
-      // A member keeps a compacted watch until it is cancelled.
-      if (response.compactRevision !== 0) this.#send({ cancelRequest: { watchId } });
-      if (watcher.onCanceled(response)) this.#create(watcher);
+      this.#watchers.onCanceled(watcher, response);
+      if (watcher.onCanceled(response)) this.#watchers.create(watcher);
     } else watcher.onResponse(response);
   }
 
   #onCreated(response: WatchResponse): void {
-    const { watchId, canceled } = response;
-    const id = answeredCreation(this.#creating, watchId);
-    const created = this.#creating.get(id);
-    const watcher = created !== undefined && this.#watchers.has(created) ? created : undefined;
-    this.#creating.delete(id);
-    if (!canceled) {
-      this.#backoffMs = 0;
-      this.#takesNumbers = watchId === id;
-      if (watcher === undefined) this.#send({ cancelRequest: { watchId } });
-      else {
-        this.#byId.set(watchId, watcher);
-        this.#ids.set(watcher, watchId);
-      }
-    }
-    this.#sendCreations();
+    const { canceled } = response;
+    if (!canceled) this.#backoffMs = 0;
+    const watcher = this.#watchers.onCreated(response);
     if (!canceled) watcher?.onCreated(response);
-    else if (watcher?.onCanceled(response)) this.#create(watcher);
+    else if (watcher?.onCanceled(response)) this.#watchers.create(watcher);
   }
 
   /**
@@ -236,10 +182,10 @@ export class WatchStream implements WatchCarrier, CallListener {
    */
   keepOnlyRunning(): Watcher[] | undefined {
     const { tokens } = this.#caller;
-    if (tokens === undefined || this.#ids.size === 0) return undefined;
+    if (tokens === undefined || this.#watchers.running.size === 0) return undefined;
     tokens.forget(this.#token);
     this.#isTokenStale = true;
-    const waiting = [...this.#watchers].filter((watcher) => !this.#ids.has(watcher));
+    const waiting = [...this.#watchers.all].filter((watcher) => !this.#watchers.isRunning(watcher));
     for (const watcher of waiting) this.remove(watcher);
     return waiting;
   }
@@ -261,13 +207,13 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   #lost(error: EtcdError): void {
-    this.#forgetNumbers();
-    if (this.#closed || this.#watchers.size === 0) return;
+    this.#resetStreamState();
+    if (this.#closed || this.#watchers.all.size === 0) return;
     const { tokens, clock, pool } = this.#caller;
     if (tokens !== undefined && isStaleToken(error)) tokens.forget(this.#token);
     else if (!isPassing(error) && !pool.hasOtherFor(error)) {
       // Not those that are begun by whoever hears of it: they get a stream of their own.
-      for (const watcher of [...this.#watchers]) watcher.fail(error);
+      for (const watcher of [...this.#watchers.all]) watcher.fail(error);
       return;
     }
     if (error.kind === "NotConnected" && this.#backoffMs === BACKOFF_MAX_MS) this.#caller.warn(error);
@@ -275,7 +221,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#nextOpenMs = clock.now() + this.#backoffMs;
     this.#open();
     // Nor here: a listener that begins its watch anew would hear of this loss for ever.
-    for (const watcher of [...this.#watchers]) if (!watcher.isEnded) watcher.onDisconnected(error);
+    for (const watcher of [...this.#watchers.all]) if (!watcher.isEnded) watcher.onDisconnected(error);
   }
 
   #stop(): void {
@@ -284,24 +230,19 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#channel = undefined;
     const call = this.#call;
     this.#call = undefined;
-    this.#forgetNumbers();
+    this.#resetStreamState();
     call?.cancel();
   }
 
-  /** Those of the stream that is no more. */
-  #forgetNumbers(): void {
-    this.#byId = new Map();
-    this.#ids = new Map();
-    this.#creating = new Map();
-    this.#unsent = new Set();
-    this.#takesNumbers = false;
+  #resetStreamState(): void {
+    this.#watchers.reset();
     this.#isTokenStale = false;
   }
 
   /** The client was closed. */
   closeWith(error: EtcdError): void {
     this.#closed = true;
-    for (const watcher of this.#watchers) watcher.fail(error);
+    for (const watcher of this.#watchers.all) watcher.fail(error);
     this.#stop();
   }
 }

@@ -8,18 +8,19 @@ import { EventEmitter } from "node:events";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { queueMicrotask } from "../../io/clock.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
-import type { WatchCreateRequest, WatchResponse } from "../../proto/generated/rpc.ts";
+import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";
+import { chosen } from "../argument-checks.ts";
 import { isStaleToken } from "../connection/token-keeper.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "../errors.ts";
 import type { KeyPrefix, KeySelector } from "../kv/key-range.ts";
-import { type Header, headerOf, KeyValue, NO_HEADER } from "../kv/key-value.ts";
+import { type Header, headerOf, KeyValue, keptBytes, NO_HEADER } from "../kv/key-value.ts";
 import { forgetAborted, tell, whenAborted } from "../listeners.ts";
 import { EventQueue } from "./event-queue.ts";
-import { watchRequest } from "./watch-request.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
 const QUEUE_MAX = 10_000;
+const FILTERS = { put: FilterType.NOPUT, delete: FilterType.NODELETE } as const;
 
 /** The stream that carries watches. */
 export interface WatchCarrier {
@@ -304,4 +305,22 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     const isRejected = this.#isAwaited && this.#createdRevision === 0;
     return this.#emits && !this.#queue.isRead && !isAsked && !isRejected;
   }
+}
+
+/**
+ * Without the revision, which moves on. Throws TypeError for options that cannot be sent: later that would end the
+ * other watches of the stream too.
+ */
+function watchRequest(prefix: KeyPrefix, selector: KeySelector, options: WatchOptions): Init<WatchCreateRequest> {
+  // No event is at or above NaN.
+  if (!Number.isInteger(options.startRevision ?? 0))
+    throw new TypeError(`startRevision is no whole number: ${typeof options.startRevision} ${options.startRevision}`);
+  const { key, rangeEnd } = prefix.range(selector);
+  return {
+    key: keptBytes(key),
+    rangeEnd: keptBytes(rangeEnd),
+    progressNotify: options.progressNotify,
+    prevKv: options.prevKv,
+    filters: options.ignore === undefined ? [] : [chosen("ignore", options.ignore, FILTERS)],
+  };
 }

@@ -1,17 +1,21 @@
 /**
- * One stream of lease renewals at the cluster for the clients of one token. Renewals of one lease that are asked for
- * while one is under way share the next one: a client counts the time of its lease from when it asked, and the renewal
- * under way may have been done before that. What was not answered when the stream breaks is asked again: to renew twice
- * does no harm.
+ * One LeaseKeepAlive stream to the cluster, shared by the proxy's clients that have the same auth token. It is separate
+ * from the client's lease-keeper.ts because it owns no leases and schedules no renewals: it only merges and forwards
+ * the keep-alives of its clients.
  *
- * On a slow connection an answer may wait behind a long reply for longer than the lease lives. So the next renewal does
- * not wait for one that is late.
+ * Keep-alives for a lease that arrive while one is in flight are merged into the next request. They cannot share the
+ * one in flight: a client counts the TTL from when it sent its keep-alive, and the cluster may have renewed the lease
+ * before that. When the stream breaks, requests without a response are resent, since renewing twice is harmless.
  *
- * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a
- * silent stream moves to another endpoint.
+ * On a slow connection, a response can queue behind a large one for longer than the TTL. So the next request does not
+ * wait for a response that is late.
  *
- * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest
- * renewal under way: the clients that asked for it are refused, and the others go on with a new stream.
+ * A paused or powered-off member does not close its streams, and a client that reconnects to the proxy gets the same
+ * stream again. So a stream that gets no responses moves to another endpoint.
+ *
+ * A member closes the stream when asked to renew a lease whose keys the user may not write. It responds in order, so
+ * the cause is the oldest request in flight. The clients that sent that request get the error, and the rest continue on a
+ * new stream.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";

@@ -3,11 +3,11 @@
  * what it asked for and has not had: revisions from `nextRevision` on, without filtered kinds, with previous values
  * only when it wants them.
  */
+import { ownBytes } from "../../base/bytes.ts";
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { errorOfText } from "../../client/errors.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type ResponseHeader, type WatchCreateRequest, WatchResponse } from "../../proto/generated/rpc.ts";
-import { encodedEvents } from "./event-list.ts";
 
 /** The stream of the client that asked for the watch. */
 export interface ClientStream {
@@ -159,4 +159,14 @@ export class ClientWatch {
     );
     return encodedEvents(wanted, this.#wantsPrevious);
   }
+}
+
+/**
+ * Encodes the events of a WatchResponse without its other fields. Protobuf messages can be concatenated and `events` is
+ * the last field, so the other fields followed by these bytes form a whole response. The bytes are copied out of the
+ * encoder's slab because they may wait for a slow client.
+ */
+export function encodedEvents(events: readonly Event[], withPrevious: boolean): Uint8Array {
+  const wanted = withPrevious ? events : events.map(({ type, kv }) => ({ type, kv }));
+  return ownBytes(WatchResponse.encode({ events: wanted }));
 }

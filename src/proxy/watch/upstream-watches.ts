@@ -1,14 +1,13 @@
 /**
- * Watches at the cluster: those of one token share a stream, which is opened again, from where each watch was, when it
- * breaks (etcd client/v3/watch.go). Every watch asks for progress and previous values: listeners leave out what they do
- * not need.
+ * The proxy's watches on the cluster. Watches with the same auth token share one stream. When the stream breaks, it is
+ * reopened and each watch resumes at its next revision (etcd client/v3/watch.go). Every watch requests progress
+ * notifications and previous values, and listeners drop what they do not need.
  *
- * Members take the numbers that are chosen here; etcd's grpc-proxy, which may stand in between, gives its own. So the
- * first creation of a stream is sent alone, and when its answer has another number the others follow one by one (as in
- * client/watch/watch-stream.ts).
+ * Watch IDs are tracked by the client's {@link WatchMultiplexer}. Reconnecting is not shared with the client, which
+ * logs in again when a token expires: the proxy only forwards its callers' tokens, and must pass a rejection on.
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { answeredCreation, creationWaits } from "../../client/watch/answered-creation.ts";
+import { WatchMultiplexer } from "../../client/watch/watch-multiplexer.ts";
 import { WatchRequest, WatchResponse, WatchService } from "../../proto/generated/rpc.ts";
 import type { CallScope } from "../call-scope.ts";
 import { SharedLinks } from "../shared-links.ts";
@@ -54,8 +53,6 @@ export class UpstreamWatches {
 interface LinkedWatch {
   readonly options: UpstreamWatchOptions;
   readonly listener: UpstreamListener;
-  /** On the present stream; undefined until the cluster has confirmed it there. */
-  id: number | undefined;
   /** From where it goes on when the stream breaks; 0: from now on. */
   nextRevision: number;
   wasCreated: boolean;
@@ -67,19 +64,7 @@ const RETRY_MAX_MS = 1000;
 class WatchLink implements StreamOwner {
   readonly #stream: SharedStream;
   readonly #onUnused: () => void;
-  readonly #watches: Set<LinkedWatch>;
-  /** By their numbers on the present stream. */
-  readonly #byId: Map<number, LinkedWatch>;
-  /**
-   * By the numbers chosen for them, those whose creation is not answered yet, oldest first; also such as were cancelled
-   * meanwhile.
-   */
-  readonly #creating: Map<number, LinkedWatch>;
-  /** Those whose creation has yet to be sent. */
-  readonly #unsent: Set<LinkedWatch>;
-  /** The numbers chosen here are taken. */
-  #takesNumbers: boolean;
-  #nextId: number;
+  readonly #watches: WatchMultiplexer<LinkedWatch>;
 
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
     const { path } = WatchService.watch;
@@ -91,82 +76,54 @@ class WatchLink implements StreamOwner {
       this,
     );
     this.#onUnused = onUnused;
-    this.#watches = new Set();
-    this.#byId = new Map();
-    this.#creating = new Map();
-    this.#unsent = new Set();
-    this.#takesNumbers = false;
-    this.#nextId = 1;
+    this.#watches = new WatchMultiplexer({
+      sendCreate: (watch, watchId) => this.#sendCreate(watch, watchId),
+      sendCancel: (watchId) => this.#stream.send(WatchRequest.encode({ cancelRequest: { watchId } })),
+    });
   }
 
   add(options: UpstreamWatchOptions, listener: UpstreamListener): UpstreamWatch {
-    const watch = { options, listener, id: undefined, nextRevision: options.startRevision, wasCreated: false };
+    const watch = { options, listener, nextRevision: options.startRevision, wasCreated: false };
     this.#watches.add(watch);
-    this.#unsent.add(watch);
-    this.#sendCreations();
+    this.#watches.create(watch);
     return { cancel: () => this.#cancel(watch) };
   }
 
-  #sendCreations(): void {
-    for (const watch of this.#unsent) {
-      if (creationWaits(this.#creating.size, this.#watches.size, this.#takesNumbers)) return;
-      this.#unsent.delete(watch);
-      const watchId = this.#nextId++;
-      this.#creating.set(watchId, watch);
-      const { key, rangeEnd } = watch.options;
-      const startRevision = watch.nextRevision;
-      this.#stream.send(
-        WatchRequest.encode({
-          createRequest: { key, rangeEnd, startRevision, progressNotify: true, prevKv: true, watchId },
-        }),
-      );
-    }
+  #sendCreate({ options: { key, rangeEnd }, nextRevision }: LinkedWatch, watchId: number): void {
+    const createRequest = { key, rangeEnd, startRevision: nextRevision, progressNotify: true, prevKv: true, watchId };
+    this.#stream.send(WatchRequest.encode({ createRequest }));
   }
 
   #cancel(watch: LinkedWatch): void {
-    if (!this.#watches.delete(watch)) return;
-    this.#unsent.delete(watch);
-    if (watch.id !== undefined) this.#cancelAtCluster(watch.id);
+    if (!this.#watches.all.has(watch)) return;
+    this.#watches.remove(watch);
     this.#closeWhenUnused();
   }
 
-  #cancelAtCluster(watchId: number): void {
-    this.#byId.delete(watchId);
-    this.#stream.send(WatchRequest.encode({ cancelRequest: { watchId } }));
-  }
-
   #closeWhenUnused(): void {
-    if (this.#watches.size > 0) return;
+    if (this.#watches.all.size > 0) return;
     this.#stream.close();
     this.#onUnused();
   }
 
   needsStream(): boolean {
-    return this.#watches.size > 0;
+    return this.#watches.all.size > 0;
   }
 
   onOpen(): void {
-    this.#byId.clear();
-    this.#creating.clear();
-    this.#unsent.clear();
-    this.#takesNumbers = false;
-    for (const watch of this.#watches) {
-      watch.id = undefined;
-      this.#unsent.add(watch);
-    }
-    this.#sendCreations();
+    this.#watches.reset();
+    for (const watch of this.#watches.all) this.#watches.create(watch);
   }
 
   onMessage(message: Uint8Array): void {
     const response = WatchResponse.decode(message);
-    const watch = response.created ? this.#created(response) : this.#byId.get(response.watchId);
-    if (watch === undefined || !this.#watches.has(watch)) return;
+    if (response.created && !this.#watches.hasPending) return;
+    const watch = response.created ? this.#watches.onCreated(response) : this.#watches.running.get(response.watchId);
+    if (watch === undefined) return;
     const revision = response.header?.revision ?? 0;
     if (response.canceled) {
-      this.#watches.delete(watch);
-      // A member keeps a compacted watch until it is cancelled.
-      if (response.compactRevision === 0) this.#byId.delete(response.watchId);
-      else this.#cancelAtCluster(response.watchId);
+      this.#watches.onCanceled(watch, response);
+      this.#watches.remove(watch);
       // One that was begun again, with a token that the cluster has forgotten meanwhile, was created long ago for its
       // listener.
       if (watch.wasCreated) response.created = false;
@@ -188,25 +145,10 @@ class WatchLink implements StreamOwner {
     watch.listener.onResponse(response);
   }
 
-  /** The watch whose creation is answered. */
-  #created({ watchId, canceled }: WatchResponse): LinkedWatch | undefined {
-    const id = answeredCreation(this.#creating, watchId);
-    const watch = this.#creating.get(id);
-    this.#creating.delete(id);
-    if (!canceled && watch !== undefined) {
-      this.#takesNumbers = watchId === id;
-      if (this.#watches.has(watch)) {
-        watch.id = watchId;
-        this.#byId.set(watchId, watch);
-      } else this.#cancelAtCluster(watchId);
-    }
-    this.#sendCreations();
-    return watch;
-  }
-
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
-    const refused = [...this.#watches];
-    this.#watches.clear();
+    const refused = [...this.#watches.all];
+    this.#watches.reset();
+    for (const watch of refused) this.#watches.remove(watch);
     this.#closeWhenUnused();
     for (const { listener } of refused) listener.onRefused(status);
   }

@@ -1,5 +1,9 @@
 /**
- * Keeps one lease alive: a request at once and then every third of its time to live, on a new stream when one breaks.
+ * Keeps one lease alive for etcdctl. Sends a keep-alive at once and then every third of the TTL, and reopens the stream
+ * when it breaks.
+ *
+ * This is separate from the client's lease-keeper.ts because, like Go's client, it gives the lease up when a whole TTL
+ * passes without a response, whereas the client keeps renewing until the server reports that the lease is gone.
  */
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";

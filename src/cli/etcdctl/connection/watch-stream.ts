@@ -1,6 +1,9 @@
 /**
- * Watches over one gRPC stream that survive broken connections: each begins again after the last revision it saw, so
- * nothing is lost or seen twice. Source of behaviour: client/v3/watch.go.
+ * etcdctl's watches, on one gRPC stream that is reopened when it breaks. Each watch resumes after the last revision it
+ * saw, so no event is lost or repeated. Follows etcd's client/v3/watch.go.
+ *
+ * This does not use the client's watch-multiplexer.ts, whose job is to choose watch IDs and pace create requests:
+ * etcdctl lets the server choose the IDs and sends every request at once.
  */
 
 import { Fifo } from "../../../base/collections/fifo.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Event, KeyValue } from "../../proto/generated/kv.ts";
-import { encodedEvents } from "./event-list.ts";
+import { encodedEvents } from "./client-watch.ts";
 
 test("events, which may wait for a slow client, keep no slab", () => {
   const bytes = encodedEvents([Event.create({ kv: KeyValue.create({ value: new Uint8Array(100) }) })], false);
