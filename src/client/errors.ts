@@ -1,7 +1,6 @@
 /**
- * What a call of the client can fail with: one class, told apart by `kind`. etcd's refusals keep the names of etcd's
- * own error table ("Compacted", "LeaseNotFound", "PermissionDenied", ...), what happens on this side has kinds of its
- * own.
+ * The client's errors: one class, distinguished by `kind`. Server errors use the names from etcd's error table
+ * ("Compacted", "LeaseNotFound", "PermissionDenied", ...). Client-side errors have their own kinds.
  */
 import { WRITE_ELSEWHERE } from "../base/errors/damage-refusal.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
@@ -10,18 +9,20 @@ import { GrpcCode } from "../base/errors/grpc-code.ts";
 import type { CallStatus } from "../net/transport/client/grpc-client-call.ts";
 
 /**
- * - `NotConnected`: no endpoint could be reached; the call was not sent.
- * - `ConnectionLost`: the connection broke while the call was open: a write may have taken effect or not.
+ * Error kinds that are not in etcd's error table:
+ *
+ * - `NotConnected`: no endpoint was reachable, and the call was not sent.
+ * - `ConnectionLost`: the connection broke during the call. A write may or may not have taken effect.
  * - `Aborted`: the caller's AbortSignal fired.
- * - `CallTimeout`: the call's timeout passed (`DeadlineExceeded` is the server's word for the same); `cause` says why
- *   no endpoint was reached.
+ * - `CallTimeout`: the call timed out (the server calls this `DeadlineExceeded`). If no endpoint was reachable, `cause`
+ *   says why.
  * - `ClientClosed`: the client was closed.
- * - `LeaseLost`: the lease that something depends on has expired or was revoked.
- * - `Locked`: a lock is held by somebody else and the caller did not want to wait.
- * - `Conflict`: a transaction of the STM did not get through in the allowed number of attempts.
- * - `ProposalDropped`: the member had no leader to give the write to, or was handing its own office over. Writes are
- *   made again by themselves.
- * - `Other`: an error of the server that etcd's table does not name; see `code` and the message.
+ * - `LeaseLost`: a lease that the operation depends on has expired or was revoked.
+ * - `Locked`: the lock is already held, and the caller chose not to wait.
+ * - `Conflict`: a software transaction did not commit within the allowed number of attempts.
+ * - `ProposalDropped`: the member had no leader to forward the write to, or was transferring its leadership. The client
+ *   retries such writes automatically.
+ * - `Other`: a server error that is not in etcd's table. See `code` and the message.
  */
 export type ClientErrorKind =
   | "NotConnected"
@@ -35,23 +36,23 @@ export type ClientErrorKind =
   | "ProposalDropped"
   | "Other";
 
-/** What an error is told apart by. */
+/** All possible values of `EtcdError.kind`. */
 export type ErrorKind = EtcdErrorName | ClientErrorKind;
 
-/** What an error knows besides its kind and code. */
+/** Optional details of an {@link EtcdError}. */
 export interface EtcdErrorOptions {
-  /** The server has certainly not acted on the call. */
+  /** True if the server certainly did not process the call. */
   readonly unprocessed?: boolean | undefined;
   readonly cause?: unknown;
 }
 
-/** Every rejection of the client. Decide by `kind`, never by the text. */
+/** The error with which the client's calls reject. Branch on `kind`, never on the message. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly kind: ErrorKind;
   /** The gRPC status code. */
   readonly code: GrpcCode;
-  /** True when the server has certainly not acted on the call: it may be made again without harm. */
+  /** True if the server certainly did not process the call, so retrying it is safe. */
   readonly unprocessed: boolean;
 
   constructor(kind: ErrorKind, code: GrpcCode, message: string, options: EtcdErrorOptions = {}) {
@@ -62,7 +63,7 @@ export class EtcdError extends Error {
   }
 }
 
-/** A watch cannot go on from where it was: the revisions up to `compactRevision` are gone. */
+/** A watch cannot resume, because the revisions before `compactRevision` have been compacted. */
 export class WatchCompactedError extends EtcdError {
   /** The oldest revision that can still be watched. */
   readonly compactRevision: number;
@@ -73,39 +74,40 @@ export class WatchCompactedError extends EtcdError {
   }
 }
 
-// etcd's protocol tells its errors apart by their text alone (clientv3 rpctypes does the same).
+// etcd's protocol identifies errors only by their message, so they are matched by text, as in clientv3's rpctypes.
 const KIND_BY_TEXT: ReadonlyMap<string, EtcdErrorName> = new Map(
   Object.entries(ETCD_ERRORS).map(([kind, { message }]) => [message, kind as EtcdErrorName]),
 );
 
-// Not one of etcd's own errors but of its raft package, passed on as it is: the proposal never came into the log.
+// An error of etcd's raft package, which the server passes on unchanged. The proposal never entered the Raft log.
 const PROPOSAL_DROPPED = "raft proposal dropped";
 
-/** The error of a call that ended with a status other than OK. */
+/** Converts a gRPC status other than OK to an EtcdError. */
 export function errorOfStatus(status: CallStatus): EtcdError {
   const { code, message, unprocessed } = status;
   const options = { unprocessed };
-  // etcd-ts goes on to name the resource or prefix that it refuses.
+  // etcd-ts appends the rejected resource or prefix to the NoSpace message.
   const known = message.startsWith(`${ETCD_ERRORS.NoSpace.message}: `) ? "NoSpace" : KIND_BY_TEXT.get(message);
-  // Users or roles changed after the caller was identified. The next attempt identifies it anew, also by a certificate.
+  // Users or roles changed after the request was authenticated. A retry is authenticated again, even with a client
+  // certificate.
   if (known === "AuthOldRevision") return new EtcdError(known, code, message, { unprocessed: true });
   if (known !== undefined) return new EtcdError(known, code, message, options);
   if (message === PROPOSAL_DROPPED) return new EtcdError("ProposalDropped", code, message, { unprocessed: true });
-  // A member with a damaged disk has refused the call.
+  // A member with a damaged disk rejected the call.
   if (code === GrpcCode.Unavailable && message === WRITE_ELSEWHERE)
     return new EtcdError("Other", code, message, { unprocessed: true });
-  // The server knows the timeout too, and may be the first to say that it has passed.
+  // The server also knows the deadline, and may report its expiry before the client does.
   if (code === GrpcCode.DeadlineExceeded) return new EtcdError("CallTimeout", code, message, options);
-  // Without trailers it was not the server who ended the call.
+  // A status without trailers was produced locally, not by the server.
   const isLocal = status.trailers.length === 0;
   if (code === GrpcCode.Unavailable && isLocal)
     return new EtcdError(unprocessed ? "NotConnected" : "ConnectionLost", code, message, options);
   return new EtcdError("Other", code, message, options);
 }
 
-/** A refusal that came as text (cancel_reason of a watch). */
+/** Converts an error that arrived as plain text, such as a watch's cancel_reason. */
 export function errorOfText(reason: string): EtcdError {
-  // Some reasons carry the form in which Go prints an error of gRPC.
+  // Strip the prefix that Go adds when it formats a gRPC error.
   const text = reason.replace(/^rpc error: code = \w+ desc = /, "");
   const kind = KIND_BY_TEXT.get(text) ?? KIND_BY_TEXT.get(`etcdserver: ${text}`);
   if (kind !== undefined) return new EtcdError(kind, ETCD_ERRORS[kind].code, text);
@@ -116,7 +118,7 @@ export function abortedError(signal: AbortSignal): EtcdError {
   return new EtcdError("Aborted", GrpcCode.Canceled, "the call was aborted", { cause: signal.reason });
 }
 
-/** `cause`: what the call was still trying to get over. */
+/** `cause` is the error that the call was retrying when it timed out. */
 export function timeoutError(cause?: EtcdError): EtcdError {
   return new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, "context deadline exceeded", { cause });
 }
@@ -125,7 +127,7 @@ export function closedError(): EtcdError {
   return new EtcdError("ClientClosed", GrpcCode.Canceled, "the client is closed", { unprocessed: true });
 }
 
-/** The same, whatever was thrown. */
+/** Wraps any thrown value in an EtcdError, unless it already is one. */
 export function asEtcdError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   const message = reasonOf(error);

@@ -1,12 +1,12 @@
 /**
- * The client: connections, calls, watches and leases of one program.
+ * The client, which owns a program's connections, calls, watches and leases.
  *
  *   await using client = new EtcdClient({ endpoints: ["http://127.0.0.1:2379"] });
  *   await client.put("greeting", "hello");
  *   const greeting = await client.get("greeting");       // greeting?.value === "hello"
  *
- * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject
- * with kind `ClientClosed`; leases are left to end by themselves.
+ * It connects on the first call. After `close()`, pending calls, watches and their readers reject with kind
+ * `ClientClosed`. Leases are not revoked, and expire by themselves.
  */
 
 import type { ConnectionOptions } from "node:tls";
@@ -33,53 +33,56 @@ import { LeaseClient } from "./lease/lease-client.ts";
 import { LeaseKeeper } from "./lease/lease-keeper.ts";
 import { WatchStreams } from "./watch/watch-streams.ts";
 
-/** How a client connects and what it tries. */
+/** Connection, timeout and retry options of a client. */
 export interface EtcdClientOptions {
   /**
-   * `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`, `unix:///path`; calls go round them. Default:
-   * `127.0.0.1:2379`.
+   * The endpoints, used round-robin: `127.0.0.1:2379`, `http://host:2379`, `https://host:2379` or `unix:///path`.
+   * Default `127.0.0.1:2379`.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /**
-   * As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS for every endpoint but
-   * `http://`.
+   * Options of node:tls, such as `ca`, `cert`, `key`, `servername` and `rejectUnauthorized`. If set, every endpoint
+   * except `http://` uses TLS.
    */
   readonly tls?: ConnectionOptions | undefined;
   readonly auth?: Credentials | undefined;
-  /** For a connection to be made, in milliseconds; default 5000. A longer one also holds for a login. */
+  /** Timeout for establishing a connection, in milliseconds. Default 5000. A larger value also applies to logins. */
   readonly dialTimeoutMs?: number | undefined;
-  /** For each call with its retries; default: none. */
+  /** Default timeout in milliseconds for each call, including its retries. If absent, calls have no timeout. */
   readonly timeoutMs?: number | undefined;
-  /** Attempts of a call that may be repeated; default 100, as clientv3. 1: no retries. */
+  /** The maximum number of attempts for a retryable call. Default 100, as in clientv3. 1 disables retries. */
   readonly attemptsMax?: number | undefined;
-  /** Between two attempts; default 25. */
+  /** Delay between two attempts, in milliseconds. Default 25. */
   readonly retryDelayMs?: number | undefined;
   /**
-   * Asks a connection for a sign of life when nothing came for so long; default 30000. 0: never. The server's minimum
-   * is 5000.
+   * Pings a connection after it has received nothing for this many milliseconds. Default 30000, and 0 disables pings.
+   * The server's minimum is 5000.
    */
   readonly keepaliveIntervalMs?: number | undefined;
-  /** Breaks the connection when no sign came for so long; default 10000. */
+  /** Closes the connection if a ping gets no response within this many milliseconds. Default 10000. */
   readonly keepaliveTimeoutMs?: number | undefined;
   /**
-   * Takes the members' client URLs as endpoints, every so many milliseconds. 0 or absent: never. See
-   * {@link EtcdClient.syncEndpoints}.
+   * Interval in milliseconds at which the endpoints are replaced by the members' client URLs. 0 or absent means never.
+   * See {@link EtcdClient.syncEndpoints}.
    */
   readonly syncIntervalMs?: number | undefined;
-  /** Largest answer in bytes; default 2 GiB. With a limit, watches ask for fragments, which etcd is slow to cut. */
+  /**
+   * The maximum response size in bytes. Default 2 GiB. If set, watches request fragmented responses, which etcd is slow
+   * to produce.
+   */
   readonly messageBytesMax?: number | undefined;
-  /** Watches move to another member when theirs has lost its leader; default true. */
+  /** If true, watches move to another member when their member loses its leader. Default true. */
   readonly requireLeader?: boolean | undefined;
-  /** A prefix before every key, but for those in permissions. */
+  /** A prefix that is added to every key, except the keys in permissions. */
   readonly namespace?: string | Uint8Array | undefined;
-  /** For tests. */
+  /** Replaces the system clock, for tests. */
   readonly clock?: Clock | undefined;
   /**
-   * @internal The gRPC proxy is a program: unlike a library, its clients follow HTTPS_PROXY and trust what the machine
-   * trusts.
+   * @internal Used by the gRPC proxy, whose clients, unlike the library's, honor HTTPS_PROXY and the machine's trusted
+   * CAs.
    */
   readonly machine?: MachineSettings | undefined;
-  /** Hears of failures of the periodic sync. */
+  /** Called when the periodic endpoint sync fails. */
   readonly onSyncError?: ((error: EtcdError) => void) | undefined;
 }
 
@@ -88,7 +91,7 @@ const ATTEMPTS_MAX = 100;
 const RETRY_DELAY_MS = 25;
 const KEEPALIVE_INTERVAL_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
-/** The least of each option that is a number. A timeout of 0 is refused: some mean no limit by it. */
+/** The minimum of each numeric option. A timeout of 0 is rejected because some users would mean "no limit" by it. */
 const MINIMA = {
   dialTimeoutMs: 1,
   timeoutMs: 1,
@@ -110,7 +113,10 @@ const OTHER_OPTIONS: Readonly<Record<Exclude<keyof EtcdClientOptions, keyof type
   onSyncError: true,
 };
 
-/** With a name that was passed over, a client would talk to the default endpoint, or outside its namespace. */
+/**
+ * Rejects unknown options. If a misspelled one were ignored, the client could use the default endpoint or write outside
+ * its namespace.
+ */
 function checkOptions(options: EtcdClientOptions): void {
   if (typeof options !== "object") throw new TypeError("a client takes an object of options, such as { endpoints }");
   for (const name of Object.keys(options)) {
@@ -123,7 +129,8 @@ function checkOptions(options: EtcdClientOptions): void {
 }
 
 /**
- * A client of a cluster. It connects when it is first used, goes round its endpoints, and repeats what may be repeated.
+ * A client of an etcd cluster. It connects on first use, spreads calls over its endpoints, and retries calls when that
+ * is safe.
  *
  * ```ts
  * await using client = new EtcdClient({ endpoints: "http://127.0.0.1:2379" });
@@ -139,7 +146,7 @@ export class EtcdClient extends KeySpace {
   readonly #tlsGiven: boolean;
   readonly #syncTimer: Timer | undefined;
 
-  /** Throws TypeError for an unknown option, for text that is no endpoint, and for a number that cannot work. */
+  /** Throws TypeError for an unknown option, an invalid endpoint, or a number that is out of range. */
   constructor(options: EtcdClientOptions = {}) {
     checkOptions(options);
     const clock = options.clock ?? new NodeClock();
@@ -198,12 +205,12 @@ export class EtcdClient extends KeySpace {
     return this.#caller.isClosed;
   }
 
-  /** Calls go to these from now on. Throws TypeError for text that is no endpoint. */
+  /** Replaces the endpoints for all later calls. Throws TypeError for an invalid endpoint. */
   setEndpoints(endpoints: string | readonly string[]): void {
     this.#caller.pool.setEndpoints(parseEndpoints(endpoints, this.#tlsGiven));
   }
 
-  /** Takes the client URLs of all voting members that have started as endpoints. */
+  /** Replaces the endpoints with the client URLs of all started voting members, and returns the endpoints. */
   async syncEndpoints(options: CallOptions = {}): Promise<readonly string[]> {
     const members = await this.cluster.members(options);
     const urls = members.filter((member) => member.name !== "" && !member.isLearner).flatMap((m) => m.clientURLs);
@@ -211,7 +218,7 @@ export class EtcdClient extends KeySpace {
     return this.endpoints;
   }
 
-  /** Ends all calls, watches and renewals, and closes the connections. */
+  /** Cancels all calls and watches, stops renewing leases, and closes the connections. */
   async close(): Promise<void> {
     this.#syncTimer?.cancel();
     this.#caller.close();
@@ -229,6 +236,6 @@ function parseEndpoints(endpoints: string | readonly string[], tlsGiven: boolean
   const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
   const parsed = splitUrlList(texts).map((text) => parseEndpoint(text, tlsGiven));
   if (parsed.length === 0) throw new TypeError("a client needs an endpoint");
-  // Twice the same would be two connections.
+  // Remove duplicates, which would each get a connection.
   return [...new Map(parsed.map((endpoint) => [endpoint.text, endpoint])).values()];
 }

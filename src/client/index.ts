@@ -1,5 +1,5 @@
 /// <reference types="node" preserve="true" />
-/** `etcd-ts/client`: the public client. docs/reference/client.md shows it by examples. */
+/** Entry point of `etcd-ts/client`, the public client. docs/reference/client.md has examples. */
 export type { EtcdErrorName } from "../base/errors/etcd-error.ts";
 export { GrpcCode } from "../base/errors/grpc-code.ts";
 export type { Clock, Timer } from "../io/clock.ts";

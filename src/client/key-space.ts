@@ -1,6 +1,6 @@
 /**
- * The keys below a prefix, or all of them, and everything that is done with keys: a client is one, `namespace()` gives
- * others.
+ * The key operations of a client or a namespace. A client is a KeySpace, and `namespace()` returns one that is limited
+ * to a prefix.
  */
 import { Election } from "./concurrency/election.ts";
 import { Lock, type LockOptions } from "./concurrency/lock.ts";
@@ -14,8 +14,7 @@ import type { KeyPrefix } from "./kv/key-range.ts";
 import { type Bytes, toBytes } from "./kv/key-value.ts";
 
 /**
- * Everything that is done with keys, all of them or those below a prefix: what a client and its namespaces have in
- * common.
+ * All operations on keys, either on the whole key space or under a prefix. Both a client and its namespaces offer them.
  */
 export class KeySpace extends KeyAccess {
   readonly #parts: SharedParts;
@@ -28,14 +27,17 @@ export class KeySpace extends KeyAccess {
     this.#prefix = prefix;
   }
 
-  /** The keys below a prefix: it goes before every key on the way out and off again on the way in. */
+  /**
+   * Returns a view of the keys under a prefix. The prefix is added to keys in requests and stripped from keys in
+   * responses.
+   */
   namespace(prefix: Bytes): KeySpace {
     return new KeySpace(this.#parts, this.#prefix.below(toBytes(prefix)));
   }
 
   /**
-   * Runs a function as a transaction, again and again until nothing that it read has changed. It must have no other
-   * effects.
+   * Runs a function as a software transaction, and reruns it until it commits without a conflict. The function must
+   * have no other side effects.
    */
   stm<T>(
     run: (transaction: SoftwareTransaction) => Promise<T> | T,
@@ -45,14 +47,14 @@ export class KeySpace extends KeyAccess {
   }
 
   /**
-   * Waits for the lock of that name. `await using lock = await client.lock("name")` releases it at the end of the
-   * block.
+   * Acquires the named lock, waiting if necessary. `await using lock = await client.lock("name")` releases it at the
+   * end of the block.
    */
   lock(name: Bytes, options: LockOptions = {}): Promise<Lock> {
     return Lock.acquire(this, name, options);
   }
 
-  /** An election by its name; nothing is sent before it is used. */
+  /** Returns the named election. Nothing is sent until one of its methods is called. */
   election(name: Bytes): Election {
     return new Election(this, name);
   }

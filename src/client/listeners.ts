@@ -1,9 +1,13 @@
-/** Calls what users have put on watches and leases, and takes away what we have put on their signals. */
+/**
+ * Emits events to users' listeners on watches and leases, and manages the client's own listeners on users' abort
+ * signals.
+ */
 import type { EventEmitter } from "node:events";
 
 /**
- * As `emitter.emit()`, but what a listener throws is thrown on its own, as node:events does it for EventTarget: in the
- * middle of what the server sends it would take the rest of that away from everybody else on the connection.
+ * Like `emitter.emit()`, but rethrows a listener's exception in a microtask, as node:events does for EventTarget.
+ * Thrown in place, it would interrupt the parsing of the server's data, and other calls on the connection would lose
+ * their responses.
  */
 export function tell<Events extends Record<keyof Events, unknown[]>, Name extends keyof Events & string>(
   emitter: EventEmitter<Events>,
@@ -19,13 +23,13 @@ export function tell<Events extends Record<keyof Events, unknown[]>, Name extend
   }
 }
 
-/** What is given up when a signal fires. */
+/** The callbacks to run when each signal fires. */
 const GIVEN_UP: WeakMap<AbortSignal, Set<() => void>> = new WeakMap();
 
 /**
- * Calls back when the signal fires, if it has not yet. All share one listener: to add or take away another, Node goes
- * through those that are there, and a program may have thousands of calls and watches on one signal. From the eleventh
- * listener on, Node would warn of a leak.
+ * Calls back when the signal fires. Does nothing if it has already fired. All callbacks share one listener, because
+ * Node scans a signal's listeners on every add and remove, and a program may have thousands of calls and watches on one
+ * signal. Node would also warn of a leak above ten listeners.
  */
 export function whenAborted(signal: AbortSignal | undefined, giveUp: () => void): void {
   if (signal === undefined) return;
@@ -38,20 +42,20 @@ export function whenAborted(signal: AbortSignal | undefined, giveUp: () => void)
   signal.addEventListener("abort", fired, { once: true });
 }
 
-/** Takes back what {@link whenAborted} was given. */
+/** Removes a callback that was registered with {@link whenAborted}. */
 export function forgetAborted(signal: AbortSignal | undefined, giveUp: () => void): void {
   if (signal === undefined) return;
   const all = GIVEN_UP.get(signal);
   if (all?.delete(giveUp) !== true || all.size > 0) return;
-  // One that stays would keep signals that were made of others for as long as those.
+  // A leftover listener would keep a signal from AbortSignal.any() alive for as long as its source signals.
   GIVEN_UP.delete(signal);
   signal.removeEventListener("abort", fired);
 }
 
 /**
- * `use` gets a signal that fires when one of these does. For as long as those live, Node 20 keeps something of every
- * signal that AbortSignal.any() made of them: a program that takes a lock each second, with one signal for all, grew by
- * tens of megabytes a day.
+ * Calls `use` with a signal that fires when any of `signals` does. AbortSignal.any() is avoided because Node 20 retains
+ * memory for each derived signal while its sources live: a program that took one lock per second with a shared signal
+ * grew by tens of megabytes a day.
  */
 export async function withAnyOf<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -1,6 +1,6 @@
 /**
- * What a call to the cluster takes over from the call of a client that it serves: the token, the wish for a leader, the
- * deadline and its end.
+ * The context that the proxy carries from a client's call to its own calls to the cluster: the auth token, the
+ * require-leader flag, the deadline and cancellation.
  *
  *   const scope = CallScope.of(call);
  *   const stop = scope.onCancel(() => upstreamCall.cancel());
@@ -11,16 +11,19 @@ import type { GrpcChannel } from "../net/transport/client/grpc-channel.ts";
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 
 export class CallScope {
-  /** Empty without one. */
+  /** The client's auth token, or empty if it sent none. */
   readonly token: string;
   readonly requireLeader: boolean;
-  /** The client's word for the version of its API; undefined when it said none. */
+  /** The client's `client-api-version` metadata, or undefined if it sent none. */
   readonly apiVersion: string | undefined;
-  /** On the clock; undefined: none. */
+  /** The deadline on the monotonic clock, or undefined if there is none. */
   readonly deadlineMs: number | undefined;
-  /** Where its last call or stream went. The next goes on from there: who asks again wants another member's answer. */
+  /**
+   * The channel of this scope's last call or stream. The next call uses the following endpoint, so that a retry reaches
+   * another member.
+   */
   lastChannel: GrpcChannel | undefined;
-  /** None: the proxy's own work, which nobody cancels. */
+  /** The client's call. Undefined for the proxy's own work, which is never canceled. */
   readonly #call: Cancellable | undefined;
 
   constructor(options: {
@@ -38,7 +41,7 @@ export class CallScope {
     this.#call = options.call;
   }
 
-  /** The call's own `onCancel` is not to be set afterwards. */
+  /** Creates the scope of a client's call. Do not set the call's own `onCancel` afterwards. */
   static of(call: ServerCall): CallScope {
     return new CallScope({
       token: call.metadata("token") ?? "",
@@ -54,7 +57,8 @@ export class CallScope {
   }
 
   /**
-   * Calls back once when the client has gone or its deadline passed (at once if it has); returns what takes that back.
+   * Calls back once when the client cancels, disconnects or passes its deadline, or at once if that has already
+   * happened. Returns a function that removes the callback.
    */
   onCancel(callback: () => void): () => void {
     if (this.#call?.cancelled === false) return whenCancelled(this.#call, callback);
@@ -62,12 +66,12 @@ export class CallScope {
     return () => undefined;
   }
 
-  /** Milliseconds until the deadline; undefined: none. */
+  /** Returns the milliseconds until the deadline, or undefined if there is none. */
   timeLeftMs(clock: Clock): number | undefined {
     return this.deadlineMs === undefined ? undefined : Math.max(0.001, this.deadlineMs - clock.now());
   }
 
-  /** What goes to the cluster with each call. */
+  /** The gRPC metadata to send to the cluster with each call. */
   get metadata(): Readonly<Record<string, string>> {
     return {
       ...(this.token === "" ? {} : { token: this.token }),
@@ -77,7 +81,7 @@ export class CallScope {
   }
 }
 
-/** For a call that the proxy makes for itself. */
+/** Returns a scope for a call that the proxy makes on its own behalf. */
 export function ownScope(): CallScope {
   return new CallScope({ token: "", requireLeader: false });
 }

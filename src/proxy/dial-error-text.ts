@@ -1,4 +1,4 @@
-/** What Go's net package says of a failed dial: `dial tcp 127.0.0.1:2379: connect: connection refused`. */
+/** Formats a dial error as Go's net package does: `dial tcp 127.0.0.1:2379: connect: connection refused`. */
 
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connect: connection refused",

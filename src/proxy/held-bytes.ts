@@ -1,22 +1,24 @@
 /**
- * What the proxy holds for a client while the cluster works, for the budget of all clients (ADR 0053). The fixed sizes
- * were measured on Node 20; the numbers of copies are estimates.
+ * The memory that the proxy holds for a client while it waits for the cluster, charged to the memory budget for all
+ * clients (ADR 0053). The fixed sizes were measured on Node 20, and the numbers of copies are estimates.
  */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 import type { WatchCreateRequest } from "../proto/generated/rpc.ts";
 
-/** The call to the cluster, and the promises that wait for it. */
+/** The size of one call to the cluster, including the promises that wait for it. */
 export const UPSTREAM_CALL_BYTES: number = 3 * 1024;
-/** With a watch at the cluster of its own. */
+/** The size of one client watch, assuming that it has its own watch on the cluster. */
 const WATCH_BYTES = 2560;
-/** With its promises, while it waits behind others of its stream. */
+/** The size of one watch request and its promises, while it is queued after other requests on its stream. */
 const WATCH_REQUEST_BYTES = 768;
-/** While it waits for the cluster. */
+/** The size of one lease keep-alive while it waits for the cluster. */
 export const RENEWAL_BYTES = 512;
-/** In the request, in the name of its range, and on the way to the cluster. */
+/**
+ * A watch's key is held three times: in the request, in the map key of its range, and in the request to the cluster.
+ */
 const KEY_COPIES = 3;
 
-/** Counts a request that is passed on, until its call ends. */
+/** Charges a forwarded request to the memory budget until its call finishes. */
 export function chargeRequest(call: Pick<ServerCall, "charge">, message: Uint8Array, decodedBytes = 0): void {
   call.charge.set("request", UPSTREAM_CALL_BYTES + 2 * message.length + decodedBytes);
 }

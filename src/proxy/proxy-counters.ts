@@ -1,4 +1,4 @@
-/** What the metrics of the proxy show, as plain fields. */
+/** The counters behind the proxy's metrics. */
 import type { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 
 export class ProxyCounters {
@@ -6,9 +6,12 @@ export class ProxyCounters {
   cacheKeys: number;
   cacheHits: number;
   cacheMisses: number;
-  /** Events that went to more watchers than the cluster was asked for. */
+  /**
+   * The number of extra deliveries saved by sharing watches: each response with events counts once for every receiver
+   * beyond the first.
+   */
   eventsCoalesced: number;
-  /** Reads the number of watchers that share a watch at the cluster with others. */
+  /** Returns the number of client watches minus the number of watches on the cluster. */
   watchersCoalesced: () => number;
 
   constructor(secondOpinions?: SecondOpinionPolicy) {

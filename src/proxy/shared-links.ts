@@ -1,6 +1,6 @@
 /**
- * Clients with the same token and the same wish for a leader share a link to the cluster. It is made for the first of
- * them and forgotten with the last.
+ * Lets clients with the same auth token and require-leader flag share a "link": an object that owns one stream to the
+ * cluster. The link is created for the first client and dropped when the last one leaves.
  */
 import { CallScope } from "./call-scope.ts";
 
@@ -8,7 +8,7 @@ export class SharedLinks<L> {
   readonly #make: (scope: CallScope, onUnused: () => void) => L;
   readonly #links: Map<string, L>;
 
-  /** `make` gets what the link calls when the last client has left; it is not used again then. */
+  /** `make` creates a link. The link must call `onUnused` when its last client has left, and is not used after that. */
   constructor(make: (scope: CallScope, onUnused: () => void) => L) {
     this.#make = make;
     this.#links = new Map();

@@ -1,7 +1,7 @@
 /**
- * A stream to the cluster that several clients of the proxy share. While somebody needs it, it is opened again when it
- * breaks; a refusal by the cluster's word ends it for good, but that of a learner, or of a member without a leader,
- * where there are other endpoints.
+ * A stream to the cluster that several clients of the proxy share. If it breaks, it is reopened for as long as a client
+ * needs it. A rejection by the cluster closes it permanently, except that a rejection by a learner or a leaderless
+ * member is retried on the other endpoints.
  */
 import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { errorOfStatus } from "../client/errors.ts";
@@ -10,37 +10,42 @@ import type { CallListener, CallStatus, GrpcClientCall } from "../net/transport/
 import type { CallScope } from "./call-scope.ts";
 import { statusOf, type Upstream } from "./upstream.ts";
 
-/** Carries what is asked over the stream, and its answers. */
+/** The object that sends requests on the stream and handles its responses. */
 export interface StreamOwner {
-  /** False: after a break the stream stays away until it is woken or something is sent. */
+  /** If this returns false, a broken stream is not reopened until `wake()` or `send()` is called. */
   needsStream(): boolean;
-  /** The stream is open, maybe again: everything that waits for an answer is to be asked on it. */
+  /** The stream has opened or reopened. The owner must resend every request that still awaits a response. */
   onOpen(): void;
   onMessage(message: Uint8Array): void;
-  /** The stream is not opened again. */
+  /** The cluster rejected the stream, and it will not be reopened. */
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
 export interface StreamOptions {
-  /** Of the gRPC method. */
+  /** The path of the gRPC method. */
   readonly path: string;
   readonly scope: CallScope;
-  /** The pause before it is opened again begins with the first and doubles up to the second, until a message comes. */
+  /**
+   * The delay before reopening starts at `retryMinMs` and doubles up to `retryMaxMs`. Receiving a message resets it.
+   */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
   /**
-   * Also if its clients require no leader, it asks for one. After as many refusals as there are endpoints it does
-   * without, until it next breaks.
+   * If true, the stream requires a leader even if its clients do not. After as many NoLeader rejections as there are
+   * endpoints, it drops the requirement until it next breaks.
    */
   readonly prefersLeader?: boolean;
 }
 
 type StreamUpstream = Pick<Upstream, "clock" | "endpoints" | "open" | "hasOtherFor">;
 
-/** DIVERGES: not --max-recv-bytes, at which a message for one client would end the stream of all (ADR 0040). */
+/**
+ * DIVERGES: --max-recv-bytes does not apply, because one client's large message would close the stream for all clients
+ * (ADR 0040).
+ */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
-/** The connection broke before the listener knew its call. */
+/** The status reported if the connection broke before the call was attached to its listener. */
 const BROKEN: CallStatus = {
   code: GrpcCode.Unavailable,
   message: "connection closed",
@@ -57,7 +62,7 @@ export class SharedStream {
   #closed: boolean;
   #retry: Timer | undefined;
   #retryMs: number;
-  /** Since the last message. */
+  /** The number of NoLeader rejections since the last message. */
   #noLeaderRefusals: number;
 
   constructor(upstream: StreamUpstream, options: StreamOptions, owner: StreamOwner) {
@@ -73,20 +78,20 @@ export class SharedStream {
   }
 
   /**
-   * Sends when the stream is open. Otherwise the message is dropped, and the stream opened: `onOpen` asks for
-   * everything anew.
+   * Sends the message if the stream is open. Otherwise drops it and opens the stream, and the owner resends in
+   * `onOpen`.
    */
   send(message: Uint8Array): void {
     this.wake();
     this.#call?.send(message);
   }
 
-  /** Opens it unless it is open. */
+  /** Opens the stream unless it is already open. */
   wake(): void {
     if (this.#call === undefined) this.#open();
   }
 
-  /** Leaves the open stream for one at another endpoint. */
+  /** Cancels the open stream and opens a new one on another endpoint. */
   move(): void {
     const call = this.#call;
     if (call === undefined) return;
@@ -95,7 +100,7 @@ export class SharedStream {
     this.#open();
   }
 
-  /** For good. */
+  /** Closes the stream permanently. */
   close(): void {
     this.#closed = true;
     this.#retry?.cancel();

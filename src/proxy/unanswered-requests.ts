@@ -1,7 +1,7 @@
 /**
- * The requests of one stream that are not answered yet. When there are many, the client is given no further window
- * until all are. What is left of its window lets in tens of thousands more, so they count for the budget of all clients
- * (ADR 0053).
+ * Back-pressure for the requests on one client stream that have no response yet. When there are too many, the client
+ * gets no more flow-control window until all have responses. The remaining window can still admit tens of thousands of
+ * requests, so they are charged to the memory budget for all clients (ADR 0053).
  */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 import { UPSTREAM_CALL_BYTES } from "./held-bytes.ts";
@@ -13,7 +13,10 @@ const REQUESTS_MAX = 256;
 export class UnansweredRequests {
   readonly #call: Call;
   #count: number;
-  /** Of the requests, and of the stream at the cluster, which is the client's own if its token is. */
+  /**
+   * The memory of the requests, plus that of one stream to the cluster, because a client with a unique token has its
+   * own.
+   */
   #bytes: number;
   #isPaused: boolean;
 
@@ -29,7 +32,7 @@ export class UnansweredRequests {
     return this.#count;
   }
 
-  /** `bytes`: what the request makes the proxy hold. The same number is given to {@link answered}. */
+  /** Counts a request. `bytes` is the memory that the proxy holds for it. Pass the same number to {@link answered}. */
   add(bytes: number): void {
     this.#count++;
     this.#hold(bytes);

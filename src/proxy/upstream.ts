@@ -1,7 +1,7 @@
 /**
- * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached
- * a learner, is made again on another one, and so is a range that a member cannot serve now; any other failure is the
- * client's to judge, with the status that the server gave.
+ * The proxy's connection to the cluster, which spreads calls round-robin over the endpoints. A call is retried on
+ * another endpoint if it certainly did not reach a server, if it reached a learner, or if it is a Range that failed
+ * with Unavailable. Any other failure goes to the client with the server's status.
  */
 
 import { GrpcCode } from "../base/errors/grpc-code.ts";
@@ -24,17 +24,17 @@ import { dialErrorText } from "./dial-error-text.ts";
 export interface UpstreamOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** As clients write them. */
+  /** The cluster's endpoints, in any form that clients accept. */
   readonly endpoints: readonly string[];
   readonly tls: PoolOptions["tls"];
   readonly machine?: PoolOptions["machine"];
   readonly keepalive: PoolOptions["keepalive"];
-  /** Largest request and reply in bytes. */
+  /** The maximum request size in bytes. `receiveBytesMax` is the maximum response size. */
   readonly sendBytesMax: number;
   readonly receiveBytesMax: number;
-  /** Takes the members' client URLs as endpoints every so often; 0: never. */
+  /** The interval at which the endpoints are replaced by the members' client URLs. 0 means never. */
   readonly syncIntervalMs: number;
-  /** Hears of the endpoints that a sync has taken. */
+  /** Called with the new endpoints when a sync has changed them. */
   readonly onEndpoints?: (endpoints: readonly string[]) => void;
 }
 
@@ -46,7 +46,7 @@ export class Upstream {
   readonly #tlsGiven: boolean;
   readonly #sync: Timer | undefined;
 
-  /** Throws TypeError for text that is no endpoint. */
+  /** Throws TypeError for an invalid endpoint. */
   constructor(options: UpstreamOptions) {
     this.clock = options.clock;
     this.#logger = options.logger;
@@ -82,7 +82,7 @@ export class Upstream {
     return this.#pool.endpoints.map(({ text }) => text);
   }
 
-  /** One request, one reply. `request` must stay as it is. Rejects with GrpcError. */
+  /** Makes a unary call with an encoded request, which must not be modified during the call. Rejects with GrpcError. */
   async unary(path: string, request: Uint8Array, scope: CallScope): Promise<Uint8Array> {
     const { length } = request;
     if (length > this.#sendBytesMax)
@@ -101,16 +101,16 @@ export class Upstream {
     }
   }
 
-  /** Whether a call that failed so is made again. Attempts count from 1. */
+  /** True if a call that failed with this error should be retried on the next endpoint. Attempts count from 1. */
   goesToNext(path: string, error: GrpcError, attempt: number, scope: CallScope): boolean {
     const { length } = this.#pool.endpoints;
     if (attempt > length || scope.cancelled) return false;
-    // DIVERGES from etcd, where a member that stops or is cut off fails its share of the reads (ADR 0040).
+    // DIVERGES from etcd, where a member that is stopping or partitioned fails its share of the reads (ADR 0040).
     if (path === KVService.range.path && error.code === GrpcCode.Unavailable && attempt < length) return true;
     return error.unprocessed || this.hasOtherFor(errorOfText(error.details));
   }
 
-  /** As {@link unary}, with messages. */
+  /** Like {@link unary}, but encodes the request and decodes the response. */
   async call<Q extends object, R extends object>(
     method: MethodInfo<Q, R>,
     request: Q | Init<Q>,
@@ -119,12 +119,12 @@ export class Upstream {
     return method.response.decode(await this.unary(method.path, method.request.encode(request), scope));
   }
 
-  /** As of a pool. */
+  /** See {@link ConnectionPool.hasOtherFor}. */
   hasOtherFor(error: EtcdError): boolean {
     return this.#pool.hasOtherFor(error);
   }
 
-  /** Opens a stream. Rejects with GrpcError when no endpoint can be reached or the client has gone. */
+  /** Opens a stream. Rejects with GrpcError if no endpoint is reachable or the client's call was canceled. */
   async open(
     path: string,
     listener: CallListener,
@@ -136,7 +136,7 @@ export class Upstream {
     return channel.open(path, listener, { metadata, timeoutMs: scope.timeLeftMs(this.clock) });
   }
 
-  /** A connection that is up; the scope's last one only when no other is. */
+  /** Returns a connection that is up. The scope's last connection is reused only if no other is up. */
   #channel(scope: CallScope): Promise<GrpcChannel> {
     const ready = scope.cancelled ? undefined : this.#pool.readyAfter(scope.lastChannel);
     if (ready !== undefined) return Promise.resolve(ready);
@@ -196,12 +196,12 @@ function unaryOn(
   });
 }
 
-/** A failure that arose here. */
+/** Creates an error that originates in the proxy rather than in the cluster. */
 export function localError(code: GrpcCode, message: string): GrpcError {
   return new GrpcError({ code, message, trailers: [], unprocessed: false });
 }
 
-/** As grpc-go words it. */
+/** Converts a dial failure to an error with grpc-go's wording. */
 function connectionError(error: EtcdError): GrpcError {
   const { cause } = error;
   const system = cause instanceof Error ? cause.cause : undefined;
@@ -215,7 +215,7 @@ function connectionError(error: EtcdError): GrpcError {
   return localError(GrpcCode.Unavailable, `connection error: desc = "transport: Error while dialing: ${why}"`);
 }
 
-/** What a client is told of a failure: the server's own status. */
+/** Returns the status to send to the client for an error. A status from the server is passed on unchanged. */
 export function statusOf(error: unknown): { readonly code: GrpcCode; readonly message: string } {
   if (error instanceof GrpcError) return { code: error.code, message: error.details };
   const { code, message } = error as { readonly code?: unknown; readonly message: string };

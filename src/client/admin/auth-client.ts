@@ -8,14 +8,14 @@ import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import { KeyPrefix, type KeySelector } from "../kv/key-range.ts";
 
-/** What a permission allows. */
+/** The operations that a permission allows. */
 export type Access = "read" | "write" | "readwrite";
 
-/** What a role may do with which keys. */
+/** A role's access to a key or a range of keys. */
 export interface Permission {
   readonly access: Access;
   readonly keyBytes: Uint8Array;
-  /** Empty for one key, a zero byte for no end. */
+  /** The exclusive end of the range. Empty means a single key, and a zero byte means no upper bound. */
   readonly rangeEndBytes: Uint8Array;
 }
 
@@ -26,7 +26,7 @@ const TYPES: Readonly<Record<Access, PermissionType>> = {
 };
 const ALL_KEYS = new KeyPrefix(EMPTY_BYTES);
 
-/** Users, roles, their permissions, and whether they are asked for: `client.auth`. */
+/** Manages users, roles and permissions, and turns authentication on and off: `client.auth`. */
 export class AuthClient {
   readonly #caller: Caller;
 
@@ -38,34 +38,37 @@ export class AuthClient {
     this.#caller = caller;
   }
 
-  /** Whether authentication is on, and the revision of users and roles. */
+  /** Returns whether authentication is enabled, and the auth revision, which grows when users or roles change. */
   status(options: CallOptions = {}): Promise<AuthStatusResponse> {
     return this.#caller.unary(AuthService.authStatus, {}, "read", options);
   }
 
-  /** Needs a user `root` with the role `root`. */
+  /** Enables authentication. A user `root` with the role `root` must exist. */
   enable(options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.authEnable, {}, options);
   }
 
-  /** From now on nobody is asked who they are. */
+  /** Disables authentication. */
   disable(options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.authDisable, {}, options);
   }
 
-  /** Without a password the user can only come with a certificate. */
+  /** Creates a user. A user without a password can authenticate only with a client certificate. */
   async addUser(name: string, password?: string, options: CallOptions = {}): Promise<void> {
     if (password !== undefined) checkedText("password", password);
     const request = { name, password: password ?? "", options: { noPassword: password === undefined } };
     await this.#write(AuthService.userAdd, request, options);
   }
 
-  /** Rejects with kind UserNotFound; `root` cannot be deleted while authentication is on. */
+  /**
+   * Deletes a user. Rejects with kind `UserNotFound` if there is none. `root` cannot be deleted while authentication is
+   * enabled.
+   */
   deleteUser(name: string, options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.userDelete, { name }, options);
   }
 
-  /** Tokens that the user has end with the old password. */
+  /** Changes a user's password, which invalidates the user's existing tokens. */
   async changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
     checkedText("password", password);
     await this.#write(AuthService.userChangePassword, { name, password }, options);
@@ -81,22 +84,22 @@ export class AuthClient {
     return (await this.#caller.unary(AuthService.userGet, { name }, "read", options)).roles;
   }
 
-  /** Gives a role to a user. */
+  /** Grants a role to a user. */
   grantRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.userGrantRole, { user, role }, options);
   }
 
-  /** Takes a role from a user. */
+  /** Revokes a role from a user. */
   revokeRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.userRevokeRole, { name: user, role }, options);
   }
 
-  /** A role without permissions. */
+  /** Creates a role with no permissions. */
   addRole(name: string, options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.roleAdd, { name }, options);
   }
 
-  /** Deletes a role and takes it from all users. */
+  /** Deletes a role and revokes it from all users. */
   deleteRole(role: string, options: CallOptions = {}): Promise<void> {
     return this.#write(AuthService.roleDelete, { role }, options);
   }
@@ -106,7 +109,7 @@ export class AuthClient {
     return (await this.#caller.unary(AuthService.roleList, {}, "read", options)).roles;
   }
 
-  /** What a role may do, and with which keys. */
+  /** Returns the permissions of a role. */
   async permissionsOfRole(role: string, options: CallOptions = {}): Promise<readonly Permission[]> {
     const { perm } = await this.#caller.unary(AuthService.roleGet, { role }, "read", options);
     return perm.map(permissionOf);
@@ -118,7 +121,7 @@ export class AuthClient {
     await this.#write(AuthService.roleGrantPermission, { name: role, perm }, options);
   }
 
-  /** Takes back what was granted for exactly this range. */
+  /** Revokes the permission that a role was granted for exactly this key range. */
   async revokePermission(role: string, keys: KeySelector, options: CallOptions = {}): Promise<void> {
     await this.#write(AuthService.roleRevokePermission, { role, ...ALL_KEYS.range(keys) }, options);
   }

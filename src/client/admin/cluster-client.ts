@@ -25,20 +25,20 @@ export class ClusterClient {
     this.#caller = caller;
   }
 
-  /** `linearizable: false` answers from the member's own data. */
+  /** Lists the members. With `linearizable: false`, the member that gets the call responds from its local state. */
   async members(
     options: CallOptions & { readonly linearizable?: boolean | undefined } = {},
   ): Promise<readonly Member[]> {
     return (await this.list(options)).members;
   }
 
-  /** Members with the header of the answer. */
+  /** Lists the members, and also returns the response header. */
   list(options: CallOptions & { readonly linearizable?: boolean | undefined } = {}): Promise<MemberListResponse> {
     const request = { linearizable: options.linearizable ?? true };
     return this.#caller.unary(ClusterService.memberList, request, "read", options);
   }
 
-  /** Adds a member that has yet to start, as a voter unless `isLearner` says otherwise. */
+  /** Adds a member that has not started yet. It is a voter unless `isLearner` is true. */
   add(
     peerURLs: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean | undefined } = {},
@@ -46,17 +46,17 @@ export class ClusterClient {
     return this.#caller.unary(ClusterService.memberAdd, { peerURLs, isLearner: options.isLearner }, "write", options);
   }
 
-  /** Removes a member; it stops by itself. */
+  /** Removes a member from the cluster. The removed member stops by itself. */
   remove(id: bigint, options: CallOptions = {}): Promise<MemberRemoveResponse> {
     return this.#caller.unary(ClusterService.memberRemove, { id }, "write", options);
   }
 
-  /** Gives a member other peer URLs. */
+  /** Replaces a member's peer URLs. */
   update(id: bigint, peerURLs: readonly string[], options: CallOptions = {}): Promise<MemberUpdateResponse> {
     return this.#caller.unary(ClusterService.memberUpdate, { id, peerURLs }, "write", options);
   }
 
-  /** Makes a learner a voter. */
+  /** Promotes a learner to a voting member. */
   promote(id: bigint, options: CallOptions = {}): Promise<MemberPromoteResponse> {
     return this.#caller.unary(ClusterService.memberPromote, { id }, "write", options);
   }

@@ -1,4 +1,7 @@
-/** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
+/**
+ * Member maintenance: status, hash, snapshot, defragmentation, alarms, leader transfer, downgrade (clientv3
+ * Maintenance).
+ */
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
@@ -36,14 +39,14 @@ export { AlarmType } from "../../proto/generated/rpc.ts";
 const SIZE_TIMEOUT_MS = 1000;
 
 /**
- * Most of these are about one member: `endpoint` says which, as it stands in the client's endpoints; absent: the next
- * in turn.
+ * Options for a call that concerns one member. `endpoint` selects the member and must be spelled as in the client's
+ * endpoints. Without it, the call goes to the next endpoint in round-robin order.
  */
 export interface MemberOptions extends CallOptions {
   readonly endpoint?: string | undefined;
 }
 
-/** What is done to members rather than with keys: `client.maintenance`. */
+/** Maintenance operations on members and the cluster: `client.maintenance`. */
 export class MaintenanceClient {
   readonly #caller: Caller;
 
@@ -55,13 +58,14 @@ export class MaintenanceClient {
     this.#caller = caller;
   }
 
-  /** Version, database sizes in bytes, leader and position in the log of one member. */
+  /** Returns one member's version, database sizes in bytes, leader and Raft log indexes. */
   async status(options: MemberOptions = {}): Promise<StatusResponse> {
     return await this.#caller.unary(MaintenanceService.status, {}, "read", options, this.#pin(options));
   }
 
   /**
-   * An etcd-ts member's metrics of its resources, with the names that `/metrics` hides. Needs the root role.
+   * Returns an etcd-ts member's resource metrics, including the resource names that `/metrics` hides. Needs the root
+   * role.
    * @internal
    */
   async resourceMetrics(options: MemberOptions = {}): Promise<string> {
@@ -69,7 +73,8 @@ export class MaintenanceClient {
   }
 
   /**
-   * Null for an etcd-ts member without --follow. etcd and earlier releases reject with Unimplemented.
+   * Returns the status of a standby member, or null for an etcd-ts member without --follow. etcd and earlier etcd-ts
+   * releases reject with Unimplemented.
    * @internal
    */
   async followStatus(options: MemberOptions = {}): Promise<FollowStatus | null> {
@@ -91,7 +96,7 @@ export class MaintenanceClient {
     await this.#caller.unary(FOLLOW_RESET, {}, "write", options, this.#pin(options));
   }
 
-  /** `revision` 0 or absent: the newest. */
+  /** Returns the hash of a member's key-value history up to `revision`. 0 or absent means the latest revision. */
   async hashKv(options: MemberOptions & { readonly revision?: number | undefined } = {}): Promise<HashKVResponse> {
     return await this.#caller.unary(
       MaintenanceService.hashKV,
@@ -102,18 +107,21 @@ export class MaintenanceClient {
     );
   }
 
-  /** Gives the space of deleted pages back to the file system. Name an endpoint: it is done member by member. */
+  /**
+   * Defragments one member's database, which returns its free pages to the file system. Set `endpoint` to select the
+   * member.
+   */
   async defragment(options: MemberOptions = {}): Promise<DefragmentResponse> {
     return await this.#caller.unary(MaintenanceService.defragment, {}, "write", options, this.#pin(options));
   }
 
   /**
-   * The member's database in pieces, as `etcdctl snapshot save` writes it: the last 32 bytes are the SHA-256 of what is
-   * before.
+   * Streams a member's database in chunks, in the format of `etcdctl snapshot save`: the last 32 bytes are the SHA-256
+   * of the bytes before them.
    *
-   * An open snapshot holds up the member's defragmentation, and with it its writes. So without `timeoutMs`, it fails
-   * with kind `CallTimeout` when nothing is read for a minute, or after ten minutes plus the time that it takes at 20
-   * kB/s.
+   * An open snapshot blocks the member's defragmentation, which in turn blocks its writes. So without `timeoutMs`, the
+   * stream fails with kind `CallTimeout` if nothing is read for a minute, or after ten minutes plus the transfer time
+   * at 20 kB/s.
    */
   async *snapshot(options: MemberOptions = {}): AsyncGenerator<Uint8Array, void, void> {
     const pin = this.#pin(options);
@@ -123,38 +131,42 @@ export class MaintenanceClient {
   }
 
   /**
-   * The connection to an endpoint, for a call that the client does not make itself.
+   * Returns the connection to an endpoint, for callers that make their own gRPC calls.
    * @internal
    */
   async channel(endpoint: string): Promise<GrpcChannel> {
-    // Renews an expired token, which the status of etcd 3.5 does not check. The caller's own call reports a refusal.
+    // This read renews an expired token. A Status call would not, because etcd 3.5 does not check the token there.
+    // Errors are ignored, since the caller's own call will report them.
     const request = { key: Uint8Array.of(0), countOnly: true, serializable: true };
     await this.#caller.unary(KVService.range, request, "read", {}, this.#pin({ endpoint })).catch(() => undefined);
     return await this.#caller.pool.channelTo(endpoint);
   }
 
   /**
-   * Drops the connection to an endpoint, with all that is on its way. The next call dials again.
+   * Closes the connection to an endpoint and drops all data in flight. The next call reconnects.
    * @internal
    */
   async disconnect(endpoint: string): Promise<void> {
     (await this.#caller.pool.channelTo(endpoint)).close();
   }
 
-  /** If the status fails, the snapshot reports why, or works without it. */
+  /**
+   * Derives the snapshot's timeout from the database size. A failed Status call is ignored: the snapshot call either
+   * reports the same problem or succeeds anyway.
+   */
   async #snapshotLimits(options: MemberOptions): Promise<ReplyOptions["limits"]> {
     const timeoutMs = Math.min(SIZE_TIMEOUT_MS, this.#caller.timeoutMs || SIZE_TIMEOUT_MS);
     const status = await this.status({ ...options, timeoutMs }).catch(() => undefined);
     return { timeoutMs: onlyAttemptTimeoutMs(status?.dbSize), stallMs: RECEIVER_STALL_MS };
   }
 
-  /** The alarms that are raised. */
+  /** Lists the active alarms. */
   async alarms(options: CallOptions = {}): Promise<readonly AlarmMember[]> {
     const request = { action: AlarmAction.GET, memberID: 0n, alarm: AlarmType.NONE };
     return (await this.#caller.unary(MaintenanceService.alarm, request, "read", options)).alarms;
   }
 
-  /** Clears one alarm, or all of them. */
+  /** Clears the given alarm, or all alarms if none is given. Returns the cleared alarms. */
   async disarm(alarm?: AlarmMember, options: CallOptions = {}): Promise<readonly AlarmMember[]> {
     if (alarm !== undefined) checkedId("alarm.memberID", alarm.memberID);
     const targets = alarm === undefined ? await this.alarms(options) : [alarm];
@@ -166,12 +178,15 @@ export class MaintenanceClient {
     return cleared;
   }
 
-  /** Asks the leader (which must answer at `endpoint`) to hand over to another member. */
+  /** Transfers leadership to another member. `endpoint` must be the current leader. */
   async moveLeader(targetID: bigint, options: MemberOptions = {}): Promise<MoveLeaderResponse> {
     return await this.#caller.unary(MaintenanceService.moveLeader, { targetID }, "write", options, this.#pin(options));
   }
 
-  /** `version` such as "3.6.0"; not needed to cancel. */
+  /**
+   * Validates, enables or cancels a cluster downgrade. `version` is the target, such as "3.6.0", and is not needed for
+   * "cancel".
+   */
   async downgrade(
     action: "validate" | "enable" | "cancel",
     version: string,
@@ -191,7 +206,8 @@ export class MaintenanceClient {
   }
 
   #pin(options: MemberOptions): Pin | undefined {
-    // As clientv3 takes it. The call would go to whichever member is next.
+    // clientv3 takes the endpoint as a string. Here a string would be ignored, and the call would go to an arbitrary
+    // member.
     if (typeof options === "string") throw new TypeError("a member is named by { endpoint }, not by text alone");
     const { endpoint } = options;
     return endpoint === undefined ? undefined : () => this.#caller.pool.channelTo(endpoint);

@@ -1,6 +1,6 @@
 /**
- * Elections: who is at the head of the line leads, and tells something with the value of its key (clientv3
- * concurrency.Election).
+ * Leader election (clientv3 concurrency.Election). The candidate at the head of the queue is the leader, and publishes
+ * a value through its key.
  */
 import { equalBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -16,12 +16,12 @@ import { Queue, type QueueKey } from "./queue.ts";
 import { QueueLease } from "./queue-lease.ts";
 
 export interface CampaignOptions extends CallOptions {
-  /** Of a lease of its own, in seconds; default 60. */
+  /** TTL in seconds of the lease that is granted if `lease` is absent. Default 60. */
   readonly ttlSeconds?: number | undefined;
   readonly lease?: Lease | undefined;
 }
 
-/** An election by name: `client.election(name)`. */
+/** A named leader election: `client.election(name)`. */
 export class Election {
   readonly #queue: Queue;
 
@@ -33,7 +33,10 @@ export class Election {
     this.#queue = new Queue(space, name);
   }
 
-  /** Resolves when elected. Rejects with Aborted, CallTimeout or LeaseLost. */
+  /**
+   * Campaigns with the given value, and resolves when this candidate is elected. Rejects with kind `Aborted`,
+   * `CallTimeout` or `LeaseLost`.
+   */
   campaign(value: Bytes, options: CampaignOptions = {}): Promise<Leadership> {
     return withTimeout(options, (signal) => this.#campaign(kept(value), { ...options, signal }));
   }
@@ -44,7 +47,7 @@ export class Election {
     try {
       const key = await queueLease.join(value, signal);
       const leadership = new Leadership(this.#queue.space, key, queueLease);
-      // The lease was a candidate before, with another value.
+      // An earlier campaign with the same lease left its key, with a different value.
       if (!equalBytes(key.valueBytes, toBytes(value))) await leadership.proclaim(value, { signal });
       await queueLease.hold(key, false, signal);
       return leadership;
@@ -54,7 +57,7 @@ export class Election {
     }
   }
 
-  /** The leader's key with its value; undefined when there is none. */
+  /** Returns the leader's key and value, or undefined if there is no leader. */
   async leader(options: CallOptions = {}): Promise<KeyValue | undefined> {
     const { space, prefix } = this.#queue;
     const found = await space.range({ prefix }, { ...options, ...FIRST });
@@ -62,8 +65,8 @@ export class Election {
   }
 
   /**
-   * The leader's key now, and each time that another leads or says something else. Rejects with kind Aborted when the
-   * signal fires.
+   * Yields the current leader's key, and again whenever the leader or its value changes. Rejects with kind `Aborted`
+   * when the signal fires.
    */
   async *observe(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyValue, void, void> {
     const { space, prefix } = this.#queue;
@@ -73,7 +76,7 @@ export class Election {
       const { kvs, header } = await space.range({ prefix }, { ...FIRST, signal });
       const leader = kvs[0];
       if (leader !== undefined) yield leader;
-      // Without a leader anything under the prefix is news, with one only its own key.
+      // With no leader, watch the whole prefix for a candidate. Otherwise only the leader's key matters.
       const watched = leader === undefined ? { prefix } : leader.keyBytes;
       const watcher = space.watch(watched, { ...watcherOptions, startRevision: header.revision + 1 });
       try {
@@ -92,18 +95,18 @@ export class Election {
 
 const FIRST = { limit: 1, sort: { by: "createRevision", order: "ascend" } } as const;
 
-/** What an elected candidate holds. */
+/** The handle of an elected leader, returned by `Election.campaign()`. */
 export class Leadership {
   readonly keyBytes: Uint8Array;
-  /** Greater than that of every leader before. */
+  /** The create revision of the leader's key. It is greater than that of every earlier leader. */
   readonly revision: number;
   readonly lease: Lease;
   readonly #space: KeyAccess;
   readonly #key: QueueKey;
   readonly #queueLease: QueueLease;
-  /** Of its key, as far as is known here. */
+  /** The last known mod revision of the leader's key. */
   #modRevision: number;
-  /** Resolves when the proclamations that were asked for have ended. */
+  /** Resolves when all `proclaim()` calls so far have settled. */
   #proclaimed: Promise<void>;
 
   /** @internal */
@@ -119,16 +122,16 @@ export class Leadership {
   }
 
   /**
-   * Aborts when the leader resigns, when its lease ends, and when the time of that passes without a renewal: then the
-   * leadership is given up.
+   * Aborts when the leader resigns, when its lease is lost, or when the lease's TTL passes without a renewal. In the
+   * last case the client also gives up the leadership.
    */
   get signal(): AbortSignal {
     return this.#queueLease.signal;
   }
 
   /**
-   * Says something else without another election, in the order of the calls. Rejects with LeaseLost when this one does
-   * not lead any more.
+   * Changes the leader's value without a new election. Calls take effect in order. Rejects with kind `LeaseLost` if
+   * this candidate is no longer the leader.
    */
   async proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
     const said = kept(value);
@@ -141,12 +144,14 @@ export class Leadership {
     await writing;
   }
 
-  /** Each request holds for one state of the key: one that got no answer may arrive after the next proclamation. */
+  /**
+   * Writes the value on condition of the key's mod revision, because a request that got no response could otherwise
+   * arrive late and overwrite a newer value.
+   */
   async #write(value: Bytes, options: CallOptions): Promise<void> {
     const { keyBytes, lease, revision } = this;
     for (;;) {
-      // The key may outlive the leadership: on a lease that is not renewed any more, or for another call with the same
-      // lease.
+      // The key can outlive the leadership, if its lease is no longer renewed or another campaign shares the lease.
       this.signal.throwIfAborted();
       const transaction = this.#space
         .txn()
@@ -165,7 +170,9 @@ export class Leadership {
     }
   }
 
-  /** Lets the next candidate lead. May be called more than once, also after a call that was rejected. */
+  /**
+   * Gives up the leadership, so that the next candidate is elected. Safe to call again, including after a failed call.
+   */
   async resign(): Promise<void> {
     await this.#queueLease.leave(this.#key);
   }

@@ -1,7 +1,7 @@
 /**
- * Locks that end with their holder: the key is on a lease, and `signal` aborts when that is gone, or may be. `revision`
- * grows from one holder to the next: pass it on to what the lock protects, so that it can refuse the one who lost the
- * lock and has not noticed yet.
+ * Distributed locks that are released when their holder dies. The lock's key is attached to a lease, and `signal`
+ * aborts when the lease is lost or may be lost. `revision` grows from one holder to the next. Pass it to the protected
+ * resource as a fencing token, so that the resource can reject a holder that has lost the lock without noticing.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
@@ -13,21 +13,27 @@ import type { Lease } from "../lease/lease.ts";
 import { Queue, type QueueKey } from "./queue.ts";
 import { QueueLease } from "./queue-lease.ts";
 
-/** How a lock is waited for and kept. */
+/** Options for acquiring a lock. */
 export interface LockOptions extends CallOptions {
-  /** Of a lease of its own, in seconds; default 60. How long the lock outlives a holder that died. */
+  /**
+   * TTL in seconds of the lease that is granted if `lease` is absent. Default 60. A lock outlives a crashed holder by
+   * up to this long.
+   */
   readonly ttlSeconds?: number | undefined;
-  /** A lease of the caller instead; it stays when the lock is released. */
+  /** An existing lease to attach the lock to. Releasing the lock does not revoke it. */
   readonly lease?: Lease | undefined;
-  /** False: rejects with kind `Locked` when somebody else has it. Default true. */
+  /** If false, the call rejects with kind `Locked` when the lock is already held, instead of waiting. Default true. */
   readonly wait?: boolean | undefined;
 }
 
-/** A lock that is held: `await client.lock(name)`. */
+/** An acquired lock: `await client.lock(name)`. */
 export class Lock {
-  /** Of the key that stands for the holder. */
+  /** The key that represents this holder. */
   readonly keyBytes: Uint8Array;
-  /** Greater than that of every holder before. */
+  /**
+   * The create revision of the holder's key. It is greater than that of every earlier holder, so it can serve as a
+   * fencing token.
+   */
   readonly revision: number;
   readonly lease: Lease;
   readonly #key: QueueKey;
@@ -64,19 +70,19 @@ export class Lock {
   }
 
   /**
-   * Aborts when the lock is released, when its lease ends, and when the time of that passes without a renewal: then the
-   * lock is given up.
+   * Aborts when the lock is released, when its lease is lost, or when the lease's TTL passes without a renewal. In the
+   * last case the client also releases the lock.
    */
   get signal(): AbortSignal {
     return this.#queueLease.signal;
   }
 
-  /** By the last renewal of the lease it certainly is held. */
+  /** True if the lock is certainly still held, judging by the last renewal of its lease. */
   get isHeld(): boolean {
     return !this.signal.aborted && this.lease.isCertain;
   }
 
-  /** Gives it to whoever waits next. May be called more than once, also after a call that was rejected. */
+  /** Releases the lock to the next waiter. Safe to call again, including after a failed call. */
   async release(): Promise<void> {
     await this.#queueLease.leave(this.#key);
   }

@@ -1,6 +1,9 @@
 /**
- * The lease that a place in the queue of a lock or an election stands on: one of its own, revoked together with the
- * place, or the caller's, which stays.
+ * Ties one lock() or campaign() call to its lease and to its "place": the lease's key in the queue (see queue.ts).
+ * Calls that use the same lease in the same queue share one place.
+ *
+ * The lease is either owned (granted for this call, and revoked to give up the place) or supplied by the caller (it
+ * stays alive, and only the key is deleted).
  */
 import { setMaxListeners } from "node:events";
 import { latin1 } from "../../base/bytes.ts";
@@ -13,19 +16,22 @@ import type { LeftKey, Queue, QueueKey } from "./queue.ts";
 
 const TTL_SECONDS = 60;
 const ABANDON_TIMEOUT_MS = 2000;
-/** How late a request without an answer is expected to take effect. */
+/** The longest time after which a request that got no response is still expected to take effect. */
 const LATE_MS_MAX = 60_000;
 
 export class QueueLease {
   readonly lease: Lease;
   readonly #queue: Queue;
   readonly #isOwn: boolean;
-  /** Among the places of the lease. */
+  /** The name of this call's entry in `lease.places`. */
   readonly #placeName: string;
   readonly #held: AbortController;
-  /** While this call is counted there. */
+  /** The place in which this call is counted, or undefined if it is counted in none. */
   #place: Place | undefined;
-  /** A lease of its own has ended here once it is to be revoked, also when the cluster has yet to hear of that. */
+  /**
+   * True once revoking an owned lease has started. The lease then counts as ended locally, although the cluster may
+   * still have it.
+   */
   #isRevoking: boolean;
   #hasLeft: boolean;
 
@@ -35,19 +41,19 @@ export class QueueLease {
     this.#isOwn = isOwn;
     this.#placeName = latin1(queue.space.wholeKey(queue.keyOf(lease)));
     this.#held = new AbortController();
-    // As many calls as there are may stand on one lock: Node would warn of a leak from the eleventh on.
+    // Any number of calls may listen on one lock's signal, and Node would warn of a leak above ten listeners.
     setMaxListeners(0, this.#held.signal);
     this.#place = undefined;
     this.#isRevoking = false;
     this.#hasLeft = false;
   }
 
-  /** Aborts when the head of the line is given up, lost, or may be lost. */
+  /** Aborts when the lock or leadership is released, lost, or possibly lost. */
   get signal(): AbortSignal {
     return this.#held.signal;
   }
 
-  /** The caller's lease, or a new one. */
+  /** Uses the caller's lease, or grants a new one. */
   static async take(
     queue: Queue,
     options: {
@@ -58,19 +64,20 @@ export class QueueLease {
   ): Promise<QueueLease> {
     const { lease, signal } = options;
     if (lease !== undefined) return new QueueLease(queue, lease, false);
-    // A lease whose grant was not heard of ends by itself.
+    // Retrying is safe: if the response to a grant is lost, that lease expires by itself.
     const grant = (): Promise<Lease> => queue.space.lease(options.ttlSeconds ?? TTL_SECONDS, { signal });
     return new QueueLease(queue, await repeated(queue.space, grant, signal), true);
   }
 
   /**
-   * Stands in line. A transaction that is broken off may take effect all the same, and its place would hold up
-   * everybody behind it for as long as the caller's lease lives: {@link abandon} takes it back.
+   * Joins the queue. An interrupted transaction may still create the key, which would block all later waiters for as
+   * long as the caller's lease lives. {@link abandon} deletes such a key.
    */
   async join(value: Bytes, signal: AbortSignal | undefined): Promise<QueueKey> {
     const { lease } = this;
     const isGivenUp = (): boolean => signal?.aborted === true;
-    // Before the request: another call that gives up meanwhile would delete the key that this one finds.
+    // Count this call before sending the request. Otherwise another call on the same lease could give up meanwhile and
+    // delete the key that this call finds.
     const place = this.#enter();
     if (lease.leaving !== undefined) await settledOrAborted(lease.leaving, signal);
     if (isGivenUp()) throw abortedError(signal!);
@@ -93,26 +100,30 @@ export class QueueLease {
   }
 
   /**
-   * A request to join may arrive when the place has been given up, and make it again. No condition prevents that: a key
-   * that was deleted looks like one that never was.
+   * Deletes a key that a delayed join request recreated after the place was given up. No transaction condition can
+   * prevent that, because a deleted key looks like one that never existed.
    */
   #removeStray(): void {
     if (this.lease.places.has(this.#placeName)) return;
     void this.#announced(this.#leaveAtLast({ keyBytes: this.#queue.keyOf(this.lease) }));
   }
 
-  /** Waits for the head of the line, unless it is known to be there, and holds it from then on. */
+  /**
+   * Waits until the key is at the head of the queue, unless `isHead` says it already is. Then registers for the loss of
+   * the lease.
+   */
   async hold(key: QueueKey, isHead: boolean, signal: AbortSignal | undefined): Promise<void> {
     const { lease } = this;
     if (!isHead || !lease.isCertain) await this.#queue.waitForHead(key, lease, signal);
-    // It may have ended since, and would not say so again.
+    // The lease may have ended during the wait, and it notifies its holders only once.
     if (lease.isEnded) this.#lose();
     else lease.holders.add(this.#lose);
   }
 
   /**
-   * As in clientv3, a lease whose time has passed without a renewal counts as lost. The cluster may still have it, and
-   * a holder who was told of the loss will not give the place up: that is done here.
+   * Called when the lease ends, or when its TTL passes without a renewal, which counts as lost, as in clientv3. In the
+   * second case the cluster may still have the lease, and a holder that was told of the loss will not release the lock,
+   * so this gives up the place.
    */
   readonly #lose = (): void => {
     const { lease } = this;
@@ -129,14 +140,14 @@ export class QueueLease {
   }
 
   /**
-   * Gives the place up, unless another call stands there with the same lease: whoever waits next moves up. May be
-   * called more than once, also after it has failed.
+   * Gives up the place so that the next waiter moves up, unless another call with the same lease still uses it. Safe to
+   * call again, including after a failure.
    */
   async leave(key: QueueKey): Promise<void> {
     this.#endHolding(lostError("the place in the queue was given up"));
     const isGone = this.lease.isEnded && !this.lease.isReleased && !this.#isRevoking;
     if (this.#hasLeft || isGone) return;
-    // After a failure others may have come to the place since.
+    // If an earlier leave() failed, other calls may have joined the place since, so enter it again.
     (this.#place ?? this.#enter()).key ??= key;
     const last = this.#exit();
     this.#isRevoking = this.#isOwn;
@@ -147,8 +158,9 @@ export class QueueLease {
   }
 
   /**
-   * The caller hears of a failure, but the place goes all the same. The request that failed may yet arrive: a call that
-   * joined with the lease meanwhile would hold the lock by the very key that it deletes.
+   * Deletes the key. A failure is reported to the caller, and the deletion is retried in the background. The failed
+   * request may still arrive, so a new join with this lease must wait, or it would hold the lock through the key that
+   * is about to be deleted.
    */
   #leaveOrGoOn(key: LeftKey): Promise<void> {
     const leaving = this.#queue.leave(key);
@@ -160,9 +172,9 @@ export class QueueLease {
   }
 
   /**
-   * Leaves nothing behind after a failure; should that fail too, the lease ends by itself. A place on the caller's
-   * lease is given up by the last call that stands there, for as long as it takes, but the caller does not wait for
-   * that.
+   * Cleans up after a failed call. If the cleanup fails too, the lease is released and expires by itself. With a
+   * caller's lease, the last call at the place keeps trying to delete the key, but the caller waits for that only
+   * briefly.
    */
   async abandon(): Promise<void> {
     const { lease } = this;
@@ -176,8 +188,8 @@ export class QueueLease {
   }
 
   /**
-   * Who joins with the lease waits for this, however it ends, and for the places in other queues that go at the same
-   * time.
+   * Adds a key deletion to `lease.leaving`. New joins with this lease wait until it has settled, along with concurrent
+   * deletions in other queues.
    */
   #announced(leaving: Promise<void>): Promise<void> {
     const others = this.lease.leaving;
@@ -185,7 +197,7 @@ export class QueueLease {
     return leaving;
   }
 
-  /** Counts this call among those at the lease's place. */
+  /** Counts this call as a user of the lease's place in the queue. */
   #enter(): Place {
     const place = this.lease.places.get(this.#placeName) ?? { calls: new Map(), key: undefined };
     this.lease.places.set(this.#placeName, place);
@@ -195,7 +207,8 @@ export class QueueLease {
   }
 
   /**
-   * Calls whose key somebody has deleted count no more: they may never leave, and would keep the new key in its place.
+   * Records the key that this call found. Drops calls whose older key was deleted externally: they may never leave, and
+   * would keep the new key from being deleted.
    */
   #stand(place: Place, key: QueueKey): void {
     for (const [call, revision = key.revision] of place.calls) if (revision < key.revision) place.calls.delete(call);
@@ -203,22 +216,25 @@ export class QueueLease {
     place.key = key;
   }
 
-  /** Counts it no more. The last call gets the key that is to be deleted. */
+  /** Removes this call from the place. If it was the last one, returns the key to delete. */
   #exit(): LeftKey | undefined {
     const place = this.#place;
     this.#place = undefined;
     if (place === undefined || !place.calls.delete(this) || place.calls.size > 0) return undefined;
     this.lease.places.delete(this.#placeName);
-    // The call that found it may know it by its name in another namespace.
+    // Recompute the key's name, because the call that recorded the key may use a different namespace.
     return place.key === undefined ? undefined : { ...place.key, keyBytes: this.#queue.keyOf(this.lease) };
   }
 
-  /** Outlasts a server that is away for longer than the client's timeout: the caller's lease does too. */
+  /**
+   * Deletes the key, retrying beyond the client's timeout, because the caller's lease also survives a longer server
+   * outage.
+   */
   async #leaveAtLast(key: LeftKey): Promise<void> {
     const { lease } = this;
     for (let attempt = 1; ; attempt++) {
       try {
-        // The keys of a lease that was released are still there.
+        // The signal of a released lease has aborted, but its keys still exist and must be deleted.
         await this.#queue.leave(key, lease.isReleased ? undefined : lease.signal);
         return;
       } catch (error) {
@@ -242,19 +258,19 @@ function lostError(message: string): EtcdError {
   return new EtcdError("LeaseLost", GrpcCode.FailedPrecondition, message);
 }
 
-/** Nobody has said whether it was done. */
+/** True for Unavailable and DeadlineExceeded, which leave the outcome of the request unknown. */
 function isAway(error: unknown): error is EtcdError {
   return (
     error instanceof EtcdError && (error.code === GrpcCode.Unavailable || error.code === GrpcCode.DeadlineExceeded)
   );
 }
 
-/** It may take effect yet. */
+/** True if the failed request may still take effect. */
 function isUnanswered(error: unknown): boolean {
   return error instanceof EtcdError && (error.kind === "Aborted" || isAway(error)) && !error.unprocessed;
 }
 
-/** It was not done, but may be in a moment. */
+/** True if the server did not execute the request, but a retry may succeed soon. */
 function isBusy(error: unknown): boolean {
   return error instanceof EtcdError && (error.kind === "RequestTooManyRequests" || error.kind === "ProposalDropped");
 }

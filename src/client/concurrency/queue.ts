@@ -1,9 +1,10 @@
 /**
- * The queue behind locks and elections, with the keys of clientv3's concurrency package, so that all clients of etcd
- * stand in one line: each waits with a key `<name>/<lease in hex>` on its lease; the oldest key is at the head.
+ * The waiter queue that locks and elections are built on. It uses the same keys as clientv3's concurrency package, so
+ * it interoperates with other etcd clients. Each waiter creates the key `<name>/<lease in hex>`, attached to its lease,
+ * and the oldest key is the head of the queue.
  *
- * Every step may be repeated: the key is made only if it is not there, so an answer that was lost does no harm. For a
- * request that arrives late, see queue-lease.ts.
+ * Every step is safe to retry: the key is created only if it is missing, so a lost response is harmless. queue-lease.ts
+ * handles requests that arrive late.
  */
 
 import { concatBytes, utf8 } from "../../base/bytes.ts";
@@ -18,28 +19,28 @@ import { compare } from "../kv/transaction.ts";
 import type { Lease } from "../lease/lease.ts";
 import { forgetAborted, whenAborted, withAnyOf } from "../listeners.ts";
 
-/** How long the answer to a transaction is waited for once the caller has given up. */
+/** How long to keep waiting for a transaction's response after the caller has aborted. */
 const GRACE_MS = 2000;
 
 /** The key of one waiter. */
 export interface QueueKey {
   readonly keyBytes: Uint8Array;
-  /** Revision at which it was made: the place in the line, and a token that only grows from one holder to the next. */
+  /** The key's create revision. It determines the position in the queue, and grows from one holder to the next. */
   readonly revision: number;
-  /** The key at the head when this one was made; itself when nobody else waited. */
+  /** The head of the queue at the time of joining. It is this key if the queue was empty. */
   readonly head: KeyValue | undefined;
-  /** The value that the key has. */
+  /** The key's current value. */
   readonly valueBytes: Uint8Array;
-  /** It was certainly there before: another call with the same lease has made it. */
+  /** True if the key certainly existed already, created by another call with the same lease. */
   readonly isShared: boolean;
 }
 
-/** A place to be given up; without a revision: whatever is there. */
+/** A queue key to delete. Without `revision`, the key is deleted whatever its create revision. */
 export type LeftKey = Pick<QueueKey, "keyBytes"> & { readonly revision?: number };
 
 export class Queue {
   readonly space: KeyAccess;
-  /** Of the keys of all who wait. */
+  /** The common prefix of all waiters' keys. */
   readonly prefix: Uint8Array;
 
   constructor(space: KeyAccess, name: Bytes) {
@@ -47,15 +48,15 @@ export class Queue {
     this.prefix = concatBytes([toBytes(name), utf8("/")]);
   }
 
-  /** The key that stands for a lease. */
+  /** Returns the queue key of a lease. */
   keyOf(lease: Lease): Uint8Array {
     return concatBytes([this.prefix, utf8(lease.id.toString(16))]);
   }
 
   /**
-   * Makes the key, or finds it when it is there. Once the signal has fired the answer is waited for a moment longer:
-   * then it is known what has to be undone. `onFailure` hears of each request that fails: the last one may be refused
-   * when an earlier one has taken effect.
+   * Creates the lease's key, or returns it if it exists. After the signal fires, this waits a little longer for the
+   * response, to learn what must be undone. `onFailure` is called for every failed attempt, because the last attempt
+   * may be rejected although an earlier one took effect.
    */
   async join(
     lease: Lease,
@@ -88,7 +89,7 @@ export class Queue {
     if (!result.succeeded) {
       const [own, { kvs }] = result.results;
       const { createRevision: revision, valueBytes } = own!;
-      // Made by a request whose answer was lost, if there was one.
+      // After a retry, the key may come from our own earlier attempt whose response was lost.
       return { keyBytes, revision, head: kvs[0], valueBytes, isShared: requests === 1 };
     }
     const head = result.results[1].kvs[0];
@@ -96,14 +97,15 @@ export class Queue {
   }
 
   /**
-   * Resolves when no key before `revision` is left, and the lease certainly lives. Rejects with Aborted, or LeaseLost
-   * when the lease ends first.
+   * Resolves when no older key is left in the queue and the lease is certainly alive. Rejects with Aborted, or with
+   * LeaseLost if the lease ends first.
    */
   async waitForHead(key: QueueKey, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     try {
       const isStanding = await withAnyOf([signal, lease.signal], (stop) => this.#moveUp(key, stop));
       if (!isStanding) throw lost(lease);
-      // A holder is told when its lease becomes uncertain, not when it was so before.
+      // Holders are notified only when a lease becomes uncertain, so a lease that is already uncertain must be renewed
+      // first.
       while (!lease.isCertain) {
         if (lease.isEnded) throw lost(lease);
         await lease.keepAliveOnce({ signal });
@@ -114,7 +116,7 @@ export class Queue {
     }
   }
 
-  /** Resolves when nobody stands before the key, to whether that is still there itself. */
+  /** Waits until no older key is left in the queue. Returns whether our own key still exists. */
   async #moveUp(key: QueueKey, signal: AbortSignal): Promise<boolean> {
     for (;;) {
       const before = await this.space.range(
@@ -140,18 +142,18 @@ export class Queue {
     try {
       for await (const event of watcher) if (event.type === "delete") return;
     } catch (error) {
-      // Compacted while we were away: the caller looks who is there now.
+      // The watch's revision was compacted. Return, so that the caller reads the queue again.
       if (!(error instanceof EtcdError) || error.kind !== "Compacted") throw error;
     } finally {
       await watcher.cancel();
     }
   }
 
-  /** Gives the place up. Whoever comes next moves up. */
+  /** Deletes the key, so that the next waiter moves up. */
   async leave(key: LeftKey, signal?: AbortSignal): Promise<void> {
     const { space } = this;
     const { keyBytes } = key;
-    // Never a deletion of whatever is there: it may arrive late, and find the key of a later holder.
+    // Always compare the create revision: an unconditional delete could arrive late and remove a later holder's key.
     const revision = key.revision ?? (await space.get(keyBytes, { signal }))?.createRevision;
     if (revision === undefined) return;
     const transaction = space
@@ -162,7 +164,10 @@ export class Queue {
   }
 }
 
-/** `use` gets a signal that fires {@link GRACE_MS} after the caller's. Rejects at once when that has fired already. */
+/**
+ * Calls `use` with a signal that fires {@link GRACE_MS} after the caller's signal. Rejects at once if the caller's
+ * signal has already fired.
+ */
 async function withGrace<T>(
   signal: AbortSignal | undefined,
   use: (late: AbortSignal | undefined) => Promise<T>,
@@ -181,7 +186,7 @@ async function withGrace<T>(
 }
 
 function lost(lease: Lease): EtcdError {
-  // The lease is none the worse for it, and whoever closed the client looks for that.
+  // Closing the client does not harm the lease, and the code that closed it expects ClientClosed.
   if (lease.error?.kind === "ClientClosed") return lease.error;
   return new EtcdError(
     "LeaseLost",

@@ -1,11 +1,10 @@
 /**
- * Transactions written as a function that reads and writes (clientv3 concurrency.STM): the function runs, its reads are
- * remembered, its writes held back; then all is committed if nothing that it read has changed, or it runs again.
+ * Software transactional memory (clientv3 concurrency.STM). The user's function runs with its reads recorded and its
+ * writes buffered. The writes are committed if nothing that it read has changed. Otherwise the function runs again.
  *
- * - `serializableSnapshot` (default): all reads are of one revision, and what it writes was not written by others
- *   since.
- * - `serializable`: all reads are of one revision.
- * - `repeatableReads`: a key is read once and must not have changed at the commit.
+ * - `serializableSnapshot` (default): all reads see one revision, and written keys must not have changed since then.
+ * - `serializable`: all reads see one revision.
+ * - `repeatableReads`: each key is read once, and must be unchanged at commit.
  */
 import { latin1, utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -19,25 +18,28 @@ import { type Bytes, type KeyValue, keptBytes } from "../kv/key-value.ts";
 import { type Operation, op, type PutOptions, type RangeResult } from "../kv/operation.ts";
 import { type Condition, compare } from "../kv/transaction.ts";
 
-/** What must not have changed when a transaction of the STM is committed. */
+/**
+ * The isolation level of a software transaction: which concurrent changes make the commit fail and the function run
+ * again.
+ */
 export type Isolation = "serializableSnapshot" | "serializable" | "repeatableReads";
 
-/** How a transaction of the STM runs. */
+/** Options for `client.stm()`. */
 export interface SoftwareTransactionOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
-  /** Runs of the function; default 100. Beyond that it rejects with kind `Conflict`. */
+  /** How many times the function may run before the call rejects with kind `Conflict`. Default 100. */
   readonly attemptsMax?: number | undefined;
 }
 
 interface Read {
   readonly key: Uint8Array;
-  /** Kept from the moment that it is asked for: a key is read once, also by those who ask at the same time. */
+  /** Stored as soon as the read starts, so that concurrent reads of one key share one request. */
   readonly result: Promise<RangeResult>;
 }
 
 interface Write {
   readonly key: Uint8Array;
-  /** Undefined: the key is deleted. */
+  /** Undefined for a delete. */
   readonly value: Uint8Array | undefined;
   readonly options: PutOptions;
 }
@@ -55,14 +57,14 @@ const GUARANTEES: Readonly<Record<Isolation, Guarantees>> = {
   repeatableReads: { pinsRevision: false, guardsWrites: false },
 };
 
-/** What the function works with. */
+/** The handle through which the function passed to `client.stm()` reads and writes keys. */
 export class SoftwareTransaction {
   readonly #space: KeyAccess;
   readonly #guarantees: Guarantees;
   readonly #options: CallOptions;
   readonly #reads: Map<string, Read>;
   readonly #writes: Map<string, Write>;
-  /** The others are of its revision. */
+  /** The first read. With serializable isolation, later reads use its revision. */
   #first: Promise<RangeResult> | undefined;
 
   constructor(space: KeyAccess, isolation: Isolation, options: CallOptions) {
@@ -74,13 +76,13 @@ export class SoftwareTransaction {
     this.#first = undefined;
   }
 
-  /** The value as text; undefined when the key does not exist. Sees what this transaction has written. */
+  /** Returns the value as text, or undefined if the key does not exist. Sees this transaction's own writes. */
   async get(key: Bytes): Promise<string | undefined> {
     const bytes = await this.getBytes(key);
     return bytes === undefined ? undefined : utf8Text(bytes);
   }
 
-  /** The value as bytes, as {@link get} gives it as text. */
+  /** Like {@link get}, but returns bytes. */
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
     const bytes = keptBytes(key);
     const written = this.#writes.get(latin1(bytes));
@@ -88,7 +90,7 @@ export class SoftwareTransaction {
     return isStored ? (await this.#read(bytes))?.valueBytes : written.value;
   }
 
-  /** Written when the function has ended and nothing that it read has changed. */
+  /** Buffers a put. It is committed after the function returns, if nothing that the function read has changed. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): void {
     const bytes = keptBytes(key);
     const write = { key: bytes, value: keptBytes(value), options: { ...options } };
@@ -96,7 +98,7 @@ export class SoftwareTransaction {
     this.#writes.set(latin1(bytes), earlier === undefined ? write : merged(earlier, write));
   }
 
-  /** Deleted as {@link put} writes. */
+  /** Buffers a delete, which is committed in the same way as a {@link put}. */
   delete(key: Bytes): void {
     const bytes = keptBytes(key);
     this.#writes.set(latin1(bytes), { key: bytes, value: undefined, options: {} });
@@ -113,7 +115,7 @@ export class SoftwareTransaction {
     try {
       return (await read.result).kvs[0];
     } catch (error) {
-      // The function may do without it, or ask again.
+      // Forget the failed read, because the function may catch the error and continue or retry.
       if (this.#reads.get(name) === read) this.#reads.delete(name);
       if (this.#first === read.result) this.#first = undefined;
       throw error;
@@ -126,7 +128,7 @@ export class SoftwareTransaction {
     return await this.#space.range(key, { ...this.#options, ...pinned });
   }
 
-  /** @internal True when it went through. */
+  /** @internal Returns true if the transaction committed, and false on a conflict. */
   async commit(): Promise<boolean> {
     const conditions: Condition[] = [];
     for (const { key, result } of this.#reads.values())
@@ -145,7 +147,10 @@ export class SoftwareTransaction {
   }
 }
 
-/** Two writes of a key are sent as one: what the later one leaves as it is comes from the earlier one. */
+/**
+ * Merges two writes to one key. With `ignoreValue` or `ignoreLease`, the later write takes that part from the earlier
+ * one.
+ */
 function merged(earlier: Write, later: Write): Write {
   const ofValue = later.options.ignoreValue === true ? earlier : later;
   const ofLease = later.options.ignoreLease === true ? earlier : later;
@@ -158,7 +163,7 @@ function merged(earlier: Write, later: Write): Write {
   return { key: later.key, value: ofValue.value, options };
 }
 
-/** Runs the function until its transaction goes through; resolves to its last result. */
+/** Runs the function until its transaction commits, and resolves to the result of that run. */
 export function runSoftwareTransaction<T>(
   space: KeyAccess,
   run: (transaction: SoftwareTransaction) => Promise<T> | T,

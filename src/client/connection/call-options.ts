@@ -1,19 +1,19 @@
-/** How a call is made: what its user says, and what the method that it calls knows. */
+/** Per-call settings: the user's options, and the retry policy and connection that the client's method chooses. */
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 
 /** Options that every call takes. */
 export interface CallOptions {
-  /** Gives the call up; it rejects with kind `Aborted`. What the server has begun is not undone. */
+  /** Aborts the call, which rejects with kind `Aborted`. Work that the server has started is not undone. */
   readonly signal?: AbortSignal | undefined;
-  /** For the whole call with its retries, in milliseconds. Default: that of the client. */
+  /** Timeout in milliseconds for the whole call, including retries. Defaults to the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * Whether a call may be made twice: a `read` is, a `write` is not. A `probe` may be, but its failure is left to the
- * caller.
+ * The retry policy of a call. A `read` is retried. A `write` is retried only if the server certainly did not process
+ * it. A `probe` is safe to repeat, but its caller handles failures.
  */
 export type CallPolicy = "read" | "probe" | "write";
 
-/** Pins a call to one connection: the connection, or what makes it. */
+/** Pins a call to one connection. Either the connection itself, or a function that returns it. */
 export type Pin = GrpcChannel | (() => Promise<GrpcChannel>);

@@ -1,4 +1,7 @@
-/** What all calls of a client share: the pool, tokens and limits, and who must hear when the client is closed. */
+/**
+ * State shared by all calls of a client: the connection pool, the auth token, retry limits, and the streams and timers
+ * to notify when the client closes.
+ */
 import { type Clock, type Timer, yieldTurn } from "../../io/clock.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
 import { closedError, EtcdError } from "../errors.ts";
@@ -45,14 +48,17 @@ export class Caller implements CallHost {
     return this.#closed;
   }
 
-  /** With jitter, in milliseconds. */
+  /** Returns the delay before a retry in milliseconds, with jitter. */
   retryDelayMs(): number {
-    // A tenth more or less, without asking for randomness: callers spread by the time itself.
+    // Jitter of ±10%, taken from the clock's sub-microsecond digits so that no random source is needed.
     const phase = (this.clock.now() * 1000) % 1;
     return this.#retryDelayMs * (0.9 + 0.2 * phase);
   }
 
-  /** Once for each client: who gave a wrong address would see nothing for minutes, of a watch for ever. */
+  /**
+   * Emits a process warning, once per client. Without it, a user with a wrong address would see nothing for minutes, or
+   * forever with a watch.
+   */
   warn(error: EtcdError): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
@@ -60,7 +66,8 @@ export class Caller implements CallHost {
   }
 
   /**
-   * A timer between two attempts. When the client is closed it calls back in the next turn: the attempt finds that out.
+   * Sets a timer between two attempts. If the client closes, the callback runs in the next event-loop iteration, so the
+   * next attempt fails promptly.
    */
   setPause(delayMs: number, callback: () => void): Timer {
     const cancel = (): void => {
@@ -81,7 +88,7 @@ export class Caller implements CallHost {
     return { cancel };
   }
 
-  /** Waits before a repetition, the longer the more there were. */
+  /** Waits before a retry. The delay grows with the attempt number. */
   async pause(attempt: number): Promise<void> {
     await new Promise<void>((resolve) => {
       this.setPause(this.retryDelayMs() * Math.min(attempt, 20), resolve);
@@ -89,7 +96,9 @@ export class Caller implements CallHost {
     await yieldTurn(this.clock);
   }
 
-  /** One request, one reply, retried by policy. `pin`: absent for any connection. Rejects with EtcdError. */
+  /**
+   * Makes a unary call, retried according to `policy`. Without `pin`, any connection is used. Rejects with EtcdError.
+   */
   async unary<Q extends object, R extends object>(
     method: MethodInfo<Q, R>,
     request: Q | Init<Q>,
@@ -101,13 +110,13 @@ export class Caller implements CallHost {
       if (this.#closed) throw closedError();
       return await new UnaryCall(this, method, method.request.encode(request), policy, options).run(pin);
     } catch (error) {
-      // Where the answer came in it knew nothing of the caller's own lines: here they are below it.
+      // The error was created in a socket callback. Capture the stack again so that it shows the caller's code.
       if (error instanceof EtcdError) Error.captureStackTrace(error);
       throw error;
     }
   }
 
-  /** Remembers what must hear of the client's end. */
+  /** Registers an object to notify when the client closes. */
   register(user: { closeWith(error: EtcdError): void }): void {
     this.#open.add(user);
   }

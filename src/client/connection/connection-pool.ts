@@ -1,7 +1,7 @@
 /**
- * One connection to each endpoint: calls go round those that are up; one that broke is dialled again when calls ask for
- * a connection, at most once per backoff time. While none is up a caller waits for the first dial to succeed, or for
- * all to have failed.
+ * Holds one connection per endpoint, and spreads calls round-robin over those that are up. A broken connection is
+ * redialed when a call needs a connection, at most once per backoff period. While no connection is up, callers wait
+ * until one dial succeeds or all have failed.
  */
 
 import type { ConnectionOptions } from "node:tls";
@@ -14,15 +14,20 @@ import { closedError, EtcdError } from "../errors.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { withPlainPem } from "./tls-options.ts";
 
-/** What a program takes from the machine that it runs on, and a library does not. */
+/**
+ * Settings that the command-line programs take from their environment. The client library does not use them by default.
+ */
 export interface MachineSettings {
-  /** For endpoints whose scheme asks for TLS when none is configured. Absent: what Node trusts. */
+  /** TLS options for endpoints whose scheme requires TLS when none is configured. Defaults to Node's trusted CAs. */
   readonly schemeTls?: (() => ConnectionOptions) | undefined;
-  /** Absent: no endpoint is behind an HTTP proxy. */
+  /** Chooses the HTTP proxy for an endpoint. If absent, no proxy is used. */
   readonly proxyFor?: ProxyChoice | undefined;
-  /** A token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty: none. */
+  /** An auth token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty means none. */
   readonly token?: string | undefined;
-  /** Tried in turn if the password, which came from a file or a pipe, is wrong. */
+  /**
+   * Alternative readings of a password that came from a file or a pipe. They are tried in order if the server rejects
+   * the password.
+   */
   readonly otherPasswords?: readonly string[] | undefined;
 }
 
@@ -34,27 +39,30 @@ export interface PoolOptions {
   readonly keepalive: ChannelOptions["keepalive"];
   readonly userAgent: string;
   readonly messageBytesMax: number | undefined;
-  /** Hears of a failed dial, unless the last dial of that endpoint failed for the same reason. */
+  /** Called when a dial fails, unless the previous dial of that endpoint failed for the same reason. */
   readonly onDialFailure?: (endpoint: Endpoint, reason: string) => void;
 }
 
 const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 3000;
 
-/** Hears of one attempt to get a connection. */
+/** Receives the result of a request for a connection: the channel or an error. */
 export type OnChannel = (channel: GrpcChannel | undefined, error: EtcdError | undefined) => void;
 
 class Connection {
   readonly endpoint: Endpoint;
   channel: GrpcChannel | undefined;
   dialing: Promise<GrpcChannel> | undefined;
-  /** Ends the dial under way. */
+  /** Aborts the dial in progress. */
   giveUp: () => void;
-  /** Of the clock; no dial before it. */
+  /** The earliest time for the next dial, on the monotonic clock. */
   nextDialMs: number;
   backoffMs: number;
   failure: EtcdError | undefined;
-  /** A dial has failed since callers began to wait: it is dialled again, but they do not wait for that to fail too. */
+  /**
+   * True if a dial has failed since callers started waiting. The endpoint is redialed, but the callers do not wait for
+   * it to fail again.
+   */
   hasFailedInWait: boolean;
 
   constructor(endpoint: Endpoint) {
@@ -76,7 +84,7 @@ class Connection {
 export class ConnectionPool {
   readonly #options: PoolOptions;
   #connections: Connection[];
-  /** Channels that others have taken the place of, as long as they have calls. */
+  /** Replaced channels that still have active calls. */
   #retired: GrpcChannel[];
   #next: number;
   #metadata: Readonly<Record<string, string>>;
@@ -95,7 +103,7 @@ export class ConnectionPool {
     this.#closed = false;
   }
 
-  /** The user has set a limit on the size of a response. */
+  /** True if the user has limited the size of a response. */
   get limitsMessages(): boolean {
     return this.#options.messageBytesMax !== undefined;
   }
@@ -108,18 +116,21 @@ export class ConnectionPool {
     return this.#options.dialTimeoutMs;
   }
 
-  /** Why an endpoint was not reached when it was last tried; undefined when all were. */
+  /** The dial error of the first endpoint whose last dial failed, or undefined if there is none. */
   get failure(): EtcdError | undefined {
     return this.#connections.find(({ failure }) => failure !== undefined)?.failure;
   }
 
-  /** Whether another endpoint may take what failed with this: learners refuse most calls. */
+  /**
+   * True if the call may succeed on another endpoint, because the error came from a learner. Learners reject most
+   * calls.
+   */
   hasOtherFor({ kind }: EtcdError): boolean {
     return kind === "NotSupportedForLearner" && this.#connections.length > 1;
   }
 
   /**
-   * Replaces the endpoints; connections to those that stay are kept, the others are closed once their calls have ended.
+   * Replaces the endpoints. Connections to remaining endpoints are kept, and the rest close once their calls finish.
    */
   setEndpoints(endpoints: readonly Endpoint[]): void {
     const old = new Map(this.#connections.map((connection) => [connection.endpoint.text, connection]));
@@ -130,38 +141,38 @@ export class ConnectionPool {
       connection.channel?.drain();
       this.#retire(connection.channel);
     }
-    // A connection that is being made to an old one will not serve them.
+    // Waiting callers may depend on a dial to a removed endpoint, so dial the new ones.
     if (this.#waiting.size > 0) this.#dialAll();
   }
 
-  /** Sent with every call from now on, on all connections. */
+  /** Sets the metadata that all later calls send, on all connections. */
   setMetadata(metadata: Readonly<Record<string, string>>): void {
     this.#metadata = metadata;
     for (const { channel } of this.#connections) channel?.setMetadata(metadata);
   }
 
-  /** The next connection in turn that is up; undefined when none is. */
+  /** Returns the next connection that is up, in round-robin order, or undefined if none is. */
   ready(): GrpcChannel | undefined {
     const connections = this.#connections;
     const { length } = connections;
     for (let i = 0; i < length; i++) {
       const connection = connections[this.#next++ % length]!;
       if (connection.isUp) return connection.channel;
-      // Others carry the call; this one should come back.
+      // Redial this endpoint in the background while another one takes the call.
       this.#dial(connection);
     }
     return undefined;
   }
 
-  /** Makes it the next in turn, if it is still one of them. */
+  /** Makes this channel the next in round-robin order, if it is still in the pool. */
   turnTo(channel: GrpcChannel): void {
     const at = this.#connections.findIndex((connection) => connection.channel === channel);
     if (at >= 0) this.#next = at;
   }
 
   /**
-   * The next one behind `last` that is up, so that repeated attempts come to all. Not by the turn: other calls may
-   * leave that at the same one each time.
+   * Returns the first connection after `last` that is up, so that retries reach every endpoint. This ignores the
+   * round-robin position, which other calls could leave at the same endpoint every time.
    */
   readyAfter(last: GrpcChannel | undefined): GrpcChannel | undefined {
     const connections = this.#connections;
@@ -176,8 +187,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Gives a connection, `failed` only when no other is up, or the error when no endpoint could be reached. Returns what
-   * takes the request back.
+   * Calls back with a connection, or with an error if no endpoint is reachable. `failed` is chosen only if no other
+   * connection is up. Returns a function that cancels the request.
    */
   whenReady(onChannel: OnChannel, failed?: GrpcChannel): () => void {
     if (this.#closed) {
@@ -198,7 +209,7 @@ export class ConnectionPool {
     };
   }
 
-  /** The connection to one endpoint. Rejects with EtcdError. */
+  /** Returns the connection to a specific endpoint, dialing it if necessary. Rejects with EtcdError. */
   async channelTo(text: string): Promise<GrpcChannel> {
     const connection = this.#connections.find(({ endpoint }) => endpoint.text === text);
     if (connection === undefined) throw new TypeError(`not an endpoint of this client: ${text}`);
@@ -215,8 +226,8 @@ export class ConnectionPool {
       if (connection.dialing === undefined) soonest = Math.min(soonest, connection.nextDialMs);
     }
     if (soonest === Number.POSITIVE_INFINITY || this.#waiting.size === 0) return;
-    // When the first backoff ends, also while others are dialled: a machine that is off keeps its dial for the whole
-    // timeout.
+    // Redial when the first backoff expires, even while other dials are in progress: a dial to a powered-off machine
+    // lasts the whole timeout.
     this.#disarm();
     const delayMs = Math.max(1, soonest - this.#options.clock.now());
     this.#retry = this.#options.clock.setTimer(delayMs, () => {
@@ -236,7 +247,7 @@ export class ConnectionPool {
     if (clock.now() < connection.nextDialMs) return;
     const dialing = this.#open(connection);
     connection.dialing = dialing;
-    // Those who wait hear of it below.
+    // #open() reports the failure to waiting callers.
     dialing.catch(() => undefined);
   }
 
@@ -265,7 +276,7 @@ export class ConnectionPool {
       connection.backoffMs = Math.min(BACKOFF_MAX_MS, Math.max(BACKOFF_MIN_MS, connection.backoffMs * 1.6));
       connection.nextDialMs = clock.now() + connection.backoffMs;
       const message = `cannot connect to ${endpoint.text}: ${reasonOf(cause)}`;
-      // One for each caller: its stack is theirs.
+      // Each caller gets its own error object, because the caller's stack trace is written into it.
       const failure = (): EtcdError =>
         new EtcdError("NotConnected", GrpcCode.Unavailable, message, { unprocessed: true, cause });
       if (connection.failure?.message !== message) this.#options.onDialFailure?.(endpoint, reasonOf(cause));
@@ -283,14 +294,14 @@ export class ConnectionPool {
     this.#retire(connection.channel);
     connection.channel = channel;
     connection.failure = undefined;
-    // A server that accepts and breaks off at once is not dialled without a pause either.
+    // Delay the next dial even after a success, in case the server accepts connections and drops them at once.
     connection.nextDialMs = clock.now() + BACKOFF_MIN_MS;
     connection.backoffMs = 0;
     this.#serve(channel);
     return channel;
   }
 
-  /** False once it is of no use: closed, or the endpoints are others. */
+  /** False if the pool is closed or the connection's endpoint has been removed. */
   #has(connection: Connection): boolean {
     return !this.#closed && this.#connections.includes(connection);
   }
@@ -301,7 +312,7 @@ export class ConnectionPool {
     return new EtcdError("NotConnected", GrpcCode.Unavailable, message, { unprocessed: true });
   }
 
-  /** Its calls go on, and end with the client at the latest. */
+  /** Keeps track of a replaced channel, so that its calls can finish and close() can still close it. */
   #retire(channel: GrpcChannel | undefined): void {
     const retired = channel === undefined ? this.#retired : [...this.#retired, channel];
     this.#retired = retired.filter(({ activeCalls }) => activeCalls > 0);
@@ -314,7 +325,10 @@ export class ConnectionPool {
     for (const onChannel of waiting) onChannel(channel, undefined);
   }
 
-  /** When all have failed once, also those that were between two dials, all who wait hear of it. */
+  /**
+   * Fails all waiting callers once every endpoint has failed a dial during their wait. Endpoints that were in backoff
+   * must fail again too.
+   */
   #dialFailed(failure: () => EtcdError): void {
     if (this.#connections.some(({ hasFailedInWait }) => !hasFailedInWait)) {
       if (this.#waiting.size > 0) this.#dialAll();

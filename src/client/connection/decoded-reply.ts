@@ -1,9 +1,9 @@
-/** What a server sends may be no message. The caller gets an EtcdError for that too. */
+/** Decodes a server's response, and turns a malformed one into an EtcdError. */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { malformedReply } from "../../net/transport/client/grpc-client-call.ts";
 import { EtcdError } from "../errors.ts";
 
-/** The message, or what its call ends with: Internal, as in other gRPC clients. */
+/** Returns the decoded message, or an error with code Internal, as other gRPC clients do. */
 export function decodedReply<R>(codec: { decode(bytes: Uint8Array): R }, bytes: Uint8Array): R | EtcdError {
   try {
     return codec.decode(bytes);

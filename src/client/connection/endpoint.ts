@@ -1,13 +1,13 @@
 /**
- * Endpoints as clients of etcd write them: `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`,
- * `unix:///run/etcd.sock`, `unixs://...` (TLS over a socket file).
+ * Parses endpoints in the forms that etcd clients accept: `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`,
+ * `unix:///run/etcd.sock`, `unixs://...` (TLS over a Unix socket).
  */
 import { withBracketHint } from "../../base/go/url-brackets.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 
-/** Where to connect to. */
+/** A parsed endpoint. */
 export interface Endpoint {
-  /** As it was written. */
+  /** The endpoint as the user wrote it. */
   readonly text: string;
   readonly address: { readonly host: string; readonly port: number } | { readonly socketPath: string };
   readonly tls: boolean;
@@ -15,7 +15,7 @@ export interface Endpoint {
 
 const PORT_DEFAULT = 2379;
 
-/** Throws a TypeError for text that is no endpoint. `tlsGiven`: TLS everywhere but at `http://`. */
+/** Throws a TypeError for an invalid endpoint. If `tlsGiven` is true, every endpoint except `http://` uses TLS. */
 export function parseEndpoint(text: string, tlsGiven: boolean): Endpoint {
   const { target, tls } = endpointAddress(text, PORT_DEFAULT);
   if (target === undefined || ("socketPath" in target && target.socketPath === ""))

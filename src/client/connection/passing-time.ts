@@ -1,16 +1,19 @@
 /**
- * Time that never goes back, and goes on while the machine is suspended: a lease ends meanwhile, but the monotonic
- * clock stands still. What the wall clock gains on that one is added. So a wall clock that is set forward looks like a
- * suspend, which errs on the safe side; one that is set back changes nothing.
+ * A monotonic clock that also counts time during system suspend. Leases expire during a suspend, but the system's
+ * monotonic clock stops. So whatever the wall clock gains over the monotonic clock is added. Setting the wall clock
+ * forward looks like a suspend, which errs on the safe side. Setting it back has no effect.
  */
 import type { Clock } from "../../io/clock.ts";
 
-/** The wall clock has whole milliseconds, and the two are not read at the same moment. */
+/**
+ * Smaller gains are ignored: the wall clock has whole milliseconds, and the two clocks are not read at the same
+ * instant.
+ */
 const JITTER_MS = 50;
 
 export class PassingTime {
   readonly #clock: Clock;
-  /** Of the wall clock over the monotonic one, at the last reading. */
+  /** Wall clock minus monotonic clock, at the last reading. */
   #leadMs: number;
   #suspendedMs: number;
 
@@ -20,7 +23,7 @@ export class PassingTime {
     this.#suspendedMs = 0;
   }
 
-  /** Only differences mean something. */
+  /** Only the difference between two readings is meaningful. */
   nowMs(): number {
     const monotonicMs = this.#clock.now();
     const leadMs = this.#clock.wallNow() - monotonicMs;

@@ -1,4 +1,4 @@
-/** How long a caller waits for what takes more than one call, or is none. */
+/** Retries and timeouts for operations that span several RPCs, or that wait for something other than an RPC. */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import { abortedError, EtcdError, timeoutError } from "../errors.ts";
@@ -6,25 +6,25 @@ import { forgetAborted, whenAborted, withAnyOf } from "../listeners.ts";
 import type { CallOptions } from "./call-options.ts";
 
 const ATTEMPTS_MAX = 20;
-/** Node's timers take whole milliseconds up to this many, 25 days. */
+/** The longest delay that Node's timers accept, about 25 days. They take whole milliseconds. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 interface Pacer {
-  /** Waits before a repetition. */
+  /** Waits before a retry. */
   pause(attempt: number): Promise<void>;
-  /** For steps that do not themselves go to another endpoint with what a learner refuses. */
+  /** Set for steps that do not themselves retry on another endpoint when a learner rejects them. */
   readonly pool?: { hasOtherFor(error: EtcdError): boolean };
 }
 
 /**
- * The answer is Unavailable, or another endpoint may give a better one. It says nothing of whether the call may be made
- * twice.
+ * True if the code is Unavailable, or if another endpoint may accept the call. This does not say whether repeating the
+ * call is safe.
  */
 export function isWorthAnotherTry(error: EtcdError, pool: Pacer["pool"]): boolean {
   return error.code === GrpcCode.Unavailable || pool?.hasOtherFor(error) === true;
 }
 
-/** Repeats what may be repeated while that is worth it. */
+/** Runs an idempotent step, and retries it after retryable errors, up to {@link ATTEMPTS_MAX} attempts. */
 export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -39,8 +39,8 @@ export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?:
 }
 
 /**
- * `use` gets a signal that also fires when the timeout has passed, which holds for the whole wait rather than for each
- * of its calls.
+ * Calls `use` with a signal that fires on the caller's signal or on the timeout. The timeout covers the whole
+ * operation, not each of its calls.
  */
 export async function withTimeout<T>(
   { signal, timeoutMs }: CallOptions,
@@ -58,7 +58,7 @@ export async function withTimeout<T>(
   }
 }
 
-/** Waits no longer than until the signal fires: then it resolves to undefined, and the work goes on. */
+/** Waits for `work`, but resolves to undefined as soon as the signal fires. The work itself continues. */
 export function settledOrAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => resolve(undefined);

@@ -1,6 +1,6 @@
 /**
- * The replies of a server stream as an async iterator with backpressure: while the reader is behind, the connection's
- * window for the call stays closed. Leaving the loop cancels the call.
+ * Exposes a server stream as an async iterator with back-pressure: while the reader lags, the call's flow-control
+ * window stays closed. Leaving the loop cancels the call.
  */
 
 import { ownBytes } from "../../base/bytes.ts";
@@ -17,14 +17,15 @@ import { decodedReply } from "./decoded-reply.ts";
 import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
 import { isStaleToken, RENEWALS_MAX, reopenAfterLogin } from "./token-keeper.ts";
 
-/** Replies that may wait before the server is held back. */
+/** How many responses are buffered before receiving pauses. */
 const QUEUE_MAX = 4;
 /**
- * For a login that is only a precaution. A member without a leader would keep it for longer than many a lease lives.
+ * How long to wait for a precautionary login. A member without a leader would block the login for longer than many
+ * leases last.
  */
 const REFRESH_WAIT_MS = 1000;
 
-/** Waits for a connection, another than `failed` if there is one. Rejects with EtcdError. */
+/** Waits for a connection, preferring one other than `failed`. Rejects with EtcdError. */
 export function channelFor(
   caller: Caller,
   signal: AbortSignal | undefined,
@@ -52,12 +53,16 @@ export function channelFor(
   });
 }
 
-/** The same for a stream that is opened again and again: logs in first, if the token is missing or in doubt. */
+/**
+ * Like {@link channelFor}, for long-lived streams that reconnect. Logs in first if the token is missing or in doubt
+ * (see token-keeper.ts).
+ */
 export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
   const { tokens } = caller;
   if (tokens?.isMissing === true) {
     await tokens.renew();
-    // The turn is now with the member that knows the token, whichever that is.
+    // The login moved the round-robin position to the member that issued the token. Use that member even if it is
+    // `failed`.
     return await channelFor(caller, undefined);
   }
   const channel = await channelFor(caller, undefined, failed);
@@ -66,13 +71,16 @@ export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | un
 }
 
 export interface ReplyOptions extends CallOptions {
-  /** While no endpoint can be reached it tries again, as calls with one reply do. Not with a pin. */
+  /** If true, retries while no endpoint is reachable, as unary calls do. Ignored for a pinned call. */
   readonly waits?: boolean;
-  /** For a stream that costs the server while it is open: its deadline, and how long the reader may keep one reply. */
+  /**
+   * Limits for a stream that ties up server resources: its total timeout, and how long the reader may take for one
+   * response.
+   */
   readonly limits?: { readonly timeoutMs: number; readonly stallMs: number } | undefined;
 }
 
-/** Opens a server stream on the next connection. The iterator rejects with EtcdError. */
+/** Opens a server stream, on the pinned connection or else the next one. The iterator rejects with EtcdError. */
 export async function* replies<Q extends object, R extends object>(
   caller: Caller,
   method: MethodInfo<Q, R>,
@@ -123,8 +131,8 @@ export async function* replies<Q extends object, R extends object>(
 }
 
 /**
- * What is waited for before the call: it knows nothing of the caller's signal and timeout. That of the client holds
- * here, though not for the stream itself.
+ * Applies the caller's signal and timeout to the preparation of a stream, such as dialing and logging in. The client's
+ * default timeout applies here, but not to the stream itself.
  */
 export function withinTime<T extends object>(
   caller: Caller,
@@ -163,13 +171,13 @@ class ReplyStream implements CallListener {
     this.#wake = undefined;
   }
 
-  /** It still waits for its first reply. */
+  /** True while the stream waits for its first response. */
   get isSilent(): boolean {
     return !this.#hasReply && !this.#ended;
   }
 
   open(channel: GrpcChannel, path: string, request: Uint8Array, timeoutMs: number | undefined): void {
-    // It may have fired since the connection was there, and will not fire again.
+    // The signal may have fired since the connection was obtained, and it will not fire again.
     if (this.#signal?.aborted === true) {
       this.#onAbort();
       return;
@@ -196,19 +204,19 @@ class ReplyStream implements CallListener {
     this.#end();
   }
 
-  /** Gives it up: its reader hears this. */
+  /** Cancels the stream. The reader gets this error. */
   closeWith(error: EtcdError): void {
     this.#error ??= error;
     this.cancel();
   }
 
-  /** If the server has sent everything, the reader may take its time. */
+  /** Fails the stream because its reader has stalled, unless the server has already sent everything. */
   giveUp(stallMs: number): void {
     const message = `the stream was given up, since nothing was read from it for ${stallMs / 1000} s`;
     if (!this.#ended) this.closeWith(new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, message));
   }
 
-  /** The next message, undefined at the end. */
+  /** Returns the next message, or undefined at the end of the stream. */
   async next(): Promise<Uint8Array | undefined> {
     while (this.#queue.length === 0 && !this.#ended) {
       await new Promise<void>((resolve) => {

@@ -1,7 +1,7 @@
 /**
- * Members found by DNS SRV records: `_etcd-client-ssl._tcp.<domain>` for those with TLS, then
+ * Discovers members through DNS SRV records: `_etcd-client-ssl._tcp.<domain>` for TLS, then
  * `_etcd-client._tcp.<domain>` (etcd client/pkg/srv, server/etcdmain/util.go). Unless insecure discovery is allowed,
- * only those remain whose certificate proves the domain.
+ * only members whose certificate is valid for the domain are kept.
  */
 
 import { getServers } from "node:dns/promises";
@@ -14,7 +14,7 @@ import { lookupFaultText, srvRecords, withHostLookup } from "../../net/transport
 import { askIfRefused, type DialTls } from "../../net/transport/socket/second-opinion.ts";
 import { clientTls } from "../../tls/client-tls.ts";
 
-/** One endpoint as an SRV record tells of it; given ones have priority and weight 0. */
+/** One endpoint from an SRV record. Explicitly configured endpoints have priority 0 and weight 0. */
 export interface SrvRecord {
   readonly target: string;
   readonly port: number;
@@ -28,7 +28,7 @@ export interface SrvClients {
   readonly records: readonly SrvRecord[];
 }
 
-/** What DNS is asked; rejects with the system's error. */
+/** Looks up SRV records. Rejects with the system's error. */
 export type ResolveSrv = (
   name: string,
 ) => Promise<
@@ -37,16 +37,18 @@ export type ResolveSrv = (
 
 export interface DiscoveryOptions {
   readonly domain: string;
-  /** Suffix of the services' names; empty: none. */
+  /** The suffix of the SRV service names. Empty means none. */
   readonly serviceName: string;
   readonly insecure: boolean;
-  /** Empty: the authorities of the platform. */
+  /** If empty, the platform's CAs are trusted. */
   readonly trustedCaFile: string;
 }
 
 const VALIDATION_TIMEOUT_MS = 5000;
 
-/** Both services asked. Rejects with an Error that holds the texts of both look-ups when both fail. */
+/**
+ * Looks up both the TLS and the plain service. If both lookups fail, rejects with an Error that contains both messages.
+ */
 export async function srvClients(
   domain: string,
   serviceName: string,
@@ -64,7 +66,7 @@ export async function srvClients(
     try {
       const found = [...(await resolve(name))].sort((a, b) => a.priority - b.priority || b.weight - a.weight);
       for (const { name: host, port, priority, weight } of found) {
-        // Go keeps the dot that ends a full domain name.
+        // Go keeps the trailing dot of a fully qualified domain name.
         const target = host.endsWith(".") ? host : `${host}.`;
         endpoints.push(`${scheme}://${target}:${port}`);
         records.push({ target, port, priority, weight });
@@ -77,7 +79,7 @@ export async function srvClients(
   return { endpoints, records };
 }
 
-/** The first name server, which Go's resolver names in its errors. */
+/** Names the first DNS server, as Go's resolver does in its errors. */
 function resolverText(): string {
   const [server] = getServers();
   if (server === undefined) return "";
@@ -91,8 +93,8 @@ function reasonText(error: unknown): string {
 }
 
 /**
- * The members of a domain that may be used, with etcd's log lines; none for an empty domain. Rejects as
- * {@link srvClients}.
+ * Returns the usable members of a domain, and logs the same lines as etcd. An empty domain yields no members. Rejects
+ * like {@link srvClients}.
  */
 export async function discoveredClients(
   options: DiscoveryOptions,
@@ -124,8 +126,8 @@ export async function discoveredClients(
 }
 
 /**
- * Why an endpoint does not prove that it belongs to the domain; undefined when it does.
- * DIVERGES: etcd only opens a TCP connection, and looks at no certificate (ADR 0040).
+ * Returns why an endpoint fails TLS validation for the domain, or undefined if it passes.
+ * DIVERGES: etcd only opens a TCP connection and does not check the certificate (ADR 0040).
  */
 function insecurity(
   endpoint: string,

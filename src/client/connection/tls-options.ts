@@ -1,10 +1,13 @@
-/** The client's `tls` option takes certificates and keys in the same forms as the programs' files. */
+/**
+ * Lets the client's `tls` option accept certificates and keys in the same formats that the command-line programs accept
+ * in files.
+ */
 import type { ConnectionOptions } from "node:tls";
 import { foreignFormat, isEncryptedKey, pemOf } from "../../tls/pem-file.ts";
 
 const PEM_OPTIONS = ["ca", "cert", "key", "crl"] as const;
 
-/** Throws TypeError for a format that can never work. */
+/** Throws TypeError for an unsupported certificate or key format, and for an encrypted key without a passphrase. */
 export function checkTlsOptions(tls: ConnectionOptions): void {
   if (tls.secureContext !== undefined) return;
   for (const name of PEM_OPTIONS)
@@ -16,9 +19,12 @@ export function checkTlsOptions(tls: ConnectionOptions): void {
     }
 }
 
-/** The options with plain PEM. Call it for each connection: the caller may have replaced a certificate. */
+/**
+ * Returns the options with certificates and keys converted to plain PEM. Call it for each connection, because the user
+ * may have replaced a certificate.
+ */
 export function withPlainPem(tls: ConnectionOptions): ConnectionOptions {
-  // Node ignores the other options beside a context.
+  // Node ignores the other options when `secureContext` is set.
   if (tls.secureContext !== undefined) return tls;
   const plain = (value: unknown): unknown => {
     const bytes = bytesOf(value);

@@ -1,6 +1,9 @@
 /**
- * The token that a user's name and password are exchanged for; fetched when first needed and again when the server no
- * longer takes it.
+ * Holds the client's auth token. Logs in with the user name and password when a token is first needed, and again when
+ * the server rejects the token.
+ *
+ * A token is "in doubt" once the connection that issued it has broken. The cluster may have been restored meanwhile,
+ * and a member then waits forever on that token instead of rejecting it.
  */
 
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -14,15 +17,15 @@ import { asEtcdError, EtcdError, errorOfStatus } from "../errors.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { decodedReply } from "./decoded-reply.ts";
 
-/** A user and its password. */
+/** A user name and password. */
 export interface Credentials {
   readonly username: string;
   readonly password: string;
 }
 
-/** A login has as long as a connection may take, which is set to fit the way to the cluster, and at least this. */
+/** The minimum timeout of a login. A longer dial timeout extends it, since that reflects the latency to the cluster. */
 const TIMEOUT_MS_MIN = 5000;
-/** New tokens for one call. */
+/** How many times one call may fetch a new token. */
 export const RENEWALS_MAX = 2;
 
 export class TokenKeeper {
@@ -48,43 +51,43 @@ export class TokenKeeper {
     return this.#token === undefined;
   }
 
-  /** To be noted with a call, for {@link forget}. */
+  /** The current token. Callers record it with each call, to pass it to {@link forget} if it is rejected. */
   get token(): string | undefined {
     return this.#token;
   }
 
   /**
-   * The connection to the member that gave the token, while it is up. Another one may be cut off, and not have heard of
-   * the login.
+   * The connection to the member that issued the token, while it is up. Another member may be partitioned and not know
+   * the token.
    */
   get issuer(): GrpcChannel | undefined {
     return this.#issuer?.usable === true ? this.#issuer : undefined;
   }
 
-  /** The server does not take it any more. Others may have fetched a new one before the refusal came: that stays. */
+  /** Drops a token that the server rejected. If another call has already fetched a new token, that token is kept. */
   forget(refused: string | undefined): void {
     if (this.#token === refused) this.#token = undefined;
   }
 
   /**
-   * For a token that is missing or in doubt. One exchange at a time, however many ask. Without `at`, with the next
-   * endpoint in turn. Rejects with EtcdError.
+   * Logs in if the token is missing or in doubt. Concurrent callers share one login. It uses the channel `at`, or else
+   * the next endpoint. Rejects with EtcdError.
    */
   renew(at?: GrpcChannel): Promise<void> {
     return this.isMissing || this.isInDoubt ? this.#exchange(at) : Promise.resolve();
   }
 
   /**
-   * The connection that gave the token has broken. A member does not refuse a simple token whose login it has yet to
-   * apply, it waits: after a restore, in vain.
+   * True if the connection that issued the token has broken. A member does not reject a simple token whose login it has
+   * not applied yet. It waits for that login, which after a restore never comes.
    */
   get isInDoubt(): boolean {
     return this.#issuer?.usable === false && this.#token !== "";
   }
 
   /**
-   * Replaces a token that is in doubt. Resolves to the error of a login that fails, and the old token serves on:
-   * without a quorum there is no other.
+   * Replaces a token that is in doubt. If the login fails, resolves to its error and keeps the old token, because no
+   * new token can be issued without a quorum.
    */
   async refresh(at?: GrpcChannel): Promise<EtcdError | undefined> {
     return this.isInDoubt ? await this.#exchange(at).then(() => undefined, asEtcdError) : undefined;
@@ -122,41 +125,45 @@ export class TokenKeeper {
       this.#token = token;
       this.#issuer = channel;
       this.#pool.setMetadata({ token });
-      // This member knows the token. Of two endpoints, logins would always go to one, and their calls to the other that
-      // has just refused.
+      // Send the next call to this member, which knows the token. With two endpoints, round-robin would otherwise send
+      // every login to one member and every call to the other, which has just rejected the token.
       this.#pool.turnTo(channel);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
       const { code, details, trailers, unprocessed } = error;
-      // Of the login, not of the call that it is for: that has not been sent and may be tried again, as when no
-      // endpoint can be reached.
+      // The login timed out, not the call that needs the token. That call has not been sent, so it can be retried as if
+      // no endpoint were reachable.
       if (code === GrpcCode.DeadlineExceeded) {
         const options = { unprocessed: true, cause: error };
         throw new EtcdError("NotConnected", GrpcCode.Unavailable, "the login got no answer in time", options);
       }
       const mapped = errorOfStatus({ code, message: details, trailers, unprocessed });
-      // The leader hands over, or the member is overloaded. Unavailable is what all who need a token try again after.
+      // Leadership is being transferred, or the member is overloaded. Report Unavailable, which every caller retries.
       if (mapped.kind === "ProposalDropped" || mapped.kind === "RequestTooManyRequests")
         throw new EtcdError(mapped.kind, GrpcCode.Unavailable, details, { unprocessed: true, cause: error });
-      // Credentials for a server without authentication do no harm, as in clientv3.
+      // As in clientv3, credentials are ignored if the server has authentication disabled.
       if (mapped.kind !== "AuthNotEnabled")
         throw new EtcdError(mapped.kind, code, details, { unprocessed: true, cause: error });
       this.#token = "";
-      // etcd 3.4.23 refuses a token from before authentication was switched off.
+      // etcd 3.4.23 rejects a token that was issued before authentication was disabled.
       this.#pool.setMetadata({});
     }
   }
 }
 
-/** A new token may help. `UserEmpty`: there was none to be had before authentication was switched on. */
+/**
+ * True if a new token may fix the error. `UserEmpty` occurs if authentication was enabled after the client's last login
+ * attempt.
+ */
 export function isStaleToken(error: EtcdError): boolean {
   return error.kind === "InvalidAuthToken" || error.kind === "AuthOldRevision" || error.kind === "UserEmpty";
 }
 
 /**
- * For a stream or a read, just begun. If its token is still in doubt, it may never be answered: as long as it
- * `isSilent`, logins go on, and with a new token it is begun again. After a restore all clients log in at once, which
- * takes its time. If the password is refused, no token will come: `fail` is told, and without it logins go on.
+ * Guards a stream or read that has just started with a token in doubt, and so may never get a response. While the call
+ * `isSilent`, this keeps trying to log in, and reopens the call once there is a new token. That can take a while after
+ * a restore, when all clients log in at once. If the password is rejected, `fail` is called. Without `fail`, the logins
+ * continue.
  */
 export async function reopenAfterLogin(
   caller: { readonly tokens: TokenKeeper | undefined; pause(attempt: number): Promise<void> },
@@ -168,7 +175,7 @@ export async function reopenAfterLogin(
   for (let attempt = 1; tokens.isInDoubt && stream.isSilent(); attempt++) {
     const refusal = await tokens.refresh(channel);
     if (refusal?.kind === "AuthFailed" && stream.fail !== undefined && stream.isSilent()) {
-      // One for each caller: its stack is theirs.
+      // Each caller gets its own error object, because the caller's stack trace is written into it.
       stream.fail(new EtcdError(refusal.kind, refusal.code, refusal.message, { cause: refusal }));
       return;
     }

@@ -1,14 +1,14 @@
 /**
- * A call with one reply: its attempts, by clientv3's retry policy (client/v3/retry.go, retry_interceptor.go):
+ * One unary call and its retries, following clientv3's retry policy (client/v3/retry.go, retry_interceptor.go):
  *
- * - a read is made again when the answer was Unavailable, whatever the reason;
- * - a write is made again only when the server has certainly not seen it: no connection could be made, the stream was
- *   refused, the server said goodbye before it;
- * - what a learner refuses goes to another endpoint, if there is one;
- * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
- * - a token in doubt may never be answered. Without a timeout, a write waits for a new one, and a read is made again
- *   when that comes first;
- * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
+ * - A read is retried after any Unavailable error.
+ * - A write is retried only if the server certainly did not see it: no connection, a refused stream, or an earlier
+ *   GOAWAY.
+ * - A call that a learner rejects goes to another endpoint, if there is one.
+ * - If the token is rejected, the client logs in again and retries on the member that issued the new token.
+ * - A call with a token in doubt (see token-keeper.ts) may never get a response. If there is no timeout, a write first
+ *   waits for a new token, and a read is resent if a new token arrives before its response.
+ * - There are at most 100 attempts, 25 ms (±10%) apart, all within the call's timeout.
  */
 
 import { ownBytes } from "../../base/bytes.ts";
@@ -26,7 +26,7 @@ import { decodedReply } from "./decoded-reply.ts";
 import { isWorthAnotherTry } from "./patience.ts";
 import { isStaleToken, RENEWALS_MAX, reopenAfterLogin, type TokenKeeper } from "./token-keeper.ts";
 
-/** Attempts without a connection before a call without a timeout speaks up: after some six seconds. */
+/** After this many attempts without a connection (about six seconds), a call with no timeout emits a warning. */
 const SILENT_ATTEMPTS = 10;
 
 /** What all calls of a client share. */
@@ -40,11 +40,11 @@ export interface CallHost {
   retryDelayMs(): number;
   setPause(delayMs: number, callback: () => void): Timer;
   pause(attempt: number): Promise<void>;
-  /** A call without a timeout has found nobody for a while. */
+  /** Reports that a call with no timeout has been unable to connect for a while. */
   warn(error: EtcdError): void;
 }
 
-/** It is itself the listener of its attempts, so a call costs one object. */
+/** The call is its own {@link CallListener} for every attempt, so it allocates only one object. */
 export class UnaryCall<Q extends object, R extends object> implements CallListener {
   readonly #caller: CallHost;
   readonly #method: MethodInfo<Q, R>;
@@ -59,9 +59,9 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   #replies: number;
   #attempts: number;
   #renewals: number;
-  /** That the last attempt was made with. */
+  /** The token that the last attempt used. */
   #token: string | undefined;
-  /** Since it was last sent. */
+  /** True if the server rejected the token since the request was last sent. */
   #isTokenRefused: boolean;
   #call: GrpcClientCall | undefined;
   #takeBack: (() => void) | undefined;
@@ -97,7 +97,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#done = false;
   }
 
-  /** To be called once. Without a pin the call goes over any connection. Rejects with EtcdError. */
+  /** Starts the call. Must be called only once. Without a pin, any connection is used. Rejects with EtcdError. */
   run(pin: Pin | undefined): Promise<R> {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
@@ -113,7 +113,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#fail(abortedError(signal));
         return;
       }
-      // Bound, for the reason given at `setCallbacks`.
+      // A bound method instead of a closure. The comment on `setCallbacks` explains why.
       this.#onAbort = this.#abort.bind(this, signal);
       whenAborted(signal, this.#onAbort);
     }
@@ -138,8 +138,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   }
 
   /**
-   * A token that is in doubt `afterLogin` is used all the same: a proxy in between may end its connections after each
-   * call.
+   * With `afterLogin`, the token is used even if it is in doubt again, because an intermediate proxy may close its
+   * connection after every call.
    */
   #attempt(afterLogin = false): void {
     if (this.#done) return;
@@ -149,7 +149,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     if (tokens?.isInDoubt === true && !afterLogin && this.#policy === "write" && this.#deadlineMs === undefined) {
-      // What is asked of one member, such as to defragment, must also work without the quorum that a login needs.
+      // A call pinned to one member, such as Defragment, must work even without the quorum that a login needs.
       if (this.#pinned === undefined) this.#renewToken(tokens);
       else void tokens.refresh(this.#pinned).then(this.#attempt.bind(this, true));
       return;
@@ -209,7 +209,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   }
 
   onEnd(status: CallStatus): void {
-    // One that was given up here says no more.
+    // Ignore the end of an attempt that this object canceled.
     if (this.#call === undefined) return;
     this.#call = undefined;
     if (status.code !== GrpcCode.OK) {
@@ -281,16 +281,19 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#disarm();
         if (this.#done) return;
         this.#attempts++;
-        // One for each caller: its stack is theirs.
+        // Each caller gets its own error object, because the caller's stack trace is written into it.
         const error = new EtcdError(shared.kind, shared.code, shared.message, shared);
-        // A server that cannot be reached is tried again, and a learner passed over, as for a call without a token.
+        // Retry a login that hit an unreachable server or a learner, just as the call itself would be retried.
         if (isWorthAnotherTry(error, this.#caller.pool)) this.#failed(error);
         else this.#fail(error);
       },
     );
   }
 
-  /** While it waits for a connection or a token: afterwards the call has its own deadline. */
+  /**
+   * Enforces the timeout while the call waits for a connection or a token. Once it is sent, the gRPC deadline takes
+   * over.
+   */
   #armTimeout(): void {
     if (this.#deadlineMs === undefined) return;
     const leftMs = Math.max(0, this.#deadlineMs - this.#caller.clock.now());

@@ -1,4 +1,4 @@
-/** What the server does with the keys below a prefix, or with all of them. */
+/** The basic key operations that map to the server's RPCs, optionally under a namespace prefix. */
 import { KVService } from "../../proto/generated/rpc.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
@@ -35,13 +35,13 @@ export interface SharedParts {
   readonly streamSupport: StreamSupport;
 }
 
-/** How a lease is granted. */
+/** Options for granting a lease. */
 export interface LeaseOptions extends CallOptions {
-  /** 0n or absent: the server chooses. */
+  /** The lease ID. If 0n or absent, the server chooses one. */
   readonly id?: bigint | undefined;
 }
 
-/** Reads, writes, watches and leases: what locks, elections and software transactions are made of. */
+/** Reads, writes, watches and leases. Locks, elections and software transactions are built on these. */
 export class KeyAccess {
   readonly #parts: SharedParts;
   readonly #prefix: KeyPrefix;
@@ -52,61 +52,65 @@ export class KeyAccess {
     this.#prefix = prefix;
   }
 
-  /** One key; undefined when it does not exist. */
+  /** Reads one key. Returns undefined if it does not exist. */
   async get(key: Bytes, options: RangeOptions & CallOptions = {}): Promise<KeyValue | undefined> {
     return (await this.range(key, options)).kvs[0];
   }
 
-  /** The keys of a range in one answer, sorted by key unless asked otherwise. For many keys see {@link entries}. */
+  /** Reads a range of keys in one response, sorted by key by default. For large ranges, use {@link entries}. */
   async range(selector: KeySelector, options: RangeOptions & CallOptions = {}): Promise<RangeResult> {
     const request = rangeRequest(this.#prefix, selector, options);
     return rangeResult(this.#prefix, await this.#parts.caller.unary(KVService.range, request, "read", options));
   }
 
-  /** How many keys there are. */
+  /** Counts the keys in a range. */
   async count(selector: KeySelector, options: RangeOptions & CallOptions = {}): Promise<number> {
     const request = { countOnly: true, ...rangeRequest(this.#prefix, selector, options) };
     return (await this.#parts.caller.unary(KVService.range, request, "read", options)).count;
   }
 
-  /** All keys of a range in order of their names, as of one revision, however many there are. */
+  /** Iterates over a range of any size, in key order and at a single revision. */
   entries(selector: KeySelector, options: EntriesOptions = {}): AsyncGenerator<KeyValue, void, void> {
     const { caller, streamSupport } = this.#parts;
     return rangeEntries(caller, this.#prefix, keptSelector(selector), options, streamSupport);
   }
 
-  /** Writes one key. Rejects with kind ConnectionLost when the write may have taken effect or not. */
+  /** Writes one key. If it rejects with kind `ConnectionLost`, the write may or may not have taken effect. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
     const request = putRequest(this.#prefix, key, value, options);
     return putResult(this.#prefix, await this.#parts.caller.unary(KVService.put, request, "write", options));
   }
 
-  /** Deletes a key or a range; gives how many there were. */
+  /** Deletes a key or a range. The result has the number of deleted keys. */
   async delete(selector: KeySelector, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
     const request = deleteRequest(this.#prefix, selector, options);
     return deleteResult(this.#prefix, await this.#parts.caller.unary(KVService.deleteRange, request, "write", options));
   }
 
-  /** Begins a transaction; `commit()` sends it. */
+  /** Starts building a transaction. `commit()` sends it. */
   txn(): Transaction {
     return new Transaction({ caller: this.#parts.caller, prefix: this.#prefix }, [], [], []);
   }
 
-  /** Watches keys: an async iterator and an event emitter. Resumes by itself when a connection breaks. */
+  /**
+   * Watches a key or a range. The watcher is both an async iterator and an event emitter, and resumes automatically
+   * when a connection breaks.
+   */
   watch(selector: KeySelector, options: WatchOptions = {}): Watcher {
     const watcher = new Watcher(this.#parts.watches, this.#prefix, selector, options);
     if (!watcher.isEnded) this.#parts.watches.add(watcher);
-    // Nobody could listen yet. Not as a microtask: a listener that begins its watch anew would hang the process.
+    // The watch ended before the caller could add listeners, so emit the end again later. A microtask would hang the
+    // process if a listener restarts its watch.
     if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.tellEnd());
     return watcher;
   }
 
-  /** Grants a lease and keeps it alive until it is revoked or released, or the client closed. */
+  /** Grants a lease and keeps it alive until it is revoked or released, or the client is closed. */
   lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
     return this.#parts.leases.grant(ttlSeconds, options.id ?? 0n, options);
   }
 
-  /** Forgets what happened before a revision. With `physical` it resolves when the space is free for reuse. */
+  /** Compacts the history before a revision. With `physical`, resolves only when the space is free for reuse. */
   async compact(
     revision: number,
     options: CallOptions & { readonly physical?: boolean | undefined } = {},
@@ -120,12 +124,12 @@ export class KeyAccess {
     return replayEvents(this.#parts.caller, this.#prefix, selector, options);
   }
 
-  /** @internal A key as the server knows it. */
+  /** @internal Returns the key with its namespace prefix, as the server stores it. */
   wholeKey(key: Bytes): Uint8Array {
     return this.#prefix.key(key);
   }
 
-  /** @internal Waits before a repetition. */
+  /** @internal Waits before a retry. */
   pause(attempt: number): Promise<void> {
     return this.#parts.caller.pause(attempt);
   }

@@ -1,9 +1,9 @@
 /**
- * Which keys a request is about, and how a namespace moves them: its prefix goes before every key on the way out and
- * off again on the way in.
+ * Key selectors, and namespace prefixes. A namespace adds its prefix to keys in requests and strips it from keys in
+ * responses.
  *
  *   "k"                     one key
- *   { prefix: "a/" }        all that begin with it; "" is every key
+ *   { prefix: "a/" }        all keys with this prefix; "" selects every key
  *   { from: "a", to: "c" }  a <= key < c
  *   { from: "a" }           a <= key
  */
@@ -11,15 +11,15 @@ import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type Bytes, kept, keptBytes, toBytes } from "./key-value.ts";
 
 /**
- * One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`, or with
- * a zero byte: to the last key).
+ * Selects one key, all keys that start with `prefix`, or the keys from `from` up to but not including `to`. If `to` is
+ * absent or a zero byte, the range has no upper bound.
  */
 export type KeySelector =
   | Bytes
   | { readonly prefix: Bytes }
   | { readonly from: Bytes; readonly to?: Bytes | undefined };
 
-/** A copy, for what is sent later: the caller may change its object and fill its buffers anew. */
+/** Copies a selector that will be sent later, because the caller may change the object or reuse its buffers. */
 export function keptSelector(selector: KeySelector): KeySelector {
   if (isOneKey(selector)) return kept(selector);
   checkWords(selector);
@@ -27,14 +27,14 @@ export function keptSelector(selector: KeySelector): KeySelector {
   return { from: kept(selector.from), to: selector.to === undefined ? undefined : kept(selector.to) };
 }
 
-/** Also what is no selector at all: the key's check says so. */
+/** Also true for invalid selectors such as null. `toBytes` then throws for them. */
 function isOneKey(selector: KeySelector): selector is Bytes {
   return typeof selector !== "object" || selector === null || ArrayBuffer.isView(selector);
 }
 
 /**
- * A bound that is misspelt, or stands beside a prefix, would be passed over: a deletion would then take more than it
- * was meant to.
+ * Rejects a misspelled bound, or a bound next to `prefix`. If it were ignored, a delete would remove more keys than
+ * intended.
  */
 function checkWords(selector: object): void {
   const hasPrefix = "prefix" in selector;
@@ -45,7 +45,7 @@ function checkWords(selector: object): void {
   }
 }
 
-/** As requests carry it: an empty end for one key, a zero byte for no end. */
+/** A range as it appears in requests. An empty `rangeEnd` means a single key, and a zero byte means no upper bound. */
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -53,7 +53,7 @@ export interface KeyRange {
 
 const NO_END: Uint8Array = new Uint8Array(1);
 
-/** A prefix before all keys of a client; empty for none. */
+/** The namespace prefix of a client's keys. It is empty if there is no namespace. */
 export class KeyPrefix {
   readonly bytes: Uint8Array;
   readonly #end: Uint8Array;
@@ -63,7 +63,7 @@ export class KeyPrefix {
     this.#end = bytes.length === 0 ? NO_END : prefixRangeEnd(bytes);
   }
 
-  /** A prefix below this one. */
+  /** Returns a nested namespace: this prefix followed by the given one. */
   below(prefix: Uint8Array): KeyPrefix {
     return new KeyPrefix(this.key(prefix));
   }
@@ -78,12 +78,12 @@ export class KeyPrefix {
     return whole;
   }
 
-  /** The key as the user of this prefix knows it. */
+  /** Removes the prefix from a key that came from the server. */
   strip(key: Uint8Array): Uint8Array {
     return this.bytes.length === 0 ? key : key.subarray(this.bytes.length);
   }
 
-  /** Whether a key as the server knows it is one of those below this prefix. */
+  /** True if a key from the server starts with this prefix. */
   covers(key: Uint8Array): boolean {
     return equalBytes(key.subarray(0, this.bytes.length), this.bytes);
   }
@@ -98,12 +98,12 @@ export class KeyPrefix {
         : { key: prefix, rangeEnd: prefixRangeEnd(prefix) };
     }
     const from = toBytes(selector.from);
-    // The server takes no empty key: a zero byte is the first there is.
+    // The server rejects an empty key, so use a zero byte, the smallest valid key.
     const key = from.length === 0 && this.bytes.length === 0 ? NO_END : this.key(from);
     return { key, rangeEnd: selector.to === undefined ? this.#end : this.upperBound(toBytes(selector.to)) };
   }
 
-  /** The end of a range as the server knows it. A zero byte, for no end, becomes the end of the prefix. */
+  /** Adds the prefix to a range end. A zero byte (no upper bound) becomes the end of the prefix's range. */
   protected upperBound(end: Uint8Array): Uint8Array {
     return equalBytes(end, NO_END) ? this.#end : this.key(end);
   }

@@ -1,26 +1,32 @@
-/** Keys and values as users see them: bytes, with the text made when asked for. */
+/** Keys and values as the client returns them: bytes, decoded to text on demand. */
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { KeyValue as WireKeyValue } from "../../proto/generated/kv.ts";
 import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 
-/** Text is sent as UTF-8. */
+/** A key or value. Strings are sent as UTF-8. */
 export type Bytes = string | Uint8Array;
 
-/** Throws TypeError for anything else, which comes here as `any`: what was parsed, or read from a configuration. */
+/**
+ * Converts a string or byte array to bytes. Throws TypeError for other values, which can arrive as `any` from parsed
+ * JSON or a configuration.
+ */
 export function toBytes(data: Bytes): Uint8Array {
   if (typeof data === "string") return utf8(data);
   if (!ArrayBuffer.isView(data)) throw new TypeError(`neither text nor bytes: ${typeof data}`);
-  // Of a Float32Array one byte of each number would be sent.
+  // Reject wider typed arrays. Only one byte of each element of a Float32Array would be sent.
   if (data.BYTES_PER_ELEMENT !== 1) throw new TypeError(`neither text nor bytes: ${data.constructor.name}`);
   return data;
 }
 
-/** As {@link toBytes}, for what is used after the call has returned: the caller may fill its buffer anew. */
+/**
+ * Like {@link toBytes}, but copies. Use it for data that is needed after the call returns, when the caller may reuse
+ * its buffer.
+ */
 export function keptBytes(data: Bytes): Uint8Array {
   return typeof data === "string" ? utf8(data) : new Uint8Array(toBytes(data));
 }
 
-/** As {@link keptBytes}, but text, which cannot change, stays text. */
+/** Like {@link keptBytes}, but returns a string unchanged, since strings are immutable. */
 export function kept(data: Bytes): Bytes {
   return typeof data === "string" ? data : keptBytes(data);
 }
@@ -29,13 +35,13 @@ export function kept(data: Bytes): Bytes {
 export class KeyValue {
   readonly keyBytes: Uint8Array;
   readonly valueBytes: Uint8Array;
-  /** Revision at which the key came into being. */
+  /** The revision at which the key was created. */
   readonly createRevision: number;
-  /** Revision of its last change. */
+  /** The revision of the key's last change. */
   readonly modRevision: number;
-  /** Changes since it came into being, 1 for the first; 0 in a deletion. */
+  /** The number of writes since the key was created, starting at 1. It is 0 in a delete event. */
   readonly version: number;
-  /** The lease it is attached to, 0n for none. */
+  /** The ID of the key's lease, or 0n if it has none. */
   readonly lease: bigint;
 
   /** @internal */
@@ -58,7 +64,7 @@ export class KeyValue {
     return utf8Text(this.valueBytes);
   }
 
-  /** The value parsed as JSON. Throws SyntaxError when it is not. */
+  /** Parses the value as JSON. Throws SyntaxError if the value is not valid JSON. */
   json<T = unknown>(): T {
     return JSON.parse(this.value) as T;
   }
@@ -70,7 +76,8 @@ export class KeyValue {
   }
 
   static {
-    // For `console.log()`, which shows no getters. Not a method: declarations cannot name a symbol from the registry.
+    // Custom output for `console.log()`, which does not show getters. It is not a method because declaration files
+    // cannot name a `Symbol.for()` symbol.
     Object.defineProperty(KeyValue.prototype, Symbol.for("nodejs.util.inspect.custom"), {
       value(this: KeyValue, _depth: number, options: object, inspect: (value: object, options: object) => string) {
         return `KeyValue ${inspect({ ...this.toJSON(), lease: this.lease }, options)}`;
@@ -79,11 +86,11 @@ export class KeyValue {
   }
 }
 
-/** What every answer carries of the cluster. */
+/** The header of every response. */
 export interface Header {
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  /** Revision of the store when the request was answered. */
+  /** The store's revision when the request was served. */
   readonly revision: number;
   readonly raftTerm: number;
 }

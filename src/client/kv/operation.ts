@@ -1,6 +1,6 @@
 /**
- * Reads and writes of keys as values: what `get`, `put` and `delete` send, and what stands in the branches of a
- * transaction. An operation knows the type of its own result, so a transaction knows those of its branches.
+ * Builds the requests and results of `get`, `put` and `delete`, both for direct calls and for the branches of a
+ * transaction. Each operation carries its result type, so a transaction's results are typed.
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -21,16 +21,19 @@ import { chosen } from "../argument-checks.ts";
 import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
 import { type Bytes, type Header, headerOf, KeyValue, kept, toBytes } from "./key-value.ts";
 
-/** What a range gives, and in which order. */
+/** Options for reading a range: revision, filters, order and limit. */
 export interface RangeOptions {
-  /** At most so many keys; 0 or absent: all. */
+  /** The maximum number of keys to return. 0 or absent means no limit. */
   readonly limit?: number | undefined;
-  /** As of this revision; absent: the newest. */
+  /** The revision to read at. Defaults to the latest. */
   readonly revision?: number | undefined;
   readonly sort?: { readonly by: SortKey; readonly order?: "ascend" | "descend" } | undefined;
-  /** Answer from the member's own data without asking the others: faster, perhaps a little behind. */
+  /**
+   * If true, the member responds from its local data without confirming with a quorum. This is faster, but may be
+   * stale.
+   */
   readonly serializable?: boolean | undefined;
-  /** Values stay empty. */
+  /** If true, returns keys with empty values. */
   readonly keysOnly?: boolean | undefined;
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
@@ -38,48 +41,48 @@ export interface RangeOptions {
   readonly maxCreateRevision?: number | undefined;
 }
 
-/** What a range can be sorted by. */
+/** The fields that a range can be sorted by. */
 export type SortKey = "key" | "version" | "createRevision" | "modRevision" | "value";
 
-/** Keys of a range, as of one revision. */
+/** The result of a range read, at a single revision. */
 export interface RangeResult {
   readonly header: Header;
   readonly kvs: readonly KeyValue[];
-  /** Keys in the range, whatever the limit. */
+  /** The total number of keys in the range, regardless of `limit`. */
   readonly count: number;
-  /** There are more than the limit let through. */
+  /** True if `limit` left keys out. */
   readonly more: boolean;
 }
 
-/** How a key is written. */
+/** Options for writing a key. */
 export interface PutOptions {
-  /** The key goes when the lease does. */
+  /** Attaches the key to this lease. The key is deleted when the lease expires or is revoked. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
-  /** Gives the key as it was before. */
+  /** If true, the result includes the previous key-value pair. */
   readonly prevKv?: boolean | undefined;
-  /** Keeps the value and changes the lease only. */
+  /** Keeps the key's current value and changes only its lease. */
   readonly ignoreValue?: boolean | undefined;
-  /** Keeps the lease and changes the value only. */
+  /** Keeps the key's current lease and changes only its value. */
   readonly ignoreLease?: boolean | undefined;
 }
 
-/** What a put gives. */
+/** The result of a put. */
 export interface PutResult {
   readonly header: Header;
-  /** With `prevKv`, when the key existed. */
+  /** The previous key-value pair, if the option `prevKv` was set and the key existed. */
   readonly prevKv: KeyValue | undefined;
 }
 
-/** How keys are deleted. */
+/** Options for deleting keys. */
 export interface DeleteOptions {
-  /** Gives the keys as they were. */
+  /** If true, the result includes the deleted key-value pairs. */
   readonly prevKv?: boolean | undefined;
 }
 
-/** What a delete gives. */
+/** The result of a delete. */
 export interface DeleteResult {
   readonly header: Header;
-  /** How many keys there were to delete. */
+  /** The number of deleted keys. */
   readonly deleted: number;
   readonly prevKvs: readonly KeyValue[];
 }
@@ -103,8 +106,8 @@ const SORT_TARGETS: Readonly<Record<SortKey, SortTarget>> = {
 
 export function rangeRequest(prefix: KeyPrefix, selector: KeySelector, options: RangeOptions = {}): Init<RangeRequest> {
   const { sort } = options;
-  // Not spread: Node 20 makes a new hidden class for each field that follows a leading spread, at every call, in a
-  // microsecond or more.
+  // Avoid spreading the range. Node 20 creates a new hidden class for each field after a leading spread, on every call,
+  // which costs a microsecond or more.
   const { key, rangeEnd } = prefix.range(selector);
   return {
     key,
@@ -136,7 +139,8 @@ export function putRequest(prefix: KeyPrefix, key: Bytes, value: Bytes, options:
   return {
     key: prefix.key(key),
     value: options.ignoreValue === true ? EMPTY_BYTES : toBytes(value),
-    // Throws for a promise, which has no id: the key would stay for ever.
+    // `BigInt()` throws if `lease` is a promise that was not awaited. Otherwise the key would get no lease and never
+    // expire.
     lease: typeof lease === "object" ? BigInt(lease.id) : (lease ?? 0n),
     prevKv: options.prevKv,
     ignoreValue: options.ignoreValue,
@@ -169,7 +173,7 @@ export function deleteResult(prefix: KeyPrefix, response: DeleteRangeResponse): 
   };
 }
 
-/** A branch's answer to something else than was asked is a broken server. */
+/** Throws if a transaction's response does not match its operations, which only a broken server causes. */
 export function answer<T>(part: T | undefined): T {
   if (part === undefined) throw new TypeError("the answer to a transaction does not fit its operations");
   return part;
@@ -177,10 +181,10 @@ export function answer<T>(part: T | undefined): T {
 
 /**
  * Operations for transactions: `op.get("a")`, `op.range({ prefix: "a/" })`, `op.put("a", "1")`, `op.delete("a")`. They
- * copy what they are given.
+ * copy their arguments.
  */
 export const op = {
-  /** One key: its value, or undefined when it does not exist. */
+  /** Reads one key. The result is undefined if the key does not exist. */
   get(key: Bytes, options: RangeOptions = {}): Operation<KeyValue | undefined> {
     const name = keptSelector(key);
     const how = { ...options };
@@ -189,7 +193,7 @@ export const op = {
       result: (prefix, response) => rangeResult(prefix, answer(response?.responseRange)).kvs[0],
     };
   },
-  /** The keys of a range. */
+  /** Reads a range of keys. */
   range(selector: KeySelector, options: RangeOptions = {}): Operation<RangeResult> {
     const keys = keptSelector(selector);
     const how = { ...options };

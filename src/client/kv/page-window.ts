@@ -1,12 +1,13 @@
 /**
- * Chooses the range of each page of a long scan. etcd walks a request's whole range to count it, whatever the limit, so
- * pages that all reach to the scan's end take quadratic time. With keys read as fractions in base 256, the next range
- * is a few times as wide as the last full page, and widens quickly over empty stretches. A bad guess costs only time.
+ * Chooses the key range for each page of a long scan. etcd walks a request's whole range to count its keys, regardless
+ * of the limit, so a scan takes quadratic time if every page extends to the scan's end. To estimate widths, keys are
+ * treated as base-256 fractions. The next range is a few times as wide as the last full page, and grows quickly over
+ * empty regions. A bad estimate costs only time.
  */
 import { compareBytes, END_OF_KEYS, endOfRange, keyAfter } from "../../base/bytes.ts";
 import type { RangeResponse } from "../../proto/generated/rpc.ts";
 
-/** Counting fewer keys is cheaper than further requests. */
+/** Ranges with fewer keys are not narrowed, because counting them is cheaper than the extra requests. */
 const LONG_SCAN_KEYS = 10_000;
 const WIDENING_BITS = 3n;
 const PRECISION_BYTES = 512;
@@ -15,7 +16,7 @@ export class PageWindow {
   key: Uint8Array;
   rangeEnd: Uint8Array;
   readonly #scanEnd: Uint8Array;
-  /** 0 while pages reach to the scan's end. */
+  /** The width of a page's key range. It is 0 while pages extend to the scan's end. */
   #width = 0n;
   #wideningBits = WIDENING_BITS;
 
@@ -25,7 +26,7 @@ export class PageWindow {
     this.#scanEnd = rangeEnd;
   }
 
-  /** Moves past a response. False when the scan is complete. */
+  /** Moves the window past a response. Returns false when the scan is complete. */
   advance({ kvs, more, count }: Pick<RangeResponse, "kvs" | "more" | "count">): boolean {
     const last = kvs.at(-1);
     const isToEnd = this.rangeEnd === this.#scanEnd;

@@ -1,7 +1,6 @@
 /**
- * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server
- * has it (etcd 3.7), in pages where it has not. When a connection breaks, the rest is read from another one, behind the
- * last key.
+ * Iterates over a key range of any size at a single revision. Uses RangeStream if the server supports it (etcd 3.7),
+ * and paged Range calls otherwise. If a connection breaks, the scan resumes after the last key on another connection.
  */
 import { keyAfter } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -22,16 +21,19 @@ import { type RangeOptions, rangeRequest } from "./operation.ts";
 import { PageWindow } from "./page-window.ts";
 
 export interface EntriesOptions extends Omit<RangeOptions, "sort">, CallOptions {
-  /** Keys of a page; default 1000. */
+  /** The number of keys per page. Default 1000. */
   readonly pageSize?: number | undefined;
-  /** `stream` and `page` insist on one way; `auto` streams where the server can. Default `auto`. */
+  /**
+   * `stream` forces RangeStream and `page` forces paged Range calls. The default, `auto`, streams if the server
+   * supports it.
+   */
   readonly by?: "auto" | "stream" | "page" | undefined;
 }
 
 const PAGE_SIZE = 1000;
 const ATTEMPTS_MAX = 10;
 
-/** Servers that have refused RangeStream as unknown; asked once per client. */
+/** Remembers that a server rejected RangeStream as unimplemented, so that a client tries it only once. */
 export class StreamSupport {
   isMissing = false;
 }
@@ -53,7 +55,7 @@ export async function* rangeEntries(
   let given = 0;
   let attempts = 0;
   let streams = options.by === "stream" || (options.by !== "page" && !support.isMissing && !isOneKey);
-  /** Of the last stream. */
+  /** The channel of the last stream. */
   let channel: GrpcChannel | undefined;
   for (;;) {
     const rest = limit === 0 ? 0 : limit - given;
@@ -65,11 +67,11 @@ export async function* rangeEntries(
         : paged(caller, request, options.pageSize ?? PAGE_SIZE, options);
       for await (const response of answers) {
         attempts = 0;
-        // What follows is read as of the revision of the first answer.
+        // Read everything else at the revision of the first response.
         if (revision === 0) revision = response.header?.revision ?? 0;
         for (const kv of response.kvs) {
           given++;
-          // Before the yield: the reader may take long, and the key must not come twice.
+          // Advance before yielding, so that a retry never returns this key twice, however long the reader takes.
           from = keyAfter(kv.key);
           yield new KeyValue(prefix.strip(kv.key), kv);
         }
@@ -82,9 +84,10 @@ export async function* rangeEntries(
         streams = false;
         continue;
       }
-      // With `serializable` the rest may be asked of a member that has not come as far as the one that began.
+      // With `serializable`, a retry may reach a member that has not yet applied the scan's revision.
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
-      // A stream stays with its member for new tokens too, and one that is cut off knows none of them.
+      // A stream retries new tokens on the same member, and a partitioned member knows none of them. Try another
+      // member.
       const isUnknownThere = streams && caller.tokens !== undefined && isStaleToken(error);
       const isPassing = isBehind || isUnknownThere || isWorthAnotherTry(error, caller.pool);
       const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
@@ -96,7 +99,10 @@ export async function* rangeEntries(
   }
 }
 
-/** `beginByMs`: of the clock, for all attempts to find the revision together. */
+/**
+ * Reads the range through RangeStream. `beginByMs` is the deadline, on the monotonic clock, for all attempts to
+ * determine the revision.
+ */
 async function* streamed(
   caller: Caller,
   channel: GrpcChannel,
@@ -106,11 +112,11 @@ async function* streamed(
 ): AsyncGenerator<RangeResponse, void, void> {
   let { revision } = request;
   if (revision === 0) {
-    // A stream says its revision in its last part, too late for a caller that has to read the rest from another member.
-    // On the same connection: with `serializable` others may not have that revision yet.
+    // A stream reports its revision only in its last message, too late to resume on another member, so read the
+    // revision first. Use the same connection: with `serializable`, other members may not have that revision yet.
     const { key, serializable } = request;
     const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
-    // Not repeated on this connection: the member may be cut off, and the next attempt goes to another one.
+    // "probe" disables retries on this connection. The member may be partitioned, so the next attempt uses another one.
     const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "probe", left, channel);
     yield now;
     revision = now.header?.revision;

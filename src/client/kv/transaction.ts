@@ -1,6 +1,6 @@
 /**
- * Transactions: conditions, and what happens when they all hold or not. The results of the branches have the types of
- * their operations:
+ * Transactions: a list of conditions, and the operations to run if they all hold or if one fails. The results of each
+ * branch are typed by its operations:
  *
  *   const result = await client.txn().if(compare.missing("k")).then(op.put("k", "1")).else(op.get("k")).commit();
  *   if (result.succeeded) result.results[0].header.revision; else result.results[0]?.value;
@@ -22,7 +22,7 @@ import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
 import { type Bytes, type Header, headerOf, keptBytes } from "./key-value.ts";
 import { answer, type Operation } from "./operation.ts";
 
-/** How a condition compares. */
+/** The comparison operator of a condition. */
 export type Relation = "=" | "!=" | "<" | ">";
 
 const RELATIONS: Readonly<Record<Relation, CompareResult>> = {
@@ -40,35 +40,35 @@ export interface Condition {
 
 function condition(selector: KeySelector, relation: Relation, target: CompareTarget, value: Init<Compare>): Condition {
   const result: CompareResult | undefined = RELATIONS[relation];
-  // Without types; it would count as "=".
+  // An untyped caller can pass an unknown operator, which the server would treat as "=".
   if (result === undefined) throw new TypeError(`a condition compares with =, !=, < or >, not with ${relation}`);
   const keys = keptSelector(selector);
   return { request: (prefix) => ({ result, target, ...prefix.range(keys), ...value }) };
 }
 
 /**
- * Conditions for transactions. A key that does not exist has version, revisions and lease 0, and no value equals its
- * value.
+ * Conditions for transactions. For a key that does not exist, the version, revisions and lease are 0, and every
+ * comparison of the value fails.
  */
 export const compare = {
-  /** Writes since the key was made. */
+  /** Compares the key's version: the number of writes since it was created. */
   version: (selector: KeySelector, relation: Relation, version: number): Condition =>
     condition(selector, relation, CompareTarget.VERSION, { version }),
-  /** The revision that made the key. */
+  /** Compares the revision at which the key was created. */
   createRevision: (selector: KeySelector, relation: Relation, createRevision: number): Condition =>
     condition(selector, relation, CompareTarget.CREATE, { createRevision }),
-  /** The revision of the last write. */
+  /** Compares the revision of the key's last write. */
   modRevision: (selector: KeySelector, relation: Relation, modRevision: number): Condition =>
     condition(selector, relation, CompareTarget.MOD, { modRevision }),
-  /** What the key holds, compared as bytes. */
+  /** Compares the key's value, byte by byte. */
   value: (selector: KeySelector, relation: Relation, value: Bytes): Condition =>
     condition(selector, relation, CompareTarget.VALUE, { value: keptBytes(value) }),
-  /** The lease that the key is attached to. */
+  /** Compares the ID of the key's lease. */
   lease: (selector: KeySelector, relation: Relation, lease: bigint): Condition =>
     condition(selector, relation, CompareTarget.LEASE, { lease }),
-  /** The key is there; for a range: all of its keys are, whichever they be. */
+  /** Holds if the key exists. For a range, holds if the range contains at least one key. */
   exists: (selector: KeySelector): Condition => condition(selector, ">", CompareTarget.CREATE, { createRevision: 0 }),
-  /** The key, or every key of the range, is not there. */
+  /** Holds if the key does not exist, or if the range is empty. */
   missing: (selector: KeySelector): Condition => condition(selector, "=", CompareTarget.CREATE, { createRevision: 0 }),
 } as const;
 
@@ -82,13 +82,13 @@ export type TxnResult<Then extends readonly Operation<unknown>[], Else extends r
   | { readonly succeeded: true; readonly header: Header; readonly results: Results<Then> }
   | { readonly succeeded: false; readonly header: Header; readonly results: Results<Else> };
 
-/** What a transaction needs of its client. */
+/** The parts of the client that a transaction uses. */
 export interface TransactionContext {
   readonly caller: Caller;
   readonly prefix: KeyPrefix;
 }
 
-/** Immutable: each step gives a new one. */
+/** An immutable transaction builder. Each of `if()`, `then()` and `else()` returns a new transaction. */
 export class Transaction<
   Then extends readonly Operation<unknown>[] = readonly [],
   Else extends readonly Operation<unknown>[] = readonly [],
@@ -109,12 +109,12 @@ export class Transaction<
     this.#else = otherwise;
   }
 
-  /** Adds conditions; all must hold. */
+  /** Adds conditions, all of which must hold. */
   if(...conditions: readonly Condition[]): Transaction<Then, Else> {
     return new Transaction(this.#context, [...this.#conditions, ...conditions], this.#then, this.#else);
   }
 
-  /** What is done when the conditions hold. The name is part of etcd's vocabulary; a transaction is no promise. */
+  /** Sets the operations to run if all conditions hold. The name comes from etcd: a transaction is not a promise. */
   // biome-ignore lint/suspicious/noThenProperty: awaited only by commit(); `then` with operations cannot be taken for a promise's
   then<Ops extends readonly Operation<unknown>[]>(...operations: Ops): Transaction<Ops, Else> {
     if (operations.some((operation) => typeof operation === "function"))
@@ -123,13 +123,16 @@ export class Transaction<
     return new Transaction(this.#context, this.#conditions, operations, this.#else);
   }
 
-  /** What is done when one of them does not. */
+  /** Sets the operations to run if any condition fails. */
   else<Ops extends readonly Operation<unknown>[]>(...operations: Ops): Transaction<Then, Ops> {
     if (this.#else.length > 0) throw new TypeError("else() was called before: give it all operations at once");
     return new Transaction(this.#context, this.#conditions, this.#then, operations);
   }
 
-  /** This transaction as an operation of another one. Its keys stay those of the client or namespace that began it. */
+  /**
+   * Returns this transaction as an operation to nest in another one. Its keys keep the namespace in which it was
+   * created.
+   */
   asOperation(): Operation<TxnResult<Then, Else>> {
     const { prefix } = this.#context;
     return {
@@ -138,7 +141,10 @@ export class Transaction<
     };
   }
 
-  /** Rejects with EtcdError; with kind `ConnectionLost` it is not known whether it took effect. */
+  /**
+   * Sends the transaction. Rejects with EtcdError. With kind `ConnectionLost`, the transaction may or may not have
+   * taken effect.
+   */
   async commit(options: CallOptions = {}): Promise<TxnResult<Then, Else>> {
     const { caller, prefix } = this.#context;
     const request = this.#request(prefix);
@@ -172,7 +178,7 @@ function resultsOf<Ops extends readonly Operation<unknown>[]>(
   return operations.map((operation, i) => operation.result(prefix, responses[i])) as unknown as Results<Ops>;
 }
 
-/** No branch writes: it may be made twice, as clientv3 decides it. */
+/** True if no branch writes. Such a transaction is safe to retry, as in clientv3. */
 function isReadOnly(request: Init<TxnRequest>): boolean {
   const reads = ({ requestRange, requestTxn }: Init<RequestOp>): boolean =>
     requestRange !== undefined || (requestTxn !== undefined && isReadOnly(requestTxn));

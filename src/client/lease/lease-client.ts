@@ -1,4 +1,4 @@
-/** Leases by their numbers, for programs that do not hold the {@link Lease} itself (clientv3 Lease). */
+/** Lease operations by ID, for programs that do not hold the {@link Lease} object (clientv3 Lease). */
 import { LeaseService } from "../../proto/generated/rpc.ts";
 import { checkedId, checkedNumber } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
@@ -7,17 +7,20 @@ import type { KeyPrefix } from "../kv/key-range.ts";
 import type { Lease } from "./lease.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 
-/** What is left of a lease. */
+/** The remaining time and attached keys of a lease. */
 export interface LeaseTime {
   readonly id: bigint;
-  /** Seconds that are left; -1 when there is no such lease. */
+  /** The remaining seconds, or -1 if the lease does not exist. */
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
-  /** With the option `keys`. Of a client with a `namespace`: those in it, without the prefix. */
+  /**
+   * The attached keys, if the option `keys` was set. A client with a `namespace` gets only the keys in that namespace,
+   * without the prefix.
+   */
   readonly keys: readonly Uint8Array[];
 }
 
-/** Leases by number: `client.leases`. */
+/** Lease operations by ID: `client.leases`. */
 export class LeaseClient {
   readonly #caller: Caller;
   readonly #keeper: LeaseKeeper;
@@ -33,24 +36,27 @@ export class LeaseClient {
     this.#prefix = prefix;
   }
 
-  /** Keeps a lease alive that somebody else has granted. */
+  /** Keeps alive a lease that was granted elsewhere. */
   keepAlive(id: bigint, ttlSeconds: number): Lease {
-    // Text would be renewed but never found by the answers, a number would throw in the timer.
+    // A string ID would be renewed but never match the responses, and a number would throw later, inside the timer.
     checkedId("the ID of a lease", id);
     return this.#keeper.keep(id, checkedNumber("ttlSeconds", ttlSeconds));
   }
 
-  /** One renewal; resolves to the seconds that the lease has. Rejects with kind LeaseNotFound. */
+  /**
+   * Renews a lease once, and resolves to its new TTL in seconds. Rejects with kind `LeaseNotFound` if the lease does
+   * not exist.
+   */
   keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<number> {
     return this.#keeper.keepAliveOnce(id, options);
   }
 
-  /** Also for one that is gone already. */
+  /** Revokes a lease. Also succeeds if the lease no longer exists. */
   async revoke(id: bigint, options: CallOptions = {}): Promise<void> {
     await this.#keeper.revokeId(checkedId("the ID of a lease", id), options);
   }
 
-  /** Seconds that a lease has left; with `keys` also the keys attached to it. */
+  /** Returns the remaining seconds of a lease. With `keys`, also returns its attached keys. */
   async timeToLive(
     id: bigint,
     options: CallOptions & { readonly keys?: boolean | undefined } = {},

@@ -30,15 +30,15 @@ import { asEtcdError, closedError, EtcdError, errorOfStatus } from "../errors.ts
 import { Lease, type LeaseRenewals } from "./lease.ts";
 
 const TICK_MS = 500;
-/** A renewal is overdue after this share of its lease's time, which leaves half of it. */
+/** A keep-alive is overdue after this fraction of the TTL without a response. Half of the TTL is then left. */
 const OVERDUE_SHARE = 1 / 6;
-/** Renewals of one lease that may be under way: a member that is too slow for them gets no endless queue. */
+/** The maximum number of keep-alives in flight per lease, so that a slow member's queue stays bounded. */
 const ASKS_MAX = 8;
-/** For the answer of another endpoint; then the next one is asked. */
+/** How long a probe waits for a response before the next endpoint is probed. */
 const PROBE_TIMEOUT_MS = 2000;
 /**
- * A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the
- * stream.
+ * Makes a member that has lost its leader close the stream. Otherwise it would hold keep-alives for longer than many
+ * leases last.
  */
 const METADATA = { hasleader: "true" };
 
@@ -47,20 +47,20 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #time: PassingTime;
   readonly #leases: Map<bigint, Lease>;
   /**
-   * By lease, how many answers the stream has yet to bring to renewals of one that was forgotten: its number may be
-   * kept again by then.
+   * Per lease ID, the number of responses still due for a lease that is no longer kept. They must be ignored, because
+   * the ID may be in use again when they arrive.
    */
   readonly #unwanted: Map<bigint, number>;
   #call: GrpcClientCall | undefined;
-  /** Of the last stream. */
+  /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
-  /** An overdue renewal at another endpoint. */
+  /** The probe in flight: an overdue keep-alive that was sent to another endpoint. */
   #probe: GrpcClientCall | undefined;
-  /** Where the stream or a probe went last. */
+  /** The channel that the stream or a probe used last. */
   #probed: GrpcChannel | undefined;
-  /** That the last stream was opened with. */
+  /** The auth token of the most recent stream. */
   #token: string | undefined;
-  /** On all streams so far. */
+  /** The number of responses received, over all streams. */
   #answers: number;
   #opening: boolean;
   #ticker: Timer | undefined;
@@ -85,21 +85,21 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     return this.#time.nowMs();
   }
 
-  /** Grants a lease and keeps it alive. `id` 0n: the server chooses. */
+  /** Grants a lease and keeps it alive. If `id` is 0n, the server chooses the ID. */
   async grant(ttlSeconds: number, id: bigint, options: CallOptions): Promise<Lease> {
     checkedNumber("ttlSeconds", ttlSeconds);
     const startMs = this.nowMs();
     const response = await this.#caller.unary(LeaseService.leaseGrant, { ttl: ttlSeconds, id }, "write", options);
     if (response.error !== "") throw new EtcdError("Other", GrpcCode.Unknown, response.error);
-    // One of that number that was kept until now had ended before this one could be granted.
+    // The grant succeeded, so any lease that is still kept under this ID must have ended.
     this.#ended(response.id);
     return this.keep(response.id, response.ttl, startMs);
   }
 
   /**
-   * Keeps a lease alive that exists. For one that is kept already the same object is returned, so that all its users
-   * hear of its end. `startMs`: when its time began; absent for one that somebody else has granted: it may be near its
-   * end, so it is renewed at once.
+   * Keeps an existing lease alive. If it is already kept, returns the same object, so that all its users are notified
+   * when it ends. `startMs` is when its TTL started. It is absent for a lease granted elsewhere, which may be about to
+   * expire and is renewed at once.
    */
   keep(id: bigint, ttlSeconds: number, startMs?: number): Lease {
     const known = this.#leases.get(id);
@@ -121,7 +121,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     await this.revokeId(lease.id, options);
   }
 
-  /** A lease that is gone already is revoked as well: so the call may be repeated. */
+  /** Revokes a lease. LeaseNotFound counts as success, which makes the call safe to retry. */
   async revokeId(id: bigint, options: CallOptions): Promise<void> {
     this.#ended(id);
     try {
@@ -131,7 +131,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     }
   }
 
-  /** Made again while no member can be reached, as reads are: to renew twice does no harm. */
+  /**
+   * Renews a lease once. Like a read, this is retried while no member is reachable, since renewing twice is harmless.
+   */
   keepAliveOnce(id: bigint, { signal, timeoutMs = this.#caller.timeoutMs }: CallOptions): Promise<number> {
     return withTimeout({ signal, timeoutMs }, (stop) => {
       let channel: GrpcChannel | undefined;
@@ -156,7 +158,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     throw new EtcdError("ConnectionLost", GrpcCode.Unavailable, "the stream ended without an answer");
   }
 
-  /** It is not renewed any more. */
+  /** Stops renewing the lease. */
   forget(lease: Lease): void {
     if (this.#leases.get(lease.id) !== lease) return;
     const { id, asksMs } = lease;
@@ -174,7 +176,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     lease.checkTime(now);
     if (lease.isEnded || lease.renewAtMs > now) return;
     const leftMs = lease.certainUntilMs - now;
-    // By the next tick another may hold its locks. A millisecond more, since timers may be that early.
+    // The lease may expire before the next tick, and another client could then take its locks, so check at the expiry
+    // time. Add a millisecond because timers can fire that much early.
     if (leftMs > 0 && leftMs < TICK_MS) this.#caller.setPause(leftMs + 1, () => lease.checkTime(this.nowMs()));
     if (this.#call === undefined) this.#open();
     else if (lease.askedAtMs === undefined) this.#renew(lease, now);
@@ -204,8 +207,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
       onEnd: (status) => {
         this.#probe = undefined;
         if (tokens === undefined || !isStaleToken(errorOfStatus(status))) return;
-        // A simple token ends at each member that does not see it used. After a failed login the next probe is refused
-        // again.
+        // A simple token expires on every member that does not see it in use, so log in again. If the login fails, the
+        // next probe is rejected and tries again.
         tokens.forget(token);
         tokens.renew(other).catch(() => undefined);
       },
@@ -218,7 +221,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   #renew(lease: Lease, now: number): void {
-    // It is due until an answer comes.
+    // The renewal stays due until a response arrives.
     lease.renewAtMs = now;
     lease.asksMs.push(now);
     this.#call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
@@ -243,14 +246,14 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#openOn(channel);
     const call = this.#call;
     const answers = this.#answers;
-    // Also with a refused password: leases end by their TTL, and until then the old token may serve.
+    // Keep the stream even if the password is rejected: the old token may still work, and leases end only by their TTL.
     void reopenAfterLogin(this.#caller, channel, {
       isSilent: () => call !== undefined && this.#call === call && this.#answers === answers,
       reopen: () => this.#openOn(channel),
     });
   }
 
-  /** In place of the present stream, if there is one. */
+  /** Opens a stream on this channel, replacing the current stream if there is one. */
   #openOn(channel: GrpcChannel): void {
     if (this.#leases.size === 0 || this.#caller.isClosed) return;
     this.#call?.cancel();
@@ -276,7 +279,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     else lease?.onRenewed(ttl, askedAtMs);
   }
 
-  /** Counts an answer off. */
+  /** Returns true if the response belongs to a lease that is no longer kept, and decrements that lease's count. */
   #isUnwanted(id: bigint): boolean {
     const owed = this.#unwanted.get(id);
     if (owed === undefined) return false;
@@ -299,8 +302,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   /**
-   * A member ends the stream at a lease whose keys the user may not write, and renews none behind it. It answers in
-   * order, so that is the oldest renewal under way.
+   * Moves the lease that caused PermissionDenied to the end of the renewal order. A member closes the stream at a lease
+   * whose keys the user may not write, and renews none after it. It responds in order, so that lease has the oldest
+   * keep-alive in flight.
    */
   #putRefusedLast(): void {
     let refused: Lease | undefined;
@@ -312,7 +316,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#leases.set(refused.id, refused);
   }
 
-  /** The next tick opens the stream again. */
+  /** Marks all leases as due, so that the next tick reopens the stream. */
   #failed(error: EtcdError): void {
     if (isStaleToken(error)) this.#caller.tokens?.forget(this.#token);
     const now = this.nowMs();
@@ -329,7 +333,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#probe?.cancel();
   }
 
-  /** The client was closed: nothing is renewed any more. */
+  /** Stops all renewals when the client closes. */
   closeWith(error: EtcdError): void {
     const leases = [...this.#leases.values()];
     this.#leases.clear();

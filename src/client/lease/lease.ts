@@ -1,5 +1,6 @@
 /**
- * A lease as its user sees it: it is kept alive until it is revoked or released; who depends on it can watch its end.
+ * The user's handle to a lease. The lease is kept alive until it is revoked or released, and reports its loss through
+ * events and a signal.
  */
 import { EventEmitter, setMaxListeners } from "node:events";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -9,67 +10,74 @@ import { tell } from "../listeners.ts";
 
 /** Events of a lease. */
 export interface LeaseEventMap {
-  /** Renewed for so many seconds. */
+  /** The lease was renewed for this many seconds. */
   renewed: [ttlSeconds: number];
   /**
-   * Its time has passed without a word from the server: it may be gone. Locks on it end. Renewals go on, unless a lock
-   * has granted it.
+   * The TTL has passed without a response from the server, so the lease may have expired. Locks on it are lost.
+   * Renewals continue, unless the lease was granted by a lock.
    */
   uncertain: [];
-  /** It is gone: expired or revoked. */
+  /** The lease has expired or was revoked. */
   lost: [error: EtcdError];
 }
 
-/** Who renews a lease. */
+/** The part of the lease keeper that a lease uses. */
 export interface LeaseRenewals {
   nowMs(): number;
   revoke(lease: Lease, options: CallOptions): Promise<void>;
-  /** It is not renewed any more. */
+  /** Stops renewing the lease. */
   forget(lease: Lease): void;
   keepAliveOnce(id: bigint, options: CallOptions): Promise<number>;
 }
 
-/** @internal A place in the queue of a lock or an election, which all calls with one lease share. */
+/** @internal A lease's key in the queue of a lock or election. All calls that use the lease in that queue share it. */
 export interface Place {
   /**
-   * Calls of this client that stand there, each with the revision of the key that it found; undefined while it is on
-   * its way.
+   * The calls of this client that use the key, each with the create revision that it found, or undefined while it is
+   * still joining.
    */
   readonly calls: Map<object, number | undefined>;
-  /** The key that the last of them has to take back, if any; without a revision: whatever is there. */
+  /**
+   * The key that the last call to leave must delete, if any. Without `revision`, it is deleted whatever its create
+   * revision.
+   */
   key: { readonly revision?: number } | undefined;
 }
 
-/** A lease that is renewed by itself until it is revoked, released or lost: `await client.lease(seconds)`. */
+/** A lease that is renewed automatically until it is revoked, released or lost: `await client.lease(seconds)`. */
 export class Lease extends EventEmitter<LeaseEventMap> {
-  /** Random unless one was asked for. */
+  /** The lease ID. The server chooses it unless the caller requested one. */
   readonly id: bigint;
-  /** As the server granted it, in seconds. */
+  /** The TTL that the server granted, in seconds. */
   readonly ttlSeconds: number;
   readonly #keeper: LeaseRenewals;
   readonly #lost: AbortController;
-  /** Of the clock, in milliseconds. */
+  /** The time until which the lease is certainly alive, in milliseconds on the keeper's clock. */
   #certainUntilMs: number;
   #error: EtcdError | undefined;
   #toldUncertain: boolean;
-  /** @internal When the next renewal is due, of the clock. */
+  /** @internal When the next renewal is due, on the keeper's clock. */
   renewAtMs: number;
-  /** @internal When the renewals were asked for that have no answer yet, of the clock; the oldest first. */
+  /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
   asksMs: number[];
   /**
-   * @internal Its places in queues, by their keys as the server knows them: a lease may be used in several namespaces.
+   * @internal The lease's places in lock and election queues, by full key, because a lease may be used in several
+   * namespaces.
    */
   readonly places: Map<string, Place>;
   /**
-   * @internal Places in queues on this lease that are being given up: who joins with it again would find such a place,
-   * and lose it.
+   * @internal Resolves when the pending deletions of this lease's queue keys have settled. A new join waits for it, or
+   * it would find such a key and then lose it.
    */
   leaving: Promise<void> | undefined;
-  /** @internal Those who hold a lock or an office on it: they are told when it becomes uncertain, and when it ends. */
+  /**
+   * @internal Callbacks of the locks and leaderships held on this lease. They run when the lease becomes uncertain or
+   * ends.
+   */
   readonly holders: Set<() => void>;
-  /** What is done after each renewal, by the name of a place, and until when on the clock. */
+  /** Callbacks to run after each renewal, by the name of a queue place, each with the time at which it expires. */
   readonly #lookouts: Map<string, { readonly look: () => void; readonly untilMs: number }>;
-  /** @internal It has ended here only: the cluster has it, and its keys, until its time has passed. */
+  /** @internal True if the lease ended only locally. The cluster keeps it and its keys until the TTL passes. */
   isReleased: boolean;
 
   /**
@@ -82,9 +90,9 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.ttlSeconds = ttlSeconds;
     this.#keeper = keeper;
     this.#lost = new AbortController();
-    // As many calls as there are may stand on one lease: Node would warn of a leak from the eleventh on.
+    // Any number of calls may listen on one lease's signal, and Node would warn of a leak above ten listeners.
     setMaxListeners(0, this.#lost.signal);
-    // Nothing is known of one whose beginning is not, before the first answer.
+    // If the start of the TTL is unknown, the lease is uncertain until the first response.
     this.#certainUntilMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + ttlSeconds * 1000;
     this.#error = undefined;
     this.#toldUncertain = startMs === undefined;
@@ -97,61 +105,70 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.isReleased = false;
   }
 
-  /** @internal Of the oldest renewal without an answer. */
+  /** @internal The send time of the oldest keep-alive that has no response yet. */
   get askedAtMs(): number | undefined {
     return this.asksMs[0];
   }
 
-  /** Aborts when the lease is gone: for whatever must not go on without it. */
+  /** Aborts when the lease ends. Pass it to work that must not continue without the lease. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** The server has said that it is gone, or it was revoked or released here. */
+  /** True if the server reported that the lease is gone, or if this client revoked or released it. */
   get isEnded(): boolean {
     return this.#error !== undefined;
   }
 
-  /** The last renewal still holds by our clock, so the lease certainly lives. */
+  /** True if the TTL of the last renewal has not passed on the local clock, so the lease cannot have expired. */
   get isCertain(): boolean {
     return this.#error === undefined && this.#keeper.nowMs() < this.#certainUntilMs;
   }
 
-  /** Why it ended. */
+  /** Why the lease ended, or undefined if it has not. */
   get error(): EtcdError | undefined {
     return this.#error;
   }
 
-  /** Revokes it: the keys attached to it are deleted. */
+  /** Revokes the lease, which deletes the keys attached to it. */
   async revoke(options: CallOptions = {}): Promise<void> {
     await this.#keeper.revoke(this, options);
   }
 
-  /** Stops the renewals; the lease ends by itself when its time has passed. */
+  /** Stops renewing the lease. It expires when its TTL passes. */
   release(): void {
     if (!this.isEnded) this.isReleased = true;
     this.#keeper.forget(this);
     this.end(new EtcdError("LeaseLost", GrpcCode.NotFound, "the lease was released"));
   }
 
-  /** One renewal now; resolves to the seconds that it has from now. Rejects with kind LeaseNotFound when it is gone. */
+  /**
+   * Renews the lease once, and resolves to its new TTL in seconds. Rejects with kind `LeaseNotFound` if the lease is
+   * gone.
+   */
   keepAliveOnce(options: CallOptions = {}): Promise<number> {
     return this.#keeper.keepAliveOnce(this.id, options);
   }
 
-  /** Revokes it. */
+  /** Revokes the lease unless it has already ended: for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.isEnded) await this.revoke();
   }
 
-  /** @internal Calls back after each renewal, up to the first one that is asked for when so much time has passed. */
+  /**
+   * @internal Runs the callback after each renewal, up to and including the first renewal that is sent after
+   * `durationMs`.
+   */
   lookOut(placeName: string, durationMs: number, look: () => void): void {
     this.#lookouts.set(placeName, { look, untilMs: this.#keeper.nowMs() + durationMs });
   }
 
-  /** @internal Its time counts from when the renewal was asked for: the answer may have been under way for long. */
+  /**
+   * @internal Records a renewal. The TTL counts from when the request was sent, because the response may have been
+   * delayed.
+   */
   onRenewed(ttlSeconds: number, askedAtMs: number): void {
-    // Answers over different connections come in any order.
+    // Responses on different connections can arrive in any order.
     this.#certainUntilMs = Math.max(this.#certainUntilMs, askedAtMs + ttlSeconds * 1000);
     this.#toldUncertain = false;
     this.renewAtMs = askedAtMs + (ttlSeconds * 1000) / 3;
@@ -162,7 +179,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     tell(this, "renewed", ttlSeconds);
   }
 
-  /** @internal Of the clock. */
+  /** @internal The time until which the lease is certainly alive, on the keeper's clock. */
   get certainUntilMs(): number {
     return this.#certainUntilMs;
   }

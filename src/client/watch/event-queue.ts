@@ -1,6 +1,6 @@
 /**
- * Events that a watch has got and its user has not asked for yet; or users who have asked, and wait. When it is full no
- * more are sent for, until half of it is read.
+ * Buffers a watch's events until its iterator reads them, and holds the pending reads while there are no events. When
+ * the buffer is full, the watch pauses until half of it has been read.
  */
 import type { EtcdError } from "../errors.ts";
 import type { WatchEvent } from "./watch-types.ts";
@@ -10,7 +10,7 @@ interface Reader {
   readonly reject: (error: EtcdError) => void;
 }
 
-/** Where the events come from. */
+/** The source of the events, which can be paused for back-pressure. */
 export interface EventSupply {
   pause(): void;
   resume(): void;
@@ -20,13 +20,13 @@ export class EventQueue {
   readonly #eventsMax: number;
   readonly #supply: EventSupply;
   #events: WatchEvent[];
-  /** Those before it were read. */
+  /** The index of the first unread event. */
   #start: number;
   #readers: Reader[];
   #isRead: boolean;
   #isPaused: boolean;
   #isEnded: boolean;
-  /** What it ended with, until somebody is told. */
+  /** The error that ended the watch, kept until a reader has received it. */
   #error: EtcdError | undefined;
 
   constructor(eventsMax: number, supply: EventSupply) {
@@ -41,7 +41,7 @@ export class EventQueue {
     this.#error = undefined;
   }
 
-  /** Somebody has asked for the next event. */
+  /** True once `next()` has been called. */
   get isRead(): boolean {
     return this.#isRead;
   }
@@ -66,12 +66,13 @@ export class EventQueue {
     }
   }
 
-  /** The next event; `done` when there will be none. Rejects once with the error that it ended with. */
+  /** Returns the next event, or `done` after the last one. If the watch failed, rejects once with its error. */
   next(): Promise<IteratorResult<WatchEvent, undefined>> {
     this.#isRead = true;
     if (this.#start < this.#events.length) {
       const event = this.#events[this.#start++]!;
-      // Not before half is read: one revision may bring a million events, far more than the queue is meant for.
+      // Drop read events only once they are half of the array, to limit copying. One revision can bring a million
+      // events, far more than the queue's limit.
       if (this.#start === this.#events.length || this.#start >= Math.max(1024, this.#events.length / 2)) {
         this.#events = this.#events.slice(this.#start);
         this.#start = 0;
@@ -95,14 +96,14 @@ export class EventQueue {
     this.#start = 0;
   }
 
-  /** There is room again. */
+  /** Resumes the watch if it was paused. */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
     if (!this.#isEnded) this.#supply.resume();
   }
 
-  /** What is in it can still be read. */
+  /** Ends the queue. Buffered events can still be read. */
   end(error: EtcdError | undefined): void {
     this.#isEnded = true;
     const readers = this.#readers;

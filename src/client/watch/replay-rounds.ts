@@ -1,7 +1,8 @@
 /**
- * Splits a long replay among concurrent watches. For each 1000 revisions that etcd sends to a lagging watch, it decodes
- * all the remaining history while it blocks writes: 20 s of CPU for 100,000 revisions (bench/tool-cost.ts). One such
- * pass serves every lagging watch, so each round doubles the watches, and gives each about 1000 revisions with events.
+ * Splits a long replay of the history among concurrent watches, each reading a "stretch" of revisions. For every 1000
+ * revisions that etcd sends to a lagging watch, it decodes all the remaining history while blocking writes: 20 s of CPU
+ * for 100,000 revisions (bench/tool-cost.ts). One such pass serves all lagging watches, so each round doubles the
+ * number of watches, and gives each about 1000 revisions that have events.
  *
  *   round      1    2         3
  *   stretches  [a]  [b] [c]   [d] [e] [f] [g]
@@ -11,17 +12,20 @@ import type { WatchEvent } from "./watch-types.ts";
 export interface Stretch {
   readonly from: number;
   readonly to: number;
-  /** It ends early after so many revisions with events. */
+  /** The stretch ends early after this many revisions that have events. */
   readonly revisionsMax: number;
   readonly visit: (event: WatchEvent) => void;
 }
 
-/** Resolves to the last revision that it covered. */
+/** Reads a stretch, and resolves to the last revision that it covered. */
 export type StretchReader = (stretch: Stretch) => Promise<number>;
 
 const BATCH_REVISIONS = 1000;
 const WATCHES_MAX = 128;
-/** A round's events wait in memory for the stretches before them. Its size is estimated from the round before. */
+/**
+ * Limits the memory of a round, whose events are buffered until the earlier stretches finish. A round's size is
+ * estimated from the previous round.
+ */
 const ROUND_BYTES_MAX = 64 << 20;
 const EVENT_OVERHEAD_BYTES = 400;
 
@@ -49,7 +53,10 @@ export async function replayInRounds(read: StretchReader, { to, visit }: Pick<St
   }
 }
 
-/** A stretch that ends early ends the round: the events after it are read again. */
+/**
+ * Reads a round's stretches concurrently, and returns the last revision covered. If a stretch ends early, the round
+ * ends there, and the next round reads the later events again.
+ */
 async function readRound(read: StretchReader, round: Stretch, stride: number): Promise<number> {
   const parts = Array.from({ length: Math.ceil((round.to - round.from + 1) / stride) }, async (_, i) => {
     const from = round.from + i * stride;

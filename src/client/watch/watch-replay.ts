@@ -1,7 +1,7 @@
 /**
- * Reads past events and then ends. etcd does not announce that a watch has caught up, but it responds to a progress
- * request only when all watches of the stream have. So each watch has its own stream, and asks until it gets a
- * response.
+ * Replays past events through watches, and then stops. etcd does not announce that a watch has caught up, but it
+ * responds to a progress request only when all watches on the stream have. So each watch gets its own stream, and
+ * requests progress until it gets a response.
  */
 import type { Caller } from "../connection/caller.ts";
 import { abortedError, closedError, timeoutError } from "../errors.ts";
@@ -22,7 +22,7 @@ export interface ReplayOptions {
   readonly visit: (event: WatchEvent) => void;
 }
 
-/** Alone on its stream, it cannot get a progress response that was meant for another watch. */
+/** A watcher that is alone on its stream, so it can trust every progress response. */
 class SoleWatcher extends Watcher {
   override onProgressOfAll(revision: number): void {
     this.onProgress(revision);
@@ -42,7 +42,7 @@ export async function replayEvents(
   const read = async (stretch: Stretch): Promise<number> => {
     if (signal?.aborted) throw abortedError(signal);
     const stream = new WatchStream(caller, { requireLeader: false });
-    // The visitor is synchronous, so the queue drains after each response and the watch need never pause.
+    // The visitor is synchronous, so the queue drains after each response and the watch never needs to pause.
     const watcher = new SoleWatcher(stream, prefix, selector, {
       startRevision: stretch.from,
       onCompaction: "skip",
@@ -51,7 +51,7 @@ export async function replayEvents(
     watchers.add(watcher.on("compacted", (at) => (compactRevision = Math.max(compactRevision, at))));
     return await readStretch(caller, { stream, watcher }, stretch).finally(() => watchers.delete(watcher));
   };
-  // One listener for all watches: Node warns of more than ten on a signal.
+  // Use one listener for all watches, because Node warns of more than ten on a signal.
   const abort = (): void => {
     for (const watcher of watchers) watcher.fail(abortedError(signal!));
   };

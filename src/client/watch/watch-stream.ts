@@ -26,7 +26,7 @@ const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
 
 export interface WatchStreamOptions {
-  /** Ends watches on a member that has lost its leader, so that they go on at another one. */
+  /** If true, a member that has lost its leader closes the stream, so that the watches move to another member. */
   readonly requireLeader: boolean;
 }
 
@@ -35,16 +35,19 @@ export class WatchStream implements WatchCarrier, CallListener {
   readonly #metadata: Readonly<Record<string, string>> | undefined;
   readonly #watchers: WatchMultiplexer<Watcher>;
   #call: GrpcClientCall | undefined;
-  /** Of the last stream. */
+  /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
-  /** That the last stream was opened with. */
+  /** The auth token of the most recent stream. */
   #token: string | undefined;
-  /** The server no longer takes it, and the stream goes on for the watches that it has begun. */
+  /** True if the server has rejected the stream's token. The stream then serves only its running watches. */
   #isTokenStale: boolean;
   #opening: boolean;
   #timer: Timer | undefined;
   #backoffMs: number;
-  /** Of the clock; no stream before it, also for watches that have come since the loss. */
+  /**
+   * The earliest time to reopen the stream, on the monotonic clock. It also applies to watches added since the stream
+   * broke.
+   */
   #nextOpenMs: number;
   #closed: boolean;
 
@@ -99,7 +102,8 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   #sendCreate(watcher: Watcher, watchId: number): void {
-    // etcd's time to cut a response into fragments is quadratic in its events: over a minute for 50,000.
+    // Request fragments only if the message size is limited. etcd's time to fragment a response is quadratic in the
+    // number of events: over a minute for 50,000.
     const fragment = this.#caller.pool.limitsMessages;
     this.#send({ createRequest: { ...watcher.createRequest, fragment, watchId } });
   }
@@ -124,9 +128,9 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   async #connect(): Promise<void> {
     const channel = await channelAfterLogin(this.#caller, this.#channel);
-    // Not a moment later: a watch that comes after what is decided here has to open the stream itself.
+    // Clear the flag before the check below. If this attempt returns early, the next watch must open the stream itself.
     this.#opening = false;
-    // Meanwhile the last watch may have gone, or the client.
+    // During the wait, the client may have closed or the last watch may have been removed.
     if (this.#closed || this.#watchers.all.size === 0) return;
     const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
     this.#channel = channel;
@@ -155,7 +159,7 @@ export class WatchStream implements WatchCarrier, CallListener {
       return;
     }
     if (watchId === -1) {
-      // Progress of all watches of the stream.
+      // A progress notification for all watches on the stream.
       const revision = response.header?.revision ?? 0;
       for (const watcher of this.#watchers.running.values()) watcher.onProgressOfAll(revision);
       return;
@@ -177,8 +181,8 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   /**
-   * Its token was refused: gives back the watches that have yet to begin. Undefined when none runs, or there is no
-   * other token to be had.
+   * Handles a rejected token without disturbing the running watches. Removes and returns the watches that are not
+   * running yet. Returns undefined if no watch is running, or if the client has no credentials.
    */
   keepOnlyRunning(): Watcher[] | undefined {
     const { tokens } = this.#caller;
@@ -200,7 +204,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   onEnd(status: CallStatus): void {
-    // One that was given up for another says no more.
+    // Ignore the end of a stream that this object canceled.
     if (this.#call === undefined) return;
     this.#call = undefined;
     this.#lost(errorOfStatus(status));
@@ -212,7 +216,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     const { tokens, clock, pool } = this.#caller;
     if (tokens !== undefined && isStaleToken(error)) tokens.forget(this.#token);
     else if (!isPassing(error) && !pool.hasOtherFor(error)) {
-      // Not those that are begun by whoever hears of it: they get a stream of their own.
+      // Iterate over a copy. Watches that the error listeners start get a new stream and must not fail.
       for (const watcher of [...this.#watchers.all]) watcher.fail(error);
       return;
     }
@@ -220,7 +224,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#backoffMs = Math.min(BACKOFF_MAX_MS, Math.max(BACKOFF_MIN_MS, this.#backoffMs * 2));
     this.#nextOpenMs = clock.now() + this.#backoffMs;
     this.#open();
-    // Nor here: a listener that begins its watch anew would hear of this loss for ever.
+    // Iterate over a copy, or a listener that restarts its watch would be notified of this disconnect forever.
     for (const watcher of [...this.#watchers.all]) if (!watcher.isEnded) watcher.onDisconnected(error);
   }
 
@@ -239,7 +243,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#isTokenStale = false;
   }
 
-  /** The client was closed. */
+  /** Fails all watches when the client closes. */
   closeWith(error: EtcdError): void {
     this.#closed = true;
     for (const watcher of this.#watchers.all) watcher.fail(error);
@@ -247,7 +251,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 }
 
-/** clientv3 gives up on anything but these. */
+/** True for errors after which the stream is reopened. clientv3 gives up on all others. */
 function isPassing(error: EtcdError): boolean {
   return (
     error.code === GrpcCode.Unavailable ||

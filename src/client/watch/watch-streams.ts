@@ -1,19 +1,21 @@
 /**
- * The streams that carry the watches of a client: one, as long as its token holds. A stream shows the same token for as
- * long as it lives, and a member looks at it only when a watch begins. So when it has ended, new watches go to another
- * stream, and those that run stay: to begin them again would fail for each whose keys have not changed since before the
- * last compaction.
+ * The streams that carry a client's watches. There is only one while the auth token is valid. A stream keeps its token
+ * for its whole life, and a member checks the token only when a watch is created. So when the token expires, new
+ * watches go to another stream, and running watches stay. Recreating them would fail for every watch whose keys have
+ * not changed since before the last compaction.
  */
 import type { Caller } from "../connection/caller.ts";
 import type { EtcdError } from "../errors.ts";
 import { WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
-/** A member may limit the streams of a connection. Beyond so many, one of them begins all its watches again. */
+/**
+ * A member may limit the number of streams per connection. At this limit, one stream recreates all its watches instead.
+ */
 const STREAMS_MAX = 8;
 
 export class WatchStreams implements WatchCarrier {
-  /** Each is open only while it has watches. One at least takes new ones. */
+  /** A stream is open only while it has watches. At least one always accepts new watches. */
   readonly #streams: readonly WatchStream[];
 
   constructor(caller: Caller, options: WatchStreamOptions) {

@@ -1,23 +1,28 @@
-/** What watches are asked for and what they tell. */
+/** The options and events of a watch. */
 import type { EtcdError } from "../errors.ts";
 import type { Header, KeyValue } from "../kv/key-value.ts";
 
-/** Where a watch begins and what it tells. */
+/** Options for a watch: where it starts and what it reports. */
 export interface WatchOptions {
-  /** The first revision to tell of; absent: what comes after the watch has begun. */
+  /** The first revision to report. If absent, the watch reports changes made after it is established. */
   readonly startRevision?: number | undefined;
-  /** Events carry the key as it was before. */
+  /** If true, events include the previous key-value pair. */
   readonly prevKv?: boolean | undefined;
-  /** Leaves out puts or deletions. */
+  /** Filters out put events or delete events. */
   readonly ignore?: "put" | "delete" | undefined;
-  /** The server tells now and then how far it has come when nothing changes; the watch resumes from there. */
+  /**
+   * If true, the server periodically reports its revision while there are no events. After a reconnect, the watch
+   * resumes from that revision.
+   */
   readonly progressNotify?: boolean | undefined;
   /**
-   * When the revisions to resume from are compacted: `fail` ends the watch with WatchCompactedError; `skip` goes on
-   * from the oldest revision there is and emits `compacted`. Default `fail`.
+   * What to do if the revision to resume from has been compacted. The default, `fail`, ends the watch with
+   * WatchCompactedError. `skip` continues from the oldest available revision and emits `compacted`.
    */
   readonly onCompaction?: "fail" | "skip" | undefined;
-  /** Events that may wait for a reader; beyond that the server is asked to stop until half are read. Default 10000. */
+  /**
+   * How many unread events are buffered. Above this limit, the watch pauses until half of them are read. Default 10000.
+   */
   readonly queueMax?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -25,33 +30,33 @@ export interface WatchOptions {
 /** One change of one key. */
 export interface WatchEvent {
   readonly type: "put" | "delete";
-  /** Of a deletion: key and modRevision only. */
+  /** The key-value pair after the change. For a delete, only the key and `modRevision` are set. */
   readonly kv: KeyValue;
-  /** With the option `prevKv`, when there was one that is not compacted. */
+  /** The previous key-value pair, if the option `prevKv` is set and the pair existed and is not compacted. */
   readonly prevKv: KeyValue | undefined;
-  /** True for a put that brought the key into being. */
+  /** True for a put that created the key. */
   readonly isCreate: boolean;
 }
 
-/** The changes of one answer: whole revisions, in order. */
+/** The events of one watch response, in order. A revision is never split across batches. */
 export interface WatchBatch {
   readonly header: Header;
   readonly events: readonly WatchEvent[];
 }
 
-/** Events of the emitter with their arguments. */
+/** The events that a watcher emits, with their arguments. */
 export interface WatcherEventMap {
   event: [event: WatchEvent];
   put: [event: WatchEvent];
   delete: [event: WatchEvent];
   batch: [batch: WatchBatch];
-  /** Everything up to this revision has been told. */
+  /** All events up to this revision have been delivered. */
   progress: [revision: number];
-  /** Revisions below this one are gone and were skipped. */
+  /** Revisions below this one were compacted and have been skipped. */
   compacted: [compactRevision: number];
-  /** The connection broke; the watch resumes by itself. */
+  /** The connection broke. The watch resumes automatically. */
   disconnected: [error: EtcdError];
-  /** The watch is established at the server, first or again; it goes on at this revision. */
+  /** The server has created the watch, for the first time or after a reconnect. Events continue from this revision. */
   connected: [revision: number];
   error: [error: EtcdError];
   end: [];

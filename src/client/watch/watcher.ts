@@ -1,8 +1,8 @@
 /**
- * One watch as its user sees it: an async iterator and an event emitter. It knows at which revision it goes on, so that
- * the stream below it may break at any time: nothing is told twice and nothing is left out.
+ * The user's handle to one watch: an async iterator and an event emitter. It tracks the revision to resume from, so the
+ * underlying stream can break at any time without events being lost or repeated.
  *
- * Invariant: all events below `nextRevision` were handed to the user or wait in the queue; none at or above it.
+ * Invariant: every event below `nextRevision` has been delivered or queued, and no event at or above it has.
  */
 import { EventEmitter } from "node:events";
 import { type Settlement, settlement } from "../../base/settlement.ts";
@@ -24,13 +24,14 @@ const FILTERS = { put: FilterType.NOPUT, delete: FilterType.NODELETE } as const;
 
 /** The stream that carries watches. */
 export interface WatchCarrier {
-  /** Asks the server for the watch, from its `nextRevision` on. */
+  /** Creates the watch on the server, starting at its `nextRevision`. */
   add(watcher: Watcher): void;
-  /** Asks the server to end it. */
+  /** Cancels the watch on the server. */
   remove(watcher: Watcher): void;
   requestProgress(): void;
   /**
-   * The server no longer takes the token: asks for the watch again with a new one. False when there is none to be had.
+   * Recreates the watch with a new token after the server rejected the old one. Returns false if the client has no
+   * credentials.
    */
   renewToken(error: EtcdError, watcher: Watcher): boolean;
 }
@@ -45,17 +46,17 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   readonly #onAbort: (() => void) | undefined;
   #nextRevision: number;
   #revision: number;
-  /** Of the last answer with events. */
+  /** The header of the last response that had events. */
   #header: Header;
-  /** Events go to listeners; before the first one or a reader is there they wait. */
+  /** True once events are emitted to listeners. Until there is a listener or a reader, events are queued. */
   #emits: boolean;
-  /** Revision of the store when the server began the watch. */
+  /** The store's revision when the server created the watch. */
   #createdRevision: number;
   #fragments: Event[] | undefined;
   #established: Settlement<number>;
-  /** Somebody has asked for {@link established}. */
+  /** True once {@link established} has been accessed. */
   #isAwaited: boolean;
-  /** What it has ended with. */
+  /** The error that ended the watch, if any. */
   #error: EtcdError | undefined;
 
   /**
@@ -81,7 +82,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#established = settlement();
     this.#isAwaited = false;
     this.#error = undefined;
-    // Nobody has to wait for it.
+    // Awaiting `established` is optional, so its rejection must not count as unhandled.
     this.#established.promise.catch(() => undefined);
     const { signal } = options;
     this.#onAbort = signal === undefined ? undefined : () => this.fail(abortedError(signal));
@@ -92,12 +93,12 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     });
   }
 
-  /** Everything up to this revision has been told or waits to be read; 0 before the watch began. */
+  /** All events up to this revision have been delivered or queued. It is 0 before the watch starts. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** The revision at which the watch goes on; 0 while that is up to the server. */
+  /** The revision from which the watch would resume. It is 0 until the server has chosen the start revision. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
@@ -107,20 +108,19 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   }
 
   /**
-   * Resolves with the store's revision once the server has begun the watch for the first time. Rejects when it never
-   * will.
+   * Resolves to the store's revision when the server first creates the watch. Rejects if the watch ends before that.
    */
   get established(): Promise<number> {
     this.#isAwaited = true;
     return this.#established.promise;
   }
 
-  /** Asks the server how far all watches of this client have come; `progress` tells. */
+  /** Requests a progress notification for all watches of this client. It arrives as a `progress` event. */
   requestProgress(): void {
     this.#carrier.requestProgress();
   }
 
-  /** Ends the watch; the iterator ends after what is queued. */
+  /** Cancels the watch. The iterator finishes after the queued events. */
   async cancel(): Promise<void> {
     if (this.isEnded) return;
     this.#carrier.remove(this);
@@ -132,17 +132,17 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     await this.cancel();
   }
 
-  /** The watcher itself: for `for await`. */
+  /** Returns the watcher itself, for `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  /** The next event; `done` when the watch has ended. Rejects with what the watch failed with. */
+  /** Returns the next event, or `done` when the watch has ended. If the watch failed, rejects with its error. */
   next(): Promise<IteratorResult<WatchEvent, undefined>> {
     return this.#queue.next();
   }
 
-  /** Ends the watch: what leaving a `for await` calls. */
+  /** Cancels the watch and drops queued events. Called when a `for await` loop exits early. */
   async return(): Promise<IteratorResult<WatchEvent, undefined>> {
     await this.cancel();
     this.#queue.clear();
@@ -151,12 +151,13 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
 
   #startEmitting(): void {
     if (this.#emits) return;
-    // The listener is not registered yet; and others may be about to be. What comes until then waits behind the others.
+    // "newListener" fires before the listener is registered, and more listeners may follow, so wait for a microtask.
+    // Events that arrive meanwhile are queued in order.
     queueMicrotask(() => {
       if (this.#emits) return;
       this.#emits = true;
       const { isRead, waiting } = this.#queue;
-      // A reader that was there before gets them as well.
+      // If the iterator is also in use, the queued events stay for it.
       if (!isRead) this.#queue.clear();
       if (waiting.length > 0) this.#emitBatch(waiting);
       if (!isRead) this.#queue.resume();
@@ -164,7 +165,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   }
 
   #emitBatch(events: readonly WatchEvent[]): void {
-    // What waited when the watch ended is still told, but nothing after a listener has ended it.
+    // Events that were queued when the watch ended are still emitted. But stop as soon as a listener cancels the watch.
     const wasEnded = this.isEnded;
     tell(this, "batch", { header: this.#header, events });
     for (const event of events) {
@@ -173,20 +174,20 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     }
   }
 
-  // --- What the stream below tells. Not for users. -------------------------------------------------------------------
+  // --- Called by the watch stream, not by users. ---------------------------------------------------------------------
 
   /** @internal */
   get createRequest(): Init<WatchCreateRequest> {
     return { ...this.#request, startRevision: this.#nextRevision };
   }
 
-  /** @internal The server has begun it. */
+  /** @internal Called when the server has created the watch. */
   onCreated(response: WatchResponse): void {
     const { revision } = headerOf(response);
     this.#fragments = undefined;
     this.#createdRevision = revision;
     if (this.#nextRevision === 0) {
-      // It begins behind the revision that the server answers with.
+      // The watch starts after the revision in the create response.
       this.#nextRevision = revision + 1;
       this.#revision = revision;
     }
@@ -194,14 +195,14 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     tell(this, "connected", this.#nextRevision);
   }
 
-  /** @internal The stream broke; it comes back. */
+  /** @internal Called when the stream broke and will be reopened. */
   onDisconnected(error: EtcdError): void {
-    // The rest of it will not come: it is sent again as a whole.
+    // Drop a partly received response. The server resends all of it on the new stream.
     this.#fragments = undefined;
     tell(this, "disconnected", error);
   }
 
-  /** @internal Events, progress. */
+  /** @internal Handles a response with events, or a progress notification. */
   onResponse(response: WatchResponse): void {
     if (this.isEnded) return;
     let { events } = response;
@@ -229,8 +230,9 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   }
 
   /**
-   * @internal All watches of the stream have come so far. An answer from before this watch was created may arrive after
-   * its creation: it says nothing about the events that this watch still has to catch up with.
+   * @internal Handles a progress notification for the whole stream. A notification produced before this watch was
+   * created can arrive after the create response. It is ignored, because it says nothing about the past events that
+   * this watch has yet to receive.
    */
   onProgressOfAll(revision: number): void {
     const isCatchingUp = this.#nextRevision <= this.#createdRevision;
@@ -238,7 +240,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.onProgress(revision);
   }
 
-  /** @internal Nothing happened up to this revision. */
+  /** @internal Records that there are no more events up to this revision. */
   onProgress(revision: number): void {
     if (this.isEnded || revision + 1 < this.#nextRevision) return;
     this.#revision = revision;
@@ -246,7 +248,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     tell(this, "progress", revision);
   }
 
-  /** @internal The server ended it. Returns true when it is to be asked for again. */
+  /** @internal Called when the server cancels the watch. Returns true if the stream should create it again. */
   onCanceled(response: WatchResponse): boolean {
     if (response.compactRevision !== 0) {
       if (this.#options.onCompaction === "skip") {
@@ -263,7 +265,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     return false;
   }
 
-  /** @internal Ends it with an error. */
+  /** @internal Ends the watch with an error. */
   fail(error: EtcdError): void {
     if (this.isEnded) return;
     this.#carrier.remove(this);
@@ -293,13 +295,16 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   /** @internal */
   tellEnd(): void {
     const error = this.#error;
-    // Without a listener the emitter throws.
+    // Emitting "error" without a listener throws. That is intended if the failure would otherwise go unnoticed.
     if (error !== undefined && (this.listenerCount("error") > 0 || this.#isUnheard(error)))
       tell(this, "error", asEtcdError(error));
     tell(this, "end");
   }
 
-  /** There are listeners for events alone: they would wait for ever, and take what they know for the present. */
+  /**
+   * True if the user would not notice this failure, because only event listeners are attached. They would wait forever
+   * and treat stale data as current.
+   */
   #isUnheard({ kind }: EtcdError): boolean {
     const isAsked = kind === "Aborted" || kind === "ClientClosed";
     const isRejected = this.#isAwaited && this.#createdRevision === 0;
@@ -308,11 +313,11 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
 }
 
 /**
- * Without the revision, which moves on. Throws TypeError for options that cannot be sent: later that would end the
- * other watches of the stream too.
+ * Builds the create request, without the start revision, which advances. Throws TypeError for options that cannot be
+ * encoded, because failing later would also end the stream's other watches.
  */
 function watchRequest(prefix: KeyPrefix, selector: KeySelector, options: WatchOptions): Init<WatchCreateRequest> {
-  // No event is at or above NaN.
+  // With NaN as the start revision, every event would be filtered out.
   if (!Number.isInteger(options.startRevision ?? 0))
     throw new TypeError(`startRevision is no whole number: ${typeof options.startRevision} ${options.startRevision}`);
   const { key, rangeEnd } = prefix.range(selector);

@@ -1,14 +1,14 @@
 /**
- * Which member a connection of the gateway goes to, by the rules of SRV records (RFC 2782): of the endpoints that
- * answer, those with the lowest priority number; among these in proportion to their weights, those without a weight one
- * time in a hundred; in turn when none has a weight.
+ * Picks the member for a gateway connection by the rules for SRV records (RFC 2782). Only the reachable endpoints with
+ * the lowest priority number are candidates. They are picked in proportion to their weights, and those with weight 0
+ * get one connection in a hundred. If all weights are 0, they are picked round-robin.
  *
  *   const picker = new EndpointPicker([{ target: "10.0.0.1", port: 2379, priority: 0, weight: 0 }], random);
- *   const remote = picker.pick();                  // undefined: none is active
- *   if (remote !== undefined) remote.active = false; // it did not answer
+ *   const remote = picker.pick();                    // undefined if no endpoint is active
+ *   if (remote !== undefined) remote.active = false; // after a failed dial
  *
- * DIVERGES from etcd (server/proxy/tcpproxy), whose draw favours the first of several weights and whose turns leave
- * priorities out (ADR 0040).
+ * DIVERGES from etcd (server/proxy/tcpproxy), whose weighted choice favors the first endpoint, and whose round-robin
+ * ignores priorities (ADR 0040).
  */
 import { joinHostPort } from "../../base/go/go-address.ts";
 import type { SrvRecord } from "../../client/connection/srv-clients.ts";
@@ -20,11 +20,11 @@ export interface Remote {
   readonly record: SrvRecord;
   /** `host:port`, with brackets around IPv6. */
   readonly address: string;
-  /** False from a failed dial until a later one succeeded. */
+  /** False after a failed dial, until a later dial succeeds. */
   active: boolean;
 }
 
-/** One connection in so many goes to an endpoint without a weight beside others that have one. */
+/** If other endpoints have weights, one in this many connections goes to an endpoint with weight 0. */
 const WEIGHTLESS_ONE_IN = 100;
 
 export class EndpointPicker {

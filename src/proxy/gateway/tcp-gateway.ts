@@ -1,8 +1,8 @@
 /**
- * The gateway: every connection that comes in goes to one member, byte for byte (etcd server/proxy/tcpproxy). A member
- * that cannot be reached is left out, and asked again after each interval; the connection tries the others. With none
- * left it tries those as well: members that are restarted one by one are back before the interval has passed. Then it
- * is closed.
+ * The TCP gateway: forwards each incoming connection to one member, byte for byte (etcd server/proxy/tcpproxy). An
+ * unreachable member is marked inactive and redialed after each retry interval, and the connection tries the next
+ * member. If no active member is left, it also tries the inactive ones, because in a rolling restart members return
+ * before the interval has passed. If those fail too, the connection is closed.
  *
  *   const gateway = new TcpGateway({ picker, retryDelayMs: 60_000, clock, logger });
  *   await gateway.listen("127.0.0.1", 23790);
@@ -23,16 +23,16 @@ import type { EndpointPicker, Remote } from "./endpoint-picker.ts";
 
 export interface GatewayOptions {
   readonly picker: EndpointPicker;
-  /** Between two attempts to reach members that did not answer; 0: five minutes, as in etcd. */
+  /** The interval between attempts to reach inactive members. 0 means five minutes, as in etcd. */
   readonly retryDelayMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const RETRY_DELAY_DEFAULT_MS = 5 * 60 * 1000;
-/** DIVERGES: etcd waits as long as the system does, two minutes where a machine is gone (ADR 0040). */
+/** DIVERGES: etcd uses the system's connect timeout, which is two minutes for a machine that is down (ADR 0040). */
 const DIAL_TIMEOUT_MS = 5000;
-/** As Go's net package sets up connections. */
+/** The same socket behavior as Go's net package. */
 const SOCKET_OPTIONS = { noDelay: true, allowHalfOpen: true };
 
 export class TcpGateway {
@@ -56,7 +56,7 @@ export class TcpGateway {
     });
   }
 
-  /** Resolves to the port once connections are taken. Rejects with the system's error. */
+  /** Starts listening and resolves to the port. Rejects with the system's error. */
   async listen(host: string, port: number): Promise<number> {
     this.#server.listen({ host: bindHost(host), port, ...LISTENING });
     await once(this.#server, "listening");
@@ -64,7 +64,7 @@ export class TcpGateway {
     return typeof bound === "object" && bound !== null ? bound.port : port;
   }
 
-  /** Says that it is ready and begins to look after members that do not answer. */
+  /** Logs that the gateway is ready, and starts redialing inactive members periodically. */
   monitor(): void {
     this.#logger.info("ready to proxy client requests", {
       endpoints: this.#picker.remotes.map(({ address }) => address),
@@ -74,7 +74,7 @@ export class TcpGateway {
     });
   }
 
-  /** Ends the listener and every connection. */
+  /** Closes the listener and all connections. */
   async close(): Promise<void> {
     this.#monitor?.cancel();
     for (const socket of this.#sockets) socket.destroy();
@@ -109,7 +109,7 @@ export class TcpGateway {
     }
   }
 
-  /** Bytes both ways; each side's end is passed on, a failure of one ends both. */
+  /** Pipes bytes in both directions. A half-close is forwarded, and an error on either socket closes both. */
   #join(client: Socket, member: Socket): void {
     this.#keep(member);
     if (client.destroyed) {
@@ -118,11 +118,10 @@ export class TcpGateway {
     }
     client.pipe(member);
     member.pipe(client);
-    // Without a failure both directions have ended, and what the client sent last may still be on its way to the
-    // member.
+    // After a clean close, the client's last bytes may still be buffered for the member, so flush them first.
     client.on("close", (hasFailed) => (hasFailed ? member.destroy() : member.destroySoon()));
     member.on("close", () => {
-      // What the member sent last may still be on its way to the client.
+      // The member's last bytes may still be buffered for the client, so flush them first.
       if (!client.writableEnded) client.end();
       client.destroySoon();
     });
@@ -132,7 +131,7 @@ export class TcpGateway {
     probeWhenSilent(socket);
     this.#sockets.add(socket);
     socket.on("close", () => this.#sockets.delete(socket));
-    // "close" follows and does the work.
+    // The "close" event follows, and its handlers clean up.
     socket.on("error", () => undefined);
   }
 
@@ -168,7 +167,7 @@ export class TcpGateway {
         connect({ host: dialHost(target), port, ...byName, ...SOCKET_OPTIONS }),
       );
       const timer = this.#clock.setTimer(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("i/o timeout")));
-      // Stays when it is connected: the next failure may come before anybody else listens.
+      // This listener stays after connecting, because an error may occur before another listener is attached.
       socket.on("error", (error) => {
         timer.cancel();
         resolve({ error: dialErrorText(remote.address, error) });
@@ -181,12 +180,15 @@ export class TcpGateway {
   }
 }
 
-/** As Go resolves them: localhost is IPv4, also as a full name. */
+/** Resolves localhost to IPv4 as Go does, with or without a trailing dot. */
 function dialHost(target: string): string {
   return ipv4Localhost(target === "localhost." ? "localhost" : target);
 }
 
-/** Host and port to listen on, of a text that {@link splitHostPort} takes; undefined when the port is no number. */
+/**
+ * Parses a listen address in the format of {@link splitHostPort}. Returns undefined if the address or its port is
+ * invalid.
+ */
 export function listenTarget(address: string): { readonly host: string; readonly port: number } | undefined {
   const parts = splitHostPort(address);
   if (!parts.ok || !/^\d*$/.test(parts.port) || Number(parts.port) > 65535) return undefined;

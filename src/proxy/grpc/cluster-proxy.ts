@@ -1,7 +1,7 @@
 /**
- * The Cluster service of the proxy (etcd server/proxy/grpcproxy/cluster.go). The list of members is that of the
- * proxies: the registered ones, or this one alone, so that clients which take it as their endpoints stay with the
- * proxies. Only without an advertised address it is the cluster's own.
+ * The proxy's Cluster service (etcd server/proxy/grpcproxy/cluster.go). MemberList returns the registered proxies, or
+ * only this proxy, so that clients that sync their endpoints keep using the proxies. If no address is advertised, it
+ * returns the cluster's real members.
  */
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -14,7 +14,7 @@ import type { RegisteredProxy } from "./registration.ts";
 
 export interface ClusterProxyOptions {
   readonly upstream: Upstream;
-  /** Empty: none is advertised. */
+  /** Empty if the proxy advertises no address. */
   readonly advertiseClientUrl: string;
   readonly hostName: string;
   readonly registered: () => readonly RegisteredProxy[];

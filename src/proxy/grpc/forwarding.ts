@@ -1,6 +1,6 @@
 /**
- * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies
- * wait for slow clients. Until its first reply, a stream goes to another endpoint where a unary call would.
+ * Methods that the proxy forwards without decoding requests or responses. Response streams apply back-pressure for slow
+ * clients. Until its first response, a stream fails over to another endpoint under the same rules as a unary call.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -14,12 +14,12 @@ import { chargeRequest } from "../held-bytes.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
 
 /**
- * A member ends an Observe with OK when it cannot go on. etcd's proxy makes an error of that, and its clients may begin
- * again only after one.
+ * A member ends an Observe stream with OK when it cannot continue. etcd's proxy turns that into this error, and clients
+ * may restart the stream only after an error.
  */
 const OBSERVE_ENDED = { code: GrpcCode.Unknown, message: "EOF" };
 
-/** Each method of a service, unary or with a stream of replies. */
+/** Forwards all methods of a service. Each must be unary or server-streaming. */
 export function forwardAll(upstream: Upstream, methods: Readonly<Record<string, MethodInfo>>): Map<string, GrpcMethod> {
   const all = new Map<string, GrpcMethod>();
   for (const method of Object.values(methods)) all.set(method.path, forwardMethod(upstream, method));
@@ -35,7 +35,7 @@ export function forwardUnary(upstream: Upstream, path: string): UnaryMethod {
   return {
     kind: "unary",
     handle(call, message) {
-      // The message is a view of a receive buffer, and the call may have to wait.
+      // Copy the message: it is a view of a receive buffer, and the call may have to wait.
       const request = message.slice();
       chargeRequest(call, request);
       upstream.unary(path, request, CallScope.of(call)).then(

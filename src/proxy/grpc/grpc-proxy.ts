@@ -1,9 +1,9 @@
 /**
- * The gRPC proxy, put together: services in front of one cluster, on one listener with plain HTTP, and a second one for
- * metrics when asked for (etcd server/etcdmain/grpc_proxy.go).
+ * Assembles the gRPC proxy for one cluster (etcd server/etcdmain/grpc_proxy.go). One listener serves the gRPC services
+ * and plain HTTP, and an optional second listener serves metrics.
  *
- *   const proxy = await GrpcProxy.start({ ...DEFAULTS, listen: { host: "127.0.0.1", port: 0 }, endpoints:
- *   ["127.0.0.1:2379"] }, outside);
+ *   const listen = { host: "127.0.0.1", port: 0 };
+ *   const proxy = await GrpcProxy.start({ ...DEFAULTS, listen, endpoints: ["127.0.0.1:2379"] }, { clock, logger });
  *   proxy.port;
  *   await proxy.close();
  */
@@ -56,31 +56,33 @@ export interface GrpcProxyOptions {
   readonly keepalive: Partial<KeepaliveOptions>;
   readonly concurrentStreamsMax: number;
   readonly endpoints: readonly string[];
-  /** To the cluster; undefined: no TLS unless a scheme says so. */
+  /**
+   * TLS options for connections to the cluster. If undefined, TLS is used only where the endpoint's scheme requires it.
+   */
   readonly clusterTls: PoolOptions["tls"];
-  /** For an `https://` or `unixs://` address when `clusterTls` or `ownTls` is undefined. */
+  /** TLS options for an `https://` or `unixs://` address when `clusterTls` or `ownTls` is undefined. */
   readonly schemeTls: MachineSettings["schemeTls"];
   readonly clusterKeepalive: PoolOptions["keepalive"];
   readonly sendBytesMax: number;
   readonly receiveBytesMax: number;
-  /** 0: never. */
+  /** The interval for syncing endpoints with the member list. 0 disables the sync. */
   readonly syncIntervalMs: number;
-  /** Empty: none. */
+  /** Empty if the proxy advertises no address. */
   readonly advertiseClientUrl: string;
-  /** How this proxy reaches the advertised address. */
+  /** TLS options with which this proxy connects to its own advertised address. */
   readonly ownTls: PoolOptions["tls"];
-  /** Empty: not registered. */
+  /** The key prefix under which the proxy registers itself. Empty disables registration. */
   readonly resolverPrefix: string;
   readonly resolverTtlSeconds: number;
   readonly hostName: string;
-  /** Empty: none. */
+  /** The prefix added to all keys. Empty means no namespace. */
   readonly namespace: string;
-  /** Empty: no leasing. */
+  /** The prefix of the leasing keys. Empty disables leasing. */
   readonly leasingPrefix: string;
   readonly keepsOrder: boolean;
   readonly logsMessages: boolean;
   readonly enablePprof: boolean;
-  /** Undefined: no listener of its own for metrics. */
+  /** The separate listener for metrics, if any. */
   readonly metrics: { readonly listen: ListenAddress; readonly tls: ListenerTls | undefined } | undefined;
 }
 
@@ -89,16 +91,16 @@ export interface ProxyOutside extends WithSecondOpinionPolicy {
   readonly logger: Logger;
 }
 
-/** What grpc-go takes of one request by default. */
+/** grpc-go's default limit on the size of a request. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * With the default timeout of a ping, writers wait for an owner at a silent member no longer than for one that has
- * died: a minute.
+ * With the default ping timeout, this interval makes writers wait at most a minute for a key's owner whose member is
+ * unresponsive. That is as long as they wait for an owner that has crashed.
  */
 const LEASING_PING_INTERVAL_MS = 30_000;
 
 export class GrpcProxy {
-  /** Where clients connect; 0 on a socket file. */
+  /** The port for clients, or 0 for a Unix socket. */
   readonly port: number;
   readonly metricsPort: number | undefined;
   readonly #close: () => Promise<void>;
@@ -109,7 +111,7 @@ export class GrpcProxy {
     this.#close = close;
   }
 
-  /** Rejects with the system's error when an address cannot be opened, with TypeError for text that is no endpoint. */
+  /** Rejects with the system's error if it cannot listen on an address, and with TypeError for an invalid endpoint. */
   static async start(options: GrpcProxyOptions, outside: ProxyOutside): Promise<GrpcProxy> {
     const { clock, logger } = outside;
     const counters = new ProxyCounters(outside.secondOpinions);
@@ -174,23 +176,26 @@ export class GrpcProxy {
     }
   }
 
-  /** Ends everything at once. A registration goes with its lease. */
+  /** Stops the proxy at once. Its registration key is deleted when the key's lease expires. */
   close(): Promise<void> {
     return this.#close();
   }
 }
 
 /**
- * DIVERGES: with leasing, members are pinged also when nobody asked for it (ADR 0040). A paused member ends no stream:
- * the session's watch would stay there while its lease is renewed elsewhere, and nobody could write the keys that are
- * owned here.
+ * DIVERGES: with leasing, members are pinged even if keepalive is not configured (ADR 0040). A paused member does not
+ * close its streams, so the leasing session's watch would stay on it while the lease is renewed elsewhere. No other
+ * client could then write the keys that this proxy owns.
  */
 function clusterKeepalive({ clusterKeepalive: given, leasingPrefix }: GrpcProxyOptions): PoolOptions["keepalive"] {
   if (leasingPrefix === "" || (given?.intervalMs ?? 0) > 0) return given;
   return { ...given, intervalMs: LEASING_PING_INTERVAL_MS };
 }
 
-/** Where no pings are asked for, the proxy's own client keeps those that every client sends. */
+/**
+ * Returns the keepalive options for the proxy's internal client. If keepalive is not configured, that client uses its
+ * defaults.
+ */
 function ownKeepalive(options: GrpcProxyOptions): EtcdClientOptions {
   const { intervalMs = 0, timeoutMs = 0 } = options.clusterKeepalive ?? {};
   if (intervalMs === 0) return {};
@@ -198,7 +203,7 @@ function ownKeepalive(options: GrpcProxyOptions): EtcdClientOptions {
   return { keepaliveIntervalMs: intervalMs, keepaliveTimeoutMs };
 }
 
-/** The services, and what has to run beside them once they are open: until `client` is closed. */
+/** Builds the gRPC services. `run()` starts their background tasks, which last until `client` is closed. */
 function proxyServices(
   options: GrpcProxyOptions,
   { clock, logger }: ProxyOutside,
@@ -220,7 +225,7 @@ function proxyServices(
   const registered =
     resolverPrefix === "" ? undefined : new RegisteredProxies({ client, clock, logger, prefix: resolverPrefix });
   const { memoryBytes, heapBytes } = memoryLimits();
-  // What was asked is kept as text, on the heap.
+  // The heap limit also applies, because the cache stores its requests as strings.
   const cacheBytesMax = Math.min(memoryBytes, heapBytes) / 8;
   return {
     methods: new Map<string, GrpcMethod>([
@@ -256,7 +261,10 @@ function proxyServices(
   };
 }
 
-/** Undefined where the bytes of requests pass through as they are. */
+/**
+ * Builds the ordering and namespace layers. Returns undefined if neither is needed, so that requests are forwarded as
+ * raw bytes.
+ */
 function kvLayers(
   options: GrpcProxyOptions,
   bottom: KvLayer,
@@ -268,8 +276,8 @@ function kvLayers(
 }
 
 /**
- * Clients for the proxy's own sake: `cluster` for health, registration and leasing; `self` to check the advertised
- * address.
+ * Creates the proxy's internal clients: `cluster` for health checks, registration and leasing, and `self` to check the
+ * advertised address.
  */
 function ownClients(
   options: GrpcProxyOptions,
@@ -301,8 +309,8 @@ function ownClients(
 }
 
 /**
- * As in etcd, no endpoint is reached through HTTPS_PROXY unless the first is: NO_PROXY need not name the members that a
- * sync finds.
+ * As in etcd, HTTPS_PROXY is used only if it applies to the first endpoint. So NO_PROXY need not list the members that
+ * an endpoint sync discovers.
  */
 function machineSettings({ schemeTls }: GrpcProxyOptions, firstEndpoint: string): MachineSettings {
   const { address } = parseEndpoint(firstEndpoint.trim(), false);

@@ -1,5 +1,5 @@
 /**
- * --experimental-enable-grpc-logging: every message of every call in the log, as JSON (etcd
+ * Implements --experimental-enable-grpc-logging: logs every message of every call as JSON (etcd
  * server/etcdmain/grpc_proxy_logger.go).
  */
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
@@ -18,7 +18,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { JsonValue, MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 
-/** The same methods, each with its messages in the log. */
+/** Wraps each method of the router so that its messages are logged. */
 export function loggedRouter(router: GrpcRouter, logger: Logger): Map<string, GrpcMethod> {
   const log = logger.with({ caller: "etcdmain/grpc_proxy_logger.go" });
   const services = [
@@ -48,7 +48,7 @@ function loggedMethod(method: GrpcMethod, info: MethodInfo, logger: Logger): Grp
   };
 }
 
-/** Passes everything on, and tells the log of messages. */
+/** A ServerCall wrapper that logs messages and delegates everything else. */
 class LoggedCall implements ServerCall {
   readonly #call: ServerCall;
   readonly #info: MethodInfo;
@@ -201,7 +201,8 @@ function textOf(codec: MessageCodec<object>, message: Uint8Array): string {
 }
 
 /**
- * Names of fields as protobuf's JSON has them (`rangeEnd`); no message of etcd holds a map, so every key is a field.
+ * Converts field names to protobuf's JSON names, such as `rangeEnd`. No etcd message contains a map, so every key is a
+ * field name.
  */
 function withJsonNames(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(withJsonNames);

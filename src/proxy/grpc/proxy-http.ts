@@ -1,6 +1,6 @@
 /**
- * What the proxy answers to plain HTTP (etcd server/proxy/grpcproxy/metrics.go, health.go): `/metrics` of a member,
- * `/health` of the cluster, `/proxy/metrics` and `/proxy/health` of itself, nothing else.
+ * The proxy's HTTP endpoints (etcd server/proxy/grpcproxy/metrics.go, health.go): `/metrics` relays a member's metrics,
+ * `/health` checks the cluster, and `/proxy/metrics` and `/proxy/health` report on the proxy itself.
  */
 
 import { get as getHttp } from "node:http";
@@ -37,25 +37,28 @@ export interface ProxyHttpOptions {
   readonly logger: Logger;
   readonly counters: ProxyCounters;
   readonly transport: TransportMetrics;
-  /** The member whose metrics are shown: `host:port` or a URL. */
+  /** The member whose metrics are relayed, as `host:port` or a URL. */
   readonly metricsEndpoint: string;
-  /** For https. */
+  /** TLS options for fetching the member's metrics over https. */
   readonly tls: () => DialTls | undefined;
   /** A client of the cluster. */
   readonly cluster: EtcdClient;
-  /** A client of the address that this proxy advertises; undefined: none. */
+  /** A client of this proxy's advertised address, or undefined if there is none. */
   readonly self: EtcdClient | undefined;
   readonly enablePprof: boolean;
 }
 
 const HEALTH_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
-/** Read to see whether the cluster answers. */
+/** The key that a health check reads. */
 const HEALTH_KEY = "a";
-/** Each takes a connection to the member, and one connection of a client can ask for thousands. */
+/**
+ * Limits concurrent metrics fetches. Each opens a connection to the member, and one client connection can request
+ * thousands.
+ */
 const METRICS_FETCHES_MAX = 8;
 
-/** For client addresses, and for --metrics-addr, where there are no profiles. */
+/** Returns the HTTP handlers for the client listener and for --metrics-addr. Only the first serves profiles. */
 export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHandler; readonly metrics: HttpHandler } {
   const { clock, logger, cluster, self } = options;
   const health = new HealthPages(logger.with({ caller: "etcdhttp/health.go" }));
@@ -81,7 +84,7 @@ async function clusterHealth(client: EtcdClient): Promise<string> {
     await client.get(HEALTH_KEY, { timeoutMs: HEALTH_TIMEOUT_MS });
     return "";
   } catch (error) {
-    // Who is refused was answered.
+    // PermissionDenied still proves that the cluster responds.
     if (error instanceof EtcdError && error.kind === "PermissionDenied") return "";
     return `GET ERROR:${reasonOf(error)}`;
   }
@@ -118,9 +121,9 @@ function fetchMetrics(
   { metricsEndpoint, tls: currentTls }: ProxyHttpOptions,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    // It may have gone just when its turn came.
+    // The client may have disconnected just as its fetch got a slot.
     if (exchange.cancelled) throw etcdError("Canceled");
-    // As in etcd, without a scheme the member is asked in the way that the proxy was.
+    // As in etcd, an endpoint without a scheme uses TLS if the request to the proxy did.
     const { address, tls: isTls } = parseEndpoint(metricsEndpoint, exchange.connection.tls !== undefined);
     const get = isTls ? getHttps : getHttp;
     const tls = isTls ? currentTls() : undefined;
@@ -134,7 +137,7 @@ function fetchMetrics(
       response.on("error", reject);
       response.on("end", () => resolve(Buffer.concat(chunks)));
     });
-    // A member that never answers would keep the place.
+    // Abort when the client disconnects, or an unresponsive member would occupy the fetch slot forever.
     setCallbacks(exchange, { onCancel: () => request.destroy(etcdError("Canceled")) });
   });
 }

@@ -1,7 +1,7 @@
 /**
- * The proxies of a cluster know each other by keys (etcd client/v3/naming/endpoints,
- * server/proxy/grpcproxy/register.go): each puts its address below the resolver prefix, with a lease that it keeps
- * alive, and watches those of the others.
+ * Lets the proxies of a cluster discover each other (etcd client/v3/naming/endpoints,
+ * server/proxy/grpcproxy/register.go). Each proxy writes its address under the resolver prefix, on a lease that it
+ * keeps alive, and watches the prefix for other proxies.
  *
  * ```
  *   <prefix>/<address>  ->  {"Op":0,"Addr":"<address>","Metadata":"{\"name\":\"<host name>\"}"}
@@ -24,17 +24,17 @@ export interface RegistrationOptions {
   readonly hostName: string;
 }
 
-/** A proxy as its entry tells of it. */
+/** The contents of a proxy's registration key. */
 export interface RegisteredProxy {
   readonly address: string;
-  /** JSON with the host's name; etcd reads it no sooner than somebody asks. */
+  /** JSON that contains the host name. As in etcd, it is parsed only when a client lists the members. */
   readonly metadata: string;
 }
 
-/** Failed attempts are repeated at this distance. */
+/** The delay before a failed attempt is retried. */
 const RETRY_MS = 1000;
 
-/** Registers again whenever the lease is lost; resolves when the client is closed. */
+/** Registers this proxy, and registers it again whenever its lease is lost. Resolves when the client is closed. */
 export async function keepRegistered(options: RegistrationOptions): Promise<void> {
   const { client, clock } = options;
   const logger = options.logger.with({ caller: "grpcproxy/register.go" });
@@ -72,7 +72,7 @@ async function register({ client, prefix, address, ttlSeconds, hostName }: Regis
   return lease;
 }
 
-/** The proxies that are registered now, by key. */
+/** Tracks the currently registered proxies, by key. */
 export class RegisteredProxies {
   readonly #proxies: Map<string, RegisteredProxy>;
   readonly #client: EtcdClient;
@@ -92,7 +92,7 @@ export class RegisteredProxies {
     return [...this.#proxies.values()];
   }
 
-  /** Follows the entries; resolves when the client is closed. */
+  /** Reads and watches the registration keys. Resolves when the client is closed. */
   async follow(): Promise<void> {
     while (!this.#client.isClosed) {
       try {

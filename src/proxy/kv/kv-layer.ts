@@ -1,6 +1,6 @@
 /**
- * The key-value service as a stack of layers: the cluster at the bottom, above it what changes requests and replies
- * (namespace, leasing).
+ * The proxy's KV service as a stack of layers. The bottom layer calls the cluster, and the layers above it (namespace,
+ * leasing) transform requests and responses.
  */
 import {
   type CompactionRequest,
@@ -19,8 +19,8 @@ import type { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 
 /**
- * Rejections are GrpcError or EtcdError: both have a gRPC code and a message. Requests are not changed, replies belong
- * to the caller.
+ * One layer of the stack. Methods reject with GrpcError or EtcdError, both of which have a gRPC code and a message. A
+ * layer must not modify requests, and the caller owns the responses.
  */
 export interface KvLayer {
   range(request: RangeRequest, scope: CallScope): Promise<RangeResponse>;
@@ -30,7 +30,7 @@ export interface KvLayer {
   compact(request: CompactionRequest, scope: CallScope): Promise<CompactionResponse>;
 }
 
-/** The bottom of every stack. */
+/** The bottom layer, which sends requests to the cluster. */
 export class ClusterKv implements KvLayer {
   readonly #upstream: Upstream;
 

@@ -1,6 +1,7 @@
 /**
- * The KV service of the proxy: serializable reads from the cache, everything else from the layers below (etcd
- * server/proxy/grpcproxy/kv.go). Without layers of its own the bytes of requests and replies pass through as they are.
+ * The proxy's KV service (etcd server/proxy/grpcproxy/kv.go). Serializable reads are served from the cache when
+ * possible, and everything else goes to the layers below (see kv-layer.ts). If there are no layers, requests and
+ * responses are forwarded as raw bytes.
  */
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -34,21 +35,22 @@ import { writesOf } from "./txn-writes.ts";
 export interface KvProxyOptions {
   readonly clock: Clock;
   readonly upstream: Upstream;
-  /** Undefined: requests go to the cluster as they are. */
+  /** If undefined, requests go to the cluster unchanged. */
   readonly layers: KvLayer | undefined;
-  /** No answer is older than one that was given before (ordering-kv.ts): this holds for kept ones too. */
+  /** If true, no response may be older than an earlier one (ordering-kv.ts). That applies to cached responses too. */
   readonly keepsOrder: boolean;
   readonly counters: ProxyCounters;
-  /** What the process can spare for kept replies. */
+  /** The memory limit of the response cache. */
   readonly cacheBytesMax?: number;
 }
 
 const NO_KEYS = new Uint8Array(0);
-/** As a range: all keys. */
+/** Used as both key and range end, this selects all keys. */
 const FIRST_KEY = new Uint8Array(1);
 /**
- * What etcd allows a transaction without nesting, by default. Each operation may mean a look at all that is kept or
- * being read: 190,000 deletions, which anybody can send, took 12 s.
+ * A larger transaction invalidates the whole cache instead of key by key. This is the most that etcd allows by default
+ * without nesting. Each operation may scan all cached and pending reads: 190,000 deletes, which any client can send,
+ * took 12 s.
  */
 const FOLLOWED_OPERATIONS_MAX = 3 * 128;
 
@@ -81,7 +83,7 @@ export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
   ]);
 }
 
-/** Layers make another request of it, and have promises of their own. */
+/** Like {@link unaryMethod}, but charges more memory, because layers copy the request and create their own promises. */
 const layeredMethod: typeof unaryMethod = (codec, answer, decodedBytes) =>
   unaryMethod(codec, answer, (request) => UPSTREAM_CALL_BYTES + 2 * (decodedBytes?.(request) ?? 0));
 
@@ -121,7 +123,7 @@ class KvProxy {
   readonly #keepsOrder: boolean;
   readonly #counters: ProxyCounters;
   readonly #cache: RangeCache;
-  /** The newest revision that an answer had; stays 0 when no order is kept. */
+  /** The highest revision returned to any client. It stays 0 unless `keepsOrder` is set. */
   #toldRevision: number;
 
   constructor({ clock, upstream, layers, keepsOrder, counters, cacheBytesMax }: KvProxyOptions) {
@@ -170,7 +172,7 @@ class KvProxy {
       revision = revisionOf(answer);
       return answer;
     } finally {
-      // Also after a failure: it may have taken effect.
+      // Invalidate after a failure too, because the write may have taken effect.
       this.#drop([write], revision);
     }
   }
@@ -192,7 +194,7 @@ class KvProxy {
       }
       const isKept = !read.isOld;
       const { header, succeeded, responses } = TxnResponse.decode(answer);
-      // It may say that a kept key has changed.
+      // The result of a comparison may reveal that a cached key has changed.
       for (const { key, rangeEnd } of request.compare) this.#cache.invalidate(key, rangeEnd);
       const done = succeeded ? request.success : request.failure;
       this.#takeOver(done, responses, isKept ? scope.token : undefined, header?.revision ?? 0);
@@ -219,7 +221,7 @@ class KvProxy {
     return answer;
   }
 
-  /** `revision`: of the writes; 0 when it is not known. */
+  /** Invalidates the cached reads that overlap these writes. `revision` is the writes' revision, or 0 if unknown. */
   #drop(writes: readonly RequestOp[], revision: number): void {
     for (const { requestPut, requestDeleteRange } of writes) {
       if (requestPut !== undefined) this.#cache.invalidate(requestPut.key, NO_KEYS, revision);
@@ -229,7 +231,10 @@ class KvProxy {
     this.#count();
   }
 
-  /** Writes of a transaction drop what they touch, its reads are kept for the token; undefined: not at all. */
+  /**
+   * Applies a transaction's results to the cache. Writes invalidate what they overlap. Reads are cached for `token`,
+   * unless it is undefined.
+   */
   #takeOver(
     requests: readonly RequestOp[],
     responses: readonly ResponseOp[],
@@ -255,7 +260,7 @@ class KvProxy {
   }
 }
 
-/** Of the store that answered. The header is the first field of every answer. */
+/** Returns the revision in an encoded response's header, which is the first field of every response. */
 function revisionOf(answer: Uint8Array): number {
   if (answer.length === 0) return 0;
   return PutResponse.decode(answer, 0, fieldEnd(answer, 0, answer.length)).header?.revision ?? 0;

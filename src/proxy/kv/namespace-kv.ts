@@ -1,4 +1,6 @@
-/** Key-value requests moved below a prefix, replies moved back (etcd client/v3/namespace/kv.go). */
+/**
+ * Adds a namespace prefix to the keys in KV requests, and strips it from responses (etcd client/v3/namespace/kv.go).
+ */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import {
@@ -120,7 +122,7 @@ export class NamespaceKv implements KvLayer {
   }
 }
 
-/** The prefix alone must not pass for a key. */
+/** Rejects an empty key, which the prefix would otherwise turn into a valid one. */
 function requireKey(key: Uint8Array): void {
   if (key.length === 0) throw etcdError("EmptyKey");
 }

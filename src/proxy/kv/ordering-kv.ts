@@ -1,8 +1,8 @@
 /**
- * Serializable reads that never go back in time: a reply older than one that was given before is asked for again, of
- * the next endpoint (etcd client/v3/ordering; --experimental-serializable-ordering). After five rounds without a member
- * that is up to date the read is refused, unless the cluster itself is at an earlier revision: it was restored from a
- * snapshot, and the order begins anew.
+ * Keeps serializable reads from going back in time (etcd client/v3/ordering; --experimental-serializable-ordering). If
+ * a response is older than an earlier one, the read is retried on the next endpoint. After five rounds over the
+ * endpoints, the read fails. The exception is a cluster that is itself at an earlier revision: it was restored from a
+ * snapshot, so the ordering restarts from its revision.
  */
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -49,8 +49,8 @@ export class OrderingKv implements KvLayer {
   }
 
   /**
-   * A transaction that only reads may be answered by any member: it is repeated like a read. One that writes never is,
-   * whatever revision a restored cluster has.
+   * Any member may serve a read-only transaction, so it is retried like a read. A transaction that writes is never
+   * retried, even if a restored cluster responds with an older revision.
    */
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
     const operations = [...request.success, ...request.failure];
@@ -63,7 +63,10 @@ export class OrderingKv implements KvLayer {
     return this.#below.compact(request, scope);
   }
 
-  /** `key`: one that the client may read. */
+  /**
+   * Repeats a read until its response is recent enough. `key` is a key that the client may read, used to query the
+   * cluster's revision.
+   */
   async #inOrder<R extends { readonly header: ResponseHeader | undefined }>(
     ask: () => Promise<R>,
     key: Uint8Array | undefined,
@@ -81,12 +84,16 @@ export class OrderingKv implements KvLayer {
         GrpcCode.Unknown,
         "etcdclient: no cluster members have a revision higher than the previously received revision",
       );
-    // Another read may have found it out first, and later ones may have been answered since.
+    // Reset the revision only once. Another read may have detected the restore first, and newer responses may have been
+    // returned since.
     if (this.#revision >= least) this.#revision = revision;
     return await this.#inOrder(ask, key, scope);
   }
 
-  /** By a linearizable read; undefined when there is no answer. A member without a leader says so at once. */
+  /**
+   * Returns the cluster's revision from a linearizable read, or undefined if the read fails. It requires a leader, so
+   * that a member without one fails at once.
+   */
   async #clusterRevision(key: Uint8Array, { token, deadlineMs }: CallScope): Promise<number | undefined> {
     const scope = new CallScope({ token, deadlineMs, requireLeader: true });
     const reply = await this.#below.range(RangeRequest.create({ key, countOnly: true }), scope).catch(() => undefined);

@@ -1,11 +1,11 @@
 /**
- * Replies to reads, kept for serializable ones that ask the same again (etcd server/proxy/grpcproxy/cache). A write
- * through this proxy drops what it touches; writes that go elsewhere are not seen until the reply has had its time. The
- * least recently used go first, by count and by bytes.
+ * An LRU cache of Range responses, which serves identical serializable reads (etcd server/proxy/grpcproxy/cache). It is
+ * limited by count and by bytes. A write through this proxy invalidates the entries that it overlaps. Other writes
+ * become visible only when the entry expires.
  *
- * DIVERGES from etcd: replies are given for a second, not for ever; they belong to the token they were given to; those
- * at the newest revision are kept after a compaction too; ranges without an end are dropped by writes like others (ADR
- * 0040).
+ * DIVERGES from etcd (ADR 0040): entries expire after a second instead of never. An entry is served only to the auth
+ * token that read it. Entries for the latest revision survive a compaction. Writes also invalidate ranges with no upper
+ * bound.
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { IntervalTree } from "../../core/watch/interval-tree.ts";
@@ -15,18 +15,18 @@ import { RecentWrites } from "./recent-writes.ts";
 
 interface Entry {
   readonly id: string;
-  /** Whether writes can make it wrong: a read of an old revision stays right. */
+  /** True if writes can invalidate the entry. A read at a past revision is not affected by writes. */
   readonly isCurrent: boolean;
   readonly start: string;
   readonly end: string;
   readonly reply: Uint8Array;
-  /** Clock time from which on it may be too old. */
+  /** When the entry expires, on the monotonic clock. */
   readonly endMs: number;
-  /** Of the reply and of what was asked: clients choose the lengths of keys and tokens. */
+  /** The size of the response plus the request, because clients control the lengths of keys and tokens. */
   readonly bytes: number;
 }
 
-/** Of an answer under way, what a write meanwhile may have made old. */
+/** A read in flight. `isOld` becomes true if a concurrent write overlaps its range. */
 export interface PendingRead {
   readonly start: string;
   readonly end: string;
@@ -38,19 +38,20 @@ export type CacheAnswer = Uint8Array | "compacted" | undefined;
 const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
 /**
- * Enough for clients that ask in a tight loop, whom the cache is there for. Leases end, other proxies write: nobody
- * tells this one.
+ * Long enough for clients that poll in a tight loop, which the cache is meant for. It must be short, because this proxy
+ * is not notified of lease expiries or of writes through other proxies.
  */
 const AGE_MS_MAX = 1000;
 /**
- * Reads under way whose answers may be kept. Each write looks at them all: 10,000 writes beside as many reads took 5 s.
+ * The maximum number of reads in flight whose responses may be cached. Each write scans them all: 10,000 writes with as
+ * many pending reads took 5 s.
  */
 const PENDING_MAX = 1024;
 
 export class RangeCache {
-  /** In the order of their use. */
+  /** All entries, least recently used first. */
   readonly #entries: Map<string, Entry>;
-  /** Which current entries hold a key. */
+  /** The entries that writes can invalidate, indexed by key range. */
   readonly #ranges: IntervalTree<Set<Entry>>;
   readonly #pending: Set<PendingRead>;
   readonly #writes: RecentWrites;
@@ -58,7 +59,7 @@ export class RangeCache {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   #bytes: number;
-  /** The last one through this proxy, and the clock time until which it is relied on. */
+  /** The last compaction through this proxy, and the time until which it is trusted. */
   #compaction: { readonly revision: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock, entriesMax: number = ENTRIES_MAX, bytesMax: number = BYTES_MAX) {
@@ -78,8 +79,8 @@ export class RangeCache {
   }
 
   /**
-   * Runs a request; `isOld` of what it gets is true as soon as something may have been written there, and the answer
-   * must not be kept.
+   * Runs a read and tracks it. `read.isOld` becomes true as soon as a write may have touched the range, and the
+   * response must then not be cached.
    */
   async reading<T>(key: Uint8Array, rangeEnd: Uint8Array, use: (read: PendingRead) => Promise<T>): Promise<T> {
     const read = { isOld: this.#pending.size >= PENDING_MAX, ...interval(key, rangeEnd) };
@@ -92,20 +93,20 @@ export class RangeCache {
   }
 
   /**
-   * Keeps the encoded reply to a read, serializable or not, unless it comes from before a write that is known here.
-   * `storeRevision`: of the store that gave it. The bytes are copied: they may be a view of a much larger buffer.
+   * Caches the encoded response to a read, serializable or not, unless it predates a known write. `storeRevision` is
+   * the revision in the response's header. The bytes are copied, because they may be a view of a much larger buffer.
    */
   add(request: RangeRequest, token: string, reply: Uint8Array, storeRevision: number = Number.POSITIVE_INFINITY): void {
     if (request.revision !== 0 && request.revision <= this.#compactRevision) return;
     const { start, end } = interval(request.key, request.rangeEnd);
-    // A range without room for a key stays empty.
+    // An empty interval can never contain a key, so no write invalidates it.
     const isCurrent = request.revision === 0 && start < end;
     if (isCurrent && this.#writes.isBehind(start, end, storeRevision)) return;
     const id = entryId(request, token);
     this.#drop(this.#entries.get(id));
     const bytes = reply.length + id.length + start.length + end.length;
     if (bytes > this.#bytesMax) return;
-    // Of an old revision too: a caller may lose its permission.
+    // Reads at a past revision expire too, because the client may lose its permission.
     const endMs = this.#clock.now() + AGE_MS_MAX;
     const entry: Entry = { id, isCurrent, start, end, reply: new Uint8Array(reply), endMs, bytes };
     this.#entries.set(id, entry);
@@ -121,7 +122,10 @@ export class RangeCache {
     }
   }
 
-  /** The encoded reply; "compacted" for a revision that is gone. */
+  /**
+   * Returns the cached response, "compacted" if the requested revision is known to be compacted, or undefined on a
+   * miss.
+   */
   get(request: RangeRequest, token: string): CacheAnswer {
     const id = entryId(request, token);
     const entry = this.#entries.get(id);
@@ -140,8 +144,8 @@ export class RangeCache {
   }
 
   /**
-   * Drops what a write to the key, or to the range of keys, makes old. To be called when it has been done: until then
-   * reads find what was. `revision`: of the write; 0 when it is not known.
+   * Invalidates the entries and pending reads that overlap a written key or range. Call it after the write has
+   * finished, since reads return the old value until then. `revision` is the write's revision, or 0 if unknown.
    */
   invalidate(key: Uint8Array, rangeEnd: Uint8Array, revision: number = 0): void {
     const { start, end } = interval(key, rangeEnd);
@@ -149,7 +153,8 @@ export class RangeCache {
     for (const read of this.#pending) {
       if (read.start >= end || start >= read.end) continue;
       read.isOld = true;
-      // Transactions read all keys: with 20,000 under way, to look at all for each one's write took 20 s.
+      // Stop tracking the read. A transaction counts as reading all keys, and with 20,000 in flight, scanning them all
+      // for each one's write took 20 s.
       this.#pending.delete(read);
     }
     if (rangeEnd.length === 0) {
@@ -164,8 +169,8 @@ export class RangeCache {
   }
 
   /**
-   * Revisions before this one are gone. Known for as long as a reply: the cluster may be restored to an earlier
-   * revision.
+   * Records that revisions before this one are compacted. The record expires like an entry, because the cluster may be
+   * restored to an earlier revision.
    */
   compact(revision: number): void {
     if (revision > this.#compactRevision) this.#compaction = { revision, endMs: this.#clock.now() + AGE_MS_MAX };
@@ -188,7 +193,7 @@ export class RangeCache {
 
 function entryId(request: RangeRequest, token: string): string {
   const bytes = RangeRequest.encode(request.serializable ? request : { ...request, serializable: true });
-  // No separator beyond latin1: V8 would take two bytes for each character.
+  // Keep the separator within latin1, or V8 would store two bytes per character.
   return `${token.length} ${token}${latin1(bytes)}`;
 }
 

@@ -1,29 +1,32 @@
 /**
- * The last writes through this proxy and their revisions. A member that has yet to hear of a write gives what was there
- * before; such an answer must not be kept, since nothing would drop it before the next write.
+ * Remembers recent writes through this proxy, with their revisions. A member that has not yet applied a write returns
+ * the old value. Such a response must not be cached, because the write's invalidation has already happened.
  *
- * Writes are known for one or two periods and no longer: after a restore of the cluster to an earlier revision, all
- * answers seem to lack them.
+ * Writes are forgotten after one to two periods of {@link PERIOD_MS}. Otherwise, after the cluster is restored to an
+ * earlier revision, every response would look stale.
  */
 import type { Clock } from "../../io/clock.ts";
 
-/** A key, or the keys in [start, end), as latin1. */
+/** A write to the keys in [start, end), which are latin1 strings. */
 interface Write {
   readonly start: string;
   readonly end: string;
   readonly revision: number;
 }
 
-/** As many at least are known one by one. */
+/** At least this many writes per period are remembered individually. */
 const WRITES_MIN = 1000;
-/** Of both ends together. Clients choose the lengths, and 2000 keys of a megabyte would fill the heap. */
+/**
+ * A write whose start and end keys together exceed this size is not remembered individually. Clients control key
+ * lengths, and 2000 keys of a megabyte would fill the heap.
+ */
 const KEY_BYTES_MAX = 8192;
-/** Far more than a member lags that is in touch with the others. */
+/** Far longer than the lag of any member that is connected to its peers. */
 const PERIOD_MS = 30_000;
 
 export class RecentWrites {
   readonly #clock: Clock;
-  /** Counted from the clock's zero. */
+  /** The number of the current period: the monotonic time divided by {@link PERIOD_MS}. */
   #period: number;
   #current: WritesOfPeriod;
   #previous: WritesOfPeriod;
@@ -40,7 +43,7 @@ export class RecentWrites {
     this.#current.note(start, end, revision);
   }
 
-  /** Whether the store may have lacked a write to the range when it was at this revision. */
+  /** True if a read of the range at this revision may have missed a recent write. */
   isBehind(start: string, end: string, revision: number): boolean {
     this.#age();
     return this.#current.isBehind(start, end, revision) || this.#previous.isBehind(start, end, revision);
@@ -56,9 +59,9 @@ export class RecentWrites {
 }
 
 class WritesOfPeriod {
-  /** Their revisions ascend. */
+  /** The writes, in ascending order of revision. */
   readonly #writes: Write[];
-  /** Of the newest one that is not among them any more. */
+  /** The highest revision of a write that is not in the list. All reads older than this count as stale. */
   #forgottenRevision: number;
 
   constructor() {
@@ -72,7 +75,7 @@ class WritesOfPeriod {
       return;
     }
     const writes = this.#writes;
-    // Answers may come in another order.
+    // Insert in order, because responses can arrive out of order.
     let at = writes.length;
     while (at > 0 && writes[at - 1]!.revision > revision) at--;
     writes.splice(at, 0, { start, end, revision });

@@ -1,7 +1,7 @@
-/** Which operations of a transaction write. */
+/** Finds the write operations of a transaction. */
 import type { RequestOp } from "../../proto/generated/rpc.ts";
 
-/** The puts and deletions among operations, at every depth. They are appended to `writes`. */
+/** Appends the puts and deletes among `operations` to `writes`, including those in nested transactions. */
 export function writesOf(operations: readonly RequestOp[], writes: RequestOp[] = []): RequestOp[] {
   for (const operation of operations) {
     const { requestPut, requestDeleteRange, requestTxn } = operation;

@@ -14,8 +14,8 @@
  * stream again. So a stream that gets no responses moves to another endpoint.
  *
  * A member closes the stream when asked to renew a lease whose keys the user may not write. It responds in order, so
- * the cause is the oldest request in flight. The clients that sent that request get the error, and the rest continue on a
- * new stream.
+ * the cause is the oldest request in flight. The clients that sent that request get the error, and the rest continue on
+ * a new stream.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
@@ -26,56 +26,65 @@ import type { Upstream } from "../upstream.ts";
 
 /** A client that renews leases. */
 export interface Renewer {
-  /** The answer to one renewal, as it came; a lease that is gone has TTL 0. */
+  /** Receives the cluster's encoded response to one keep-alive. Its TTL is 0 if the lease no longer exists. */
   onRenewed(response: Uint8Array): void;
-  /** No more answers come. */
+  /** Called when the cluster has rejected the stream. No more responses follow. */
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
-/** One that the cluster was asked for. */
+/** A keep-alive request that was sent to the cluster. */
 interface Renewal {
-  /** Counts those of all leases. */
+  /** The sequence number of the request, counted across all leases. */
   readonly number: number;
   readonly askedAtMs: number;
   readonly renewers: readonly Renewer[];
 }
 
-/** Who waits for the renewals of one lease, each as often as it asked, and who did and has left. */
+/**
+ * The clients that wait for keep-alives of one lease. A client appears once per request, and may have disconnected
+ * since.
+ */
 interface Waiting {
-  /** At least one; the oldest first. */
+  /** The requests in flight, oldest first. Never empty. */
   readonly underWay: Renewal[];
-  /** For the one behind them. */
+  /** The clients that wait for the next request to be sent. */
   readonly next: Renewer[];
 }
 
 const RETRY_MS = 500;
 /**
- * From then on an answer is late. Below half of the shortest lease, and above the half second after which clientv3 asks
- * again.
+ * A response is late after this long. The value is below half of the shortest TTL, and above the half second after
+ * which clientv3 resends.
  */
 const LATE_MS = 750;
-/** For any answer. It doubles while none comes: the cluster may only be slow. */
+/**
+ * How long to wait for any response before moving the stream. The wait doubles while none arrives, since the cluster
+ * may only be slow.
+ */
 const PATIENCE_MIN_MS = 1000;
 const PATIENCE_MAX_MS = 8000;
-/** Renewals that count for nobody, since their clients have left: about 8 MB. */
+/** How many keep-alives of disconnected clients may accumulate before they are dropped. This is about 8 MB. */
 const ABANDONED_MAX = 16_384;
 
 export class KeepAliveLink implements StreamOwner {
   readonly #upstream: Upstream;
   readonly #scope: CallScope;
   readonly #onUnused: () => void;
-  /** By lease, while a renewal is under way. */
+  /** The leases that have a keep-alive in flight, by lease ID. */
   readonly #waiting: Map<bigint, Waiting>;
-  /** With the number of their renewals that are not answered. */
+  /** The connected clients, each with its number of keep-alives that await a response. */
   readonly #renewers: Map<Renewer, number>;
-  /** Renewals whose clients have left since the last time that they were dropped. Some may have been answered. */
+  /**
+   * The number of keep-alives left behind by disconnected clients since the last cleanup. Some may have completed
+   * since.
+   */
   #abandoned: number;
   #stream: SharedStream;
   #patience: Timer | undefined;
   #asks: number;
   #answers: number;
 
-  /** `onUnused`: the last client has left, and the link is not used again. */
+  /** `onUnused` is called when the last client has left. The link is not used after that. */
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
     this.#upstream = upstream;
     this.#scope = scope;
@@ -100,8 +109,8 @@ export class KeepAliveLink implements StreamOwner {
   }
 
   /**
-   * What it waited for is not looked for each time: while the cluster does not answer thousands may wait, and leave
-   * together.
+   * Removes a client. Its pending keep-alives are cleaned up later in bulk, because thousands of clients may be waiting
+   * on an unresponsive cluster and disconnect together.
    */
   leave(renewer: Renewer): void {
     this.#abandoned += this.#renewers.get(renewer) ?? 0;
@@ -115,7 +124,10 @@ export class KeepAliveLink implements StreamOwner {
     this.#onUnused();
   }
 
-  /** With the stream: they may wait in it to be sent, and their answers would be taken for those of later renewals. */
+  /**
+   * Drops the keep-alives of disconnected clients. This also replaces the stream: their requests may still be buffered
+   * in it, and their responses would be mistaken for those of later requests.
+   */
   #dropAbandoned(): void {
     this.#abandoned = 0;
     for (const [id, waiting] of this.#waiting) {
@@ -137,7 +149,7 @@ export class KeepAliveLink implements StreamOwner {
     waiting.next.push(renewer);
     const isLate = this.#upstream.clock.now() - waiting.underWay.at(-1)!.askedAtMs >= LATE_MS;
     if (isLate) waiting.underWay.push(this.#ask(id, waiting.next.splice(0)));
-    // It may have broken when nobody needed it any more.
+    // Reopen the stream in case it broke while no client needed it.
     this.#stream.wake();
   }
 
@@ -174,7 +186,7 @@ export class KeepAliveLink implements StreamOwner {
     return renewers.filter((renewer) => this.#renewers.has(renewer));
   }
 
-  /** Asks once for all of them. */
+  /** Sends one keep-alive on behalf of all these clients. */
   #askFor(id: bigint, renewers: readonly Renewer[]): void {
     const staying = this.#staying(renewers);
     if (staying.length === 0) this.#waiting.delete(id);
@@ -201,7 +213,7 @@ export class KeepAliveLink implements StreamOwner {
     const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
     const refused = new Set(isOfOneLease ? this.#staying(oldest.renewers) : this.#renewers.keys());
     this.#stream = this.#newStream();
-    // When the last one leaves, the new stream is closed before it was opened.
+    // If the last client leaves here, the new stream is closed without ever being opened.
     for (const renewer of refused) this.leave(renewer);
     this.#stream.wake();
     for (const renewer of refused) renewer.onRefused(status);

@@ -1,9 +1,9 @@
 /**
- * The Lease service of the proxy (etcd server/proxy/grpcproxy/lease.go). Renewals of all clients go over one stream;
- * with a namespace, the keys of a lease are those of the namespace.
+ * The proxy's Lease service (etcd server/proxy/grpcproxy/lease.go). Clients with the same auth token share one
+ * keep-alive stream. With a namespace, LeaseTimeToLive lists only the keys in that namespace.
  *
- * DIVERGES from etcd, which renews a lease on its own for up to its TTL after the last request of a client: here each
- * renewal is one of a client (ADR 0040).
+ * DIVERGES from etcd, whose proxy keeps renewing a lease for up to its TTL after a client's last request. Here every
+ * renewal is requested by a client (ADR 0040).
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -46,10 +46,10 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
   const scope = CallScope.of(call);
   const link = links.of(scope);
   const unanswered = new UnansweredRequests(call);
-  /** Answers that wait for the client to read on. */
+  /** The number of responses that are buffered because the client is not reading. */
   let unread = 0;
   let halfClosed = false;
-  /** A client that has sent its last request still gets its answers. */
+  /** A client that has half-closed its stream still gets its outstanding responses. */
   const endWhenDone = (): void => {
     if (!halfClosed || unanswered.count > 0) return;
     link.leave(renewer);

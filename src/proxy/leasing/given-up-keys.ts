@@ -1,19 +1,19 @@
 /**
- * Keys that somebody else wanted are left alone for a while before they are owned again: twice as long each time that
- * this repeats.
+ * Backoff for keys that the proxy gave up because of a write. Such a key is not acquired again for a while, and the
+ * delay doubles each time this repeats.
  */
 import type { Clock } from "../../io/clock.ts";
 
 const BACKOFF_MS = 2000;
-/** So many times the usual at most. */
+/** The backoff grows to at most this multiple of its initial value. */
 const BACKOFF_GROWTH_MAX = 16;
 
 export class GivenUpKeys {
   readonly #clock: Clock;
   readonly #backoffMs: number;
-  /** When each key was last given up, on the clock, and for how long it is left alone since. */
+  /** Per key: when it was last given up, on the monotonic clock, and its current backoff. */
   readonly #givenUp: Map<string, { readonly at: number; readonly backoffMs: number }>;
-  /** When old ones were last taken out of them. */
+  /** When expired entries were last removed. */
   #sweptAtMs: number;
 
   constructor(clock: Clock, backoffMs: number = BACKOFF_MS) {
@@ -31,8 +31,8 @@ export class GivenUpKeys {
   add(key: string): void {
     const now = this.#clock.now();
     const longestMs = this.#backoffMs * BACKOFF_GROWTH_MAX;
-    // Not from the front each time: a Map goes through all that were deleted there, 60 us for each key when 40,000 are
-    // remembered.
+    // Sweep periodically instead of trimming the oldest entry on each call. A Map scans all deleted entries at its
+    // front, which cost 60 us per key with 40,000 entries.
     if (now - this.#sweptAtMs > longestMs) {
       this.#sweptAtMs = now;
       for (const [old, { at }] of this.#givenUp) if (now - at > longestMs) this.#givenUp.delete(old);
@@ -40,7 +40,8 @@ export class GivenUpKeys {
     const last = this.#givenUp.get(key);
     const isRecent = last !== undefined && now - last.at <= longestMs;
     let backoffMs = isRecent ? last.backoffMs : this.#backoffMs;
-    // Whoever deletes a range waits until nobody owns a key in it: that has to come, however many there are.
+    // A range delete waits until no key in the range is owned. The growing backoff lets that happen, however many keys
+    // there are.
     if (isRecent && this.mayAcquire(key)) backoffMs = Math.min(2 * backoffMs, longestMs);
     this.#givenUp.set(key, { at: now, backoffMs });
   }

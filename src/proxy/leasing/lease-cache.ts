@@ -1,22 +1,21 @@
 /**
- * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way it is
- * read from the cluster.
+ * The keys that this proxy owns (see leasing-kv.ts), with their current values. While one of the proxy's writes to an
+ * owned key is in flight, reads of that key go to the cluster.
  */
 import { passesFilters } from "../../core/kv/range-order.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { type PutRequest, type RangeRequest, RangeResponse, type ResponseHeader } from "../../proto/generated/rpc.ts";
 
-/** An owned key. */
 export interface OwnedKey {
   readonly key: string;
-  /** Of the transaction that made it ours: the leasing key is not newer. */
+  /** The revision of the transaction that acquired the key. The leasing key is no newer than this. */
   readonly revision: number;
-  /** The client whose right to read it was checked. */
+  /** The auth token of the client whose read permission the cluster checked. */
   readonly token: string;
   header: ResponseHeader;
-  /** Undefined: the key does not exist. */
+  /** Undefined if the key does not exist. */
   kv: KeyValue | undefined;
-  /** Writes of ours that are under way. */
+  /** The number of this proxy's writes to the key that are in flight. */
   writers: number;
 }
 
@@ -45,7 +44,7 @@ export class LeaseCache {
     this.#owned.clear();
   }
 
-  /** Owned keys in [start, end). */
+  /** Returns the owned keys in [start, end). */
   within(start: string, end: string): OwnedKey[] {
     return [...this.#owned.values()].filter(({ key }) => key >= start && key < end);
   }
@@ -60,8 +59,8 @@ export function unlock(owned: OwnedKey): void {
 }
 
 /**
- * Takes over a put of ours that has been done. False when it came after the answer to a later one: what the key is now
- * is not known here.
+ * Applies a completed put to the cached value. Returns false if the response to a later write has already arrived, in
+ * which case the key's current state is unknown.
  */
 export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutRequest): boolean {
   if (header.revision <= owned.header.revision) return false;
@@ -78,12 +77,15 @@ export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutReque
   return true;
 }
 
-/** A view would keep the request, or the slab of 64 KiB that the answer came in, for as long as the key is owned. */
+/**
+ * Copies the key and value. A view would retain the request, or the 64 KiB slab that held the response, for as long as
+ * the key is owned.
+ */
 function detached(kv: KeyValue): KeyValue {
   return KeyValue.create({ ...kv, key: new Uint8Array(kv.key), value: new Uint8Array(kv.value) });
 }
 
-/** The answer to a read of one key. */
+/** Builds the response to a single-key read from the cached value. */
 export function answerFrom({ header, kv }: Pick<OwnedKey, "header" | "kv">, request: RangeRequest): RangeResponse {
   const count = kv === undefined ? 0 : 1;
   if (kv === undefined || request.countOnly || !passesFilters(request, kv.modRevision, kv.createRevision))

@@ -1,18 +1,18 @@
 /**
- * Linearizable reads from memory (etcd client/v3/leasing, --experimental-leasing-prefix): the first read of a key makes
- * it this proxy's own, by a leasing key `<prefix><key>` with the session's lease. Whoever else wants to write the key
- * writes REVOKE into the leasing key and waits until its owner has forgotten the value and deleted it. Every write goes
- * through a transaction that checks that nobody else owns the key.
+ * Serves linearizable reads from memory (etcd client/v3/leasing, --experimental-leasing-prefix). On the first read of a
+ * key `k`, the proxy becomes its owner by creating the leasing key `lk` = `<prefix><k>` on its session's lease. Another
+ * proxy that wants to write `k` puts REVOKE into `lk`, and waits until the owner has dropped its cached value and
+ * deleted `lk`. Every write runs in a transaction that checks that no other proxy owns the key.
  *
  * ```
  *   read    if create(lk) = 0 and lease(k) = 0   then get k, put lk ""          else get k, get lk
- *   write   if create(lk) <= own revision        then put k                     else get lk -> revoke its owner, again
+ *   write   if create(lk) <= own revision        then put k                     else get lk, revoke its owner, retry
  *   revoke  if create(lk) = seen                 then put lk "REVOKE"           and wait for its deletion
  * ```
  *
- * A value is given from memory only to the token that it was read with, and only while the lease certainly lives.
- * Writes in transactions and of keys with leases give the key up: what it is then is not known here. So do deletions,
- * and puts with another token.
+ * A cached value is served only to the auth token that read it, and only while the session's lease is certainly alive.
+ * The proxy gives a key up after a write in a transaction or a put with a lease, because it cannot tell the key's new
+ * state. It also does so after a delete, and after a put with a different token.
  */
 import { latin1, latin1Bytes, utf8 } from "../../base/bytes.ts";
 import { sleep } from "../../io/clock.ts";
@@ -45,24 +45,28 @@ export interface LeasingOptions extends Omit<LeasingSessionOptions, "leasing" | 
   readonly below: KvLayer;
   readonly prefix: string;
   /**
-   * A key that somebody wanted is left alone for so long; default 2000. Longer when it is wanted again soon after it
-   * was read again.
+   * How long a key that was given up is not acquired again. Default 2000. The delay grows if the key is revoked again
+   * soon after it was reacquired.
    */
   readonly backoffMs?: number;
 }
 
 const SESSION_TTL_SECONDS = 60;
 /**
- * Leasing keys that are asked for together. One after the other, the first would be owned again before the last is
- * free.
+ * How many leasing keys are revoked concurrently. One at a time, the first would be reacquired before the last is free.
  */
 const REVOKED_AT_ONCE = 100;
-/** Before an owner is asked again, which is a write: a member without a leader refuses the watch at once. */
+/**
+ * The delay before REVOKE is written again. Without it the proxy would spin, because a member without a leader rejects
+ * the watch at once.
+ */
 const REVOKE_RETRY_MS = 100;
 
-/** A read that is about to own a key. */
+/** A read in flight that is trying to acquire a key. */
 interface Attempt {
-  /** The key was asked for, or its leasing key deleted, at this revision; 0: neither. */
+  /**
+   * The revision at which the key was revoked or its leasing key deleted during the attempt, or 0 if neither happened.
+   */
   revokedRevision: number;
 }
 
@@ -100,7 +104,7 @@ export class LeasingKv implements KvLayer {
     );
   }
 
-  /** Begins to own keys; resolves when the client is closed. */
+  /** Runs the leasing session, which lets the proxy acquire keys. Resolves when the client is closed. */
   run(): Promise<void> {
     return this.#session.run();
   }
@@ -133,8 +137,8 @@ export class LeasingKv implements KvLayer {
     const operation = RequestOp.create({ requestDeleteRange: request });
     const { reply, owned } = await this.#write([operation], [operation], scope);
     const response = reply.responses[0]!.responseDeleteRange!;
-    // Keys that come and go would leave their leasing keys in the cluster, and themselves here, for as long as the
-    // proxy runs.
+    // Give deleted keys up. Otherwise short-lived keys would leave leasing keys in the cluster, and cache entries here,
+    // for as long as the proxy runs.
     for (const each of owned) {
       void this.#giveUpOwn(each);
       unlock(each);
@@ -145,7 +149,8 @@ export class LeasingKv implements KvLayer {
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
     const writes = writesOf([...request.success, ...request.failure]);
     if (writes.length === 0) return this.#below.txn(request, scope);
-    // Nested, its operations and the guards of its writes count together against the cluster's --max-txn-ops.
+    // Nest the transaction only if necessary: its operations and the ownership checks then count together against the
+    // cluster's --max-txn-ops.
     const isNested = request.compare.length > 0 || request.failure.length > 0;
     const operations = isNested ? [RequestOp.create({ requestTxn: request })] : request.success;
     const { reply, owned } = await this.#write(operations, writes, scope);
@@ -160,7 +165,10 @@ export class LeasingKv implements KvLayer {
     return this.#below.compact(request, scope);
   }
 
-  /** The answer, and the key is ours from now on; undefined when it cannot be had. */
+  /**
+   * Reads a key and tries to acquire it in the same transaction. Returns the read's response, or undefined if the
+   * transaction failed with an error.
+   */
   async #acquire(
     key: string,
     leaseId: bigint,
@@ -183,8 +191,7 @@ export class LeasingKv implements KvLayer {
         scope,
       );
     } catch {
-      // A client that may not touch the leasing key, or a lease that is gone: the read is made as if there were no
-      // leasing.
+      // The client may lack permission for the leasing key, or the lease may have expired. Fall back to a plain read.
       return undefined;
     } finally {
       attempts.delete(attempt);
@@ -195,8 +202,8 @@ export class LeasingKv implements KvLayer {
     const isOurs = reply.succeeded && attempt.revokedRevision < header.revision;
     if (isOurs && this.#session.leaseId === leaseId)
       return answerFrom(this.#cache.add(key, scope.token, header, kv), request);
-    // Left over, unless another read has just made it ours. Not taken up again: a deletion of it may still be on its
-    // way.
+    // A leasing key on our own lease is a leftover, unless a concurrent read has just acquired it. Delete it instead of
+    // reusing it, because an earlier delete of it may still be in flight.
     const isLeftOver = reply.responses[1]!.responseRange?.kvs[0]?.lease === leaseId;
     if (isLeftOver && this.#cache.get(key) === undefined && !this.#attempts.has(key))
       void this.#giveUp(key, header.revision);
@@ -204,8 +211,8 @@ export class LeasingKv implements KvLayer {
   }
 
   /**
-   * Does the operations once nobody else owns what they write. The owned keys among it are locked: the caller unlocks
-   * them.
+   * Executes the operations once no other proxy owns the keys that they write. Returns the written keys that this proxy
+   * owns, still locked. The caller must unlock them.
    */
   async #write(
     operations: RequestOp[],
@@ -228,7 +235,7 @@ export class LeasingKv implements KvLayer {
         const guarded = TxnRequest.create({ compare: guards, success: operations, failure });
         reply = await this.#below.txn(guarded, scope);
       } catch (error) {
-        // Without an answer nobody knows whether it was done.
+        // Without a response, the write's outcome is unknown, so drop the cached values.
         for (const { key } of owned) this.#cache.evict(key);
         owned.forEach(unlock);
         throw error;
@@ -244,7 +251,7 @@ export class LeasingKv implements KvLayer {
       await Promise.all(kvs.slice(i, i + REVOKED_AT_ONCE).map((kv) => this.#takeAway(kv, scope)));
   }
 
-  /** A leasing key that stands in the way of a write, unless it is our own. */
+  /** Revokes a leasing key that blocks a write, unless this proxy currently owns it. */
   async #takeAway(kv: KeyValue, scope: CallScope): Promise<void> {
     const key = latin1(this.#leasing.strip(kv.key));
     const owned = this.#cache.get(key);
@@ -254,21 +261,25 @@ export class LeasingKv implements KvLayer {
     await this.#revoke(kv, scope);
   }
 
-  /** Makes the others give up their keys of a range. The revision of the newest leasing key there, of ours too. */
+  /**
+   * Makes other proxies give up their keys in a range. Returns the highest create revision among the range's leasing
+   * keys, including our own.
+   */
   async #revokeWithin({ leasing }: KeyRange, scope: CallScope): Promise<number> {
     const { kvs } = await this.#below.range(RangeRequest.create(leasing), scope);
     await this.#takeAllAway(kvs, scope);
     return kvs.reduce((newest, { createRevision }) => Math.max(newest, createRevision), 0);
   }
 
-  /** Resolves when the leasing key is gone. */
+  /** Revokes a leasing key, and resolves when it has been deleted. */
   async #revoke(kv: KeyValue, scope: CallScope): Promise<void> {
     const key = latin1(this.#leasing.strip(kv.key));
     if (kv.lease === this.#session.leaseId) {
       await this.#giveUp(key, kv.modRevision);
       return;
     }
-    // Also if it was asked before: that revision may be compacted.
+    // Write REVOKE even if it is already there, to get a fresh revision to watch from. The earlier one may be
+    // compacted.
     const ask = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
     const request = TxnRequest.create({
       compare: [createdAt(kv.key, kv.createRevision)],
@@ -281,7 +292,7 @@ export class LeasingKv implements KvLayer {
     }
   }
 
-  /** Forgets the value and deletes the leasing key that was there at the revision. */
+  /** Drops the cached value, and deletes the leasing key if it was created at or before `revision`. */
   async #giveUp(key: string, revision: number): Promise<void> {
     this.#spoilAttempts(key, revision);
     this.#cache.evict(key);

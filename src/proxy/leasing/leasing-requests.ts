@@ -1,28 +1,28 @@
-/** The key ranges and comparisons of the leasing protocol. */
+/** Builds the key ranges and transaction comparisons of the leasing protocol (see leasing-kv.ts). */
 import { END_OF_KEYS, endOfRange, latin1, prefixRangeEnd } from "../../base/bytes.ts";
 import { Compare, CompareResult, CompareTarget, type RequestOp } from "../../proto/generated/rpc.ts";
 import type { KeyNamespace } from "../kv/key-namespace.ts";
 
-/** What a write touches, and the leasing keys of it. */
+/** The keys that a write touches, and the corresponding range of leasing keys. */
 export interface KeyRange {
-  /** As latin1. */
+  /** The first key, as a latin1 string. */
   readonly start: string;
-  /** Without meaning for a single key. */
+  /** The exclusive end, as a latin1 string. Unused for a single key. */
   readonly end: string;
-  /** Empty: one key. */
+  /** The request's range end, which is empty for a single key. */
   readonly rangeEnd: Uint8Array;
   readonly leasing: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 }
 
-/** Of a put or a deletion. `leasing` is where the leasing keys are. */
+/** Returns the range of a put or delete. `leasing` is the prefix of the leasing keys. */
 export function rangeOf({ requestPut, requestDeleteRange }: RequestOp, leasing: KeyNamespace): KeyRange {
   const key = requestPut?.key ?? requestDeleteRange!.key;
   const rangeEnd = requestDeleteRange?.rangeEnd ?? new Uint8Array(0);
   const [start, end] = [latin1(key), endOfRange(rangeEnd)];
   const { bytes: prefix } = leasing;
   const leasingEnd = prefixRangeEnd(prefix);
-  // DIVERGES: leasing keys in the range go too. Their owners are asked first, whatever keys those are of: etcd's go on
-  // giving old values for a while.
+  // DIVERGES: a delete that covers leasing keys removes them too, so all owners are revoked first, whichever keys they
+  // own. etcd's proxies keep serving stale values for a while.
   if (end !== undefined && latin1(prefix) < end && start < endOfRange(leasingEnd)!)
     return { start: "", end: END_OF_KEYS, rangeEnd, leasing: { key: prefix, rangeEnd: leasingEnd } };
   return {
@@ -33,7 +33,7 @@ export function rangeOf({ requestPut, requestDeleteRange }: RequestOp, leasing: 
   };
 }
 
-/** 0: the key does not exist. */
+/** A comparison that holds if the key was created at this revision. Revision 0 means that the key does not exist. */
 export function createdAt(key: Uint8Array, revision: number): Compare {
   return Compare.create({
     key,
@@ -43,7 +43,7 @@ export function createdAt(key: Uint8Array, revision: number): Compare {
   });
 }
 
-/** Every key there was created before the revision; true where there is none. */
+/** A comparison that holds if every key in the range was created before the revision, or if the range is empty. */
 export function createdBefore(
   range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
   revision: number,
@@ -56,7 +56,7 @@ export function createdBefore(
   });
 }
 
-/** The key does not go with a lease. */
+/** A comparison that holds if the key is not attached to a lease. */
 export function noLease(key: Uint8Array): Compare {
   return Compare.create({ key, target: CompareTarget.LEASE, result: CompareResult.EQUAL, lease: 0n });
 }

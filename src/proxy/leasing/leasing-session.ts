@@ -1,11 +1,11 @@
 /**
- * What this proxy owns keys with: a lease that is kept alive, and a watch of all leasing keys, which tells it when
- * somebody wants one. When either is lost nothing is owned any more, and a new session begins.
+ * The session under which the proxy owns keys (see leasing-kv.ts): a lease that is kept alive, and a watch on all
+ * leasing keys that reports revocations. If either is lost, the proxy drops all its keys and starts a new session.
  *
- * As in etcd, a lease without a renewal for all its time counts as lost. A cluster that comes back from a snapshot has
- * the lease still, but neither the later leasing keys nor the later values, and the watch waits at a revision that has
- * yet to come. Once writes have passed that revision, nothing tells such a cluster from one that was only away. So a
- * session also ends when its watch begins again; while the cluster is away, reads from memory go on.
+ * As in etcd, the lease counts as lost after a whole TTL without a renewal. The session also ends whenever its watch is
+ * resumed, because the cluster may have been restored from a snapshot. A restored cluster still has the lease but lacks
+ * later leasing keys and values, and the watch would wait at a future revision. Once new writes pass that revision, a
+ * restore cannot be told from an outage. During the outage itself, reads from memory continue.
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -24,28 +24,28 @@ export interface LeasingSessionOptions {
   readonly start: StartWatch;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of the leasing keys. */
+  /** The prefix of the leasing keys. */
   readonly leasing: KeyNamespace;
   readonly ttlSeconds: number;
 }
 
 export interface LeasingEvents {
-  /** Somebody wants the key that we own (latin1), as of this revision. */
+  /** Another proxy revoked one of our keys at this revision. `key` is a latin1 string. */
   onRevoked(key: string, revision: number): void;
   /** The leasing key was deleted at this revision. */
   onReleased(key: string, revision: number): void;
-  /** The lease was renewed, as it is three times in its TTL. */
+  /** The lease was renewed, which happens three times per TTL. */
   onRenewed(): void;
-  /** Nothing is owned any more. */
+  /** The session has ended, and the proxy no longer owns any key. */
   onLost(): void;
 }
 
-/** The value of a leasing key that its owner is to give up. */
+/** Written to a leasing key to ask its owner to give the key up. */
 export const REVOKE = "REVOKE";
 
 const SESSION_RETRY_MS = 1000;
 const REQUEST_RETRY_MS = 100;
-/** What a cluster with authentication answers the proxy's own requests. */
+/** The codes with which a cluster that has authentication enabled rejects the proxy's own requests. */
 const FORBIDDEN: readonly GrpcCode[] = [GrpcCode.InvalidArgument, GrpcCode.PermissionDenied, GrpcCode.Unauthenticated];
 
 export class LeasingSession {
@@ -63,12 +63,12 @@ export class LeasingSession {
     this.#end = undefined;
   }
 
-  /** The lease to own keys with; undefined while nothing may be taken from memory. */
+  /** The lease for new leasing keys. Undefined while cached values must not be served. */
   get leaseId(): bigint | undefined {
     return this.#watching && this.#lease?.isCertain === true ? this.#lease.id : undefined;
   }
 
-  /** Resolves when the client is closed. */
+  /** Runs one session after another. Resolves when the client is closed. */
   async run(): Promise<void> {
     const { client, clock, logger } = this.#options;
     while (!client.isClosed) {
@@ -83,21 +83,21 @@ export class LeasingSession {
       this.#watching = false;
       this.#lease = undefined;
       this.#events.onLost();
-      // A new leader gives it all its time again, and writes of its keys would wait that long.
+      // Revoke the old lease. A new leader would reset its TTL, and writes to its keys would wait that long.
       if (lease !== undefined && !lease.isEnded) await this.insist(() => lease.revoke());
       if (client.isClosed) return;
       await sleep(clock, SESSION_RETRY_MS);
     }
   }
 
-  /** Ends the present session; the next one follows. */
+  /** Ends the current session. A new one starts afterwards. */
   end(reason: string): void {
     this.#end?.(new Error(reason));
   }
 
   /**
-   * Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends: the lease may
-   * outlive an outage. Never rejects.
+   * Retries a request that frees leasing keys until it succeeds, permission is denied, or the session ends. Giving up
+   * sooner is unsafe, because the lease may outlive an outage. Never rejects.
    */
   async insist(request: () => Promise<unknown>): Promise<void> {
     const { client, clock } = this.#options;
@@ -113,7 +113,7 @@ export class LeasingSession {
     }
   }
 
-  /** Resolves, or rejects with the reason, when the session is over. */
+  /** Runs one session. Settles when it ends, rejecting with the reason. */
   async #runOnce(): Promise<void> {
     const { client, start, leasing, ttlSeconds } = this.#options;
     const lease = await client.lease(ttlSeconds);
@@ -122,8 +122,8 @@ export class LeasingSession {
     await new Promise<void>((resolve, reject) => {
       const { bytes: prefix } = leasing;
       const watch = start(
-        // On a member that is cut off from the others nobody would be heard: the watch moves to another one, or the
-        // session ends.
+        // Require a leader, because a partitioned member would deliver no revocations. The watch then moves to another
+        // member, or the session ends.
         { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: 0, token: "", requireLeader: true },
         {
           onResponse: (response) => {

@@ -1,9 +1,9 @@
 /**
- * The layer below the leasing, which notes how far the cluster is. An owned key is at every later revision as it is in
- * memory, so reads from there tell the newest one that is known.
+ * The KV layer below leasing, which tracks the newest response header. An owned key keeps its cached value at every
+ * later revision, so a read from memory can report the newest known revision.
  *
- * DIVERGES from etcd, which tells the revision of the key's last read or write. Clients watch and read on from that,
- * and after a compaction they would fail however often they began again (ADR 0040).
+ * DIVERGES from etcd, which reports the revision of the key's last read or write. Clients start watches and reads from
+ * that revision, and after a compaction they would fail on every retry (ADR 0040).
  */
 import {
   type CompactionRequest,
@@ -17,7 +17,7 @@ import {
 import { type CallScope, ownScope } from "../call-scope.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 
-/** Writes come here as transactions. */
+/** Has no put or deleteRange, because the leasing layer sends all writes as transactions. */
 export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
   readonly #below: KvLayer;
   #header: ResponseHeader | undefined;
@@ -27,14 +27,14 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
     this.#header = undefined;
   }
 
-  /** This header, or a newer one that an answer had. */
+  /** Returns the given header, or the newest known header if that is newer. */
   atLeast(header: ResponseHeader): ResponseHeader {
     return this.#header !== undefined && this.#header.revision > header.revision ? this.#header : header;
   }
 
   /**
-   * Asks for a header, with a linearizable read of any key: others write and compact too. After a failure the one that
-   * is known stays. `onRestored`: the cluster is at an earlier revision than it has been.
+   * Fetches a fresh header with a linearizable read of `key`, since other clients also write and compact. If the read
+   * fails, the known header stays. Calls `onRestored` if the cluster's revision has gone backwards.
    */
   async refresh(key: Uint8Array, onRestored: () => void): Promise<void> {
     const known = this.#header?.revision ?? 0;
@@ -42,7 +42,7 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
     if ((reply?.header?.revision ?? known) < known) onRestored();
   }
 
-  /** The cluster may have been restored to an earlier revision. */
+  /** Drops the known header, because the cluster may have been restored to an earlier revision. */
   forget(): void {
     this.#header = undefined;
   }

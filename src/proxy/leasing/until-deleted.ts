@@ -7,8 +7,9 @@ import { localError } from "../upstream.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
 
 /**
- * After the revision. False when the watch is ended or interrupted before, also by a member that is cut off from the
- * others: the key may still be there. Rejects when the client has gone or may not watch.
+ * Resolves to true when the key is deleted after `revision`. Resolves to false if the watch is canceled or interrupted
+ * first, for example on a partitioned member, so the key may still exist. Rejects if the client disconnects or lacks
+ * permission to watch.
  */
 export function untilDeleted(start: StartWatch, key: Uint8Array, revision: number, scope: CallScope): Promise<boolean> {
   return new Promise((resolve, reject) => {
@@ -20,7 +21,8 @@ export function untilDeleted(start: StartWatch, key: Uint8Array, revision: numbe
           if (canceled && created) finish(localError(GrpcCode.PermissionDenied, cancelReason));
           else if (canceled || isGone) finish(isGone);
         },
-        // A cluster that was restored meanwhile may not have the key, or delete it before the revision.
+        // The cluster may have been restored meanwhile. It might then lack the key, or delete it at a revision before
+        // the watch's start.
         onResumed: () => finish(false),
         onRefused: ({ code, message }) => finish(code === GrpcCode.Unavailable ? false : localError(code, message)),
       },

@@ -1,7 +1,7 @@
 /**
- * One watch of a client. It hears every response of the watch at the cluster that it shares with others, and passes on
- * what it asked for and has not had: revisions from `nextRevision` on, without filtered kinds, with previous values
- * only when it wants them.
+ * One client's watch. It receives every response of the cluster watch that it shares with other clients, and forwards
+ * the part that its client wants: revisions from `nextRevision` on, without filtered event types, and with previous
+ * values only if requested.
  */
 import { ownBytes } from "../../base/bytes.ts";
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -9,20 +9,20 @@ import { errorOfText } from "../../client/errors.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type ResponseHeader, type WatchCreateRequest, WatchResponse } from "../../proto/generated/rpc.ts";
 
-/** The stream of the client that asked for the watch. */
+/** The stream of the client that created the watch. */
 export interface ClientStream {
-  /** One message in parts, which stay as they are. */
+  /** Sends one message, given in parts. The parts must not be modified afterwards. */
   send(...parts: Uint8Array[]): void;
-  /** The client has the answer to its request for the watch: a confirmation or a refusal. */
+  /** Called once the create response, successful or not, has been sent to the client. */
   onCreated(): void;
-  /** The cluster has ended the watch, and the client knows. */
+  /** Called once the cluster has canceled the watch and the client has been notified. */
   onEnded(watch: ClientWatch, isCompacted: boolean): void;
-  /** Ends the stream with this. */
+  /** Closes the stream with this status. */
   fail(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
 export interface ClientWatchOptions {
-  /** As told to the client. */
+  /** The watch ID that the client sees. */
   readonly id: number;
   readonly request: WatchCreateRequest;
   readonly token: string;
@@ -30,10 +30,10 @@ export interface ClientWatchOptions {
   readonly stream: ClientStream;
 }
 
-/** A response of the cluster with the bytes of its events, which most of the watches share. */
+/** A watch response from the cluster. It caches its encoded events, so that all receivers share the same bytes. */
 export class SharedResponse {
   readonly response: WatchResponse;
-  /** Of the client for whom the cluster was asked. */
+  /** The auth token with which the cluster watch was created. */
   readonly token: string;
   #all: Uint8Array | undefined;
   #withoutPrevious: Uint8Array | undefined;
@@ -45,7 +45,7 @@ export class SharedResponse {
     this.#withoutPrevious = undefined;
   }
 
-  /** All events, encoded. */
+  /** Returns all events, encoded with or without their previous values. */
   events(withPrevious: boolean): Uint8Array {
     const { events } = this.response;
     if (withPrevious) {
@@ -64,9 +64,12 @@ export class ClientWatch {
   readonly token: string;
   readonly requireLeader: boolean;
   readonly stream: ClientStream;
-  /** The first revision that the client has not seen; 0 before the cluster has said from where "now" counts. */
+  /**
+   * The first revision that the client has not seen. For a watch without a start revision, it is 0 until the cluster
+   * reports its current revision.
+   */
   nextRevision: number;
-  /** Of the last response that was sent. */
+  /** The header of the last response sent to the client. */
   lastHeader: ResponseHeader | undefined;
   #isCreated: boolean;
   readonly #wantsProgress: boolean;
@@ -91,8 +94,8 @@ export class ClientWatch {
   }
 
   /**
-   * What ended the watch at the cluster does not concern it: a compaction that leaves enough, or a refusal of somebody
-   * else.
+   * True if the cancellation of the cluster watch does not affect this watch: either the compaction is at or below its
+   * next revision, or another client's token was rejected.
    */
   survives({ response, token }: SharedResponse): boolean {
     const { canceled, compactRevision } = response;
@@ -100,8 +103,8 @@ export class ClientWatch {
   }
 
   /**
-   * The cluster no longer takes the token of a client that watches already: a member has restarted, or it was signed
-   * before users or roles changed.
+   * True if the cluster rejected the token of an established watch. That happens after a member restarts, or if the
+   * token was signed before users or roles changed.
    */
   needsNewToken({ response }: SharedResponse): boolean {
     const { canceled, cancelReason } = response;
@@ -110,7 +113,7 @@ export class ClientWatch {
     return kind === "InvalidAuthToken" || kind === "AuthOldRevision";
   }
 
-  /** Tells the client that it exists, of a watch at the cluster that began earlier. */
+  /** Sends the create response for a watch that joined an already running cluster watch. */
   announce(): void {
     if (this.#isCreated) return;
     this.#isCreated = true;
@@ -123,8 +126,8 @@ export class ClientWatch {
     const { response } = shared;
     const { header, created, canceled, compactRevision, cancelReason, events } = response;
     if (this.survives(shared) || this.needsNewToken(shared)) return;
-    // One that had to leave a watch at the cluster hears this of the next one again. Its client knows, and would look
-    // for another watch that is new.
+    // A watch that moved to a new cluster watch sees `created` again. Do not forward it, because the client would take
+    // it as the response to another create request.
     const isNew = created && !this.#isCreated;
     if (created && !canceled) {
       if (!isNew) return;
@@ -132,7 +135,8 @@ export class ClientWatch {
     }
     const revision = header?.revision ?? 0;
     const isProgress = events.length === 0 && !created && !canceled && compactRevision === 0 && revision !== 0;
-    // The shared watch may be behind this one, and clients resume after the revision that they were told last.
+    // Drop progress that is older than this watch's position. The shared watch may lag, and clients resume after the
+    // last revision that they were sent.
     if (isProgress && (!this.#wantsProgress || revision + 1 < this.nextRevision)) return;
     if (events.length > 0 && this.nextRevision > revision) return;
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
@@ -152,7 +156,7 @@ export class ClientWatch {
     const { events } = shared.response;
     const isNew = ({ kv }: Event): boolean => (kv?.modRevision ?? 0) >= this.nextRevision;
     const filters = this.#noPut || this.#noDelete;
-    // Revisions ascend: when the first one is new all are.
+    // Revisions are ascending, so if the first event is new, all are.
     if (!filters && (events.length === 0 || isNew(events[0]!))) return shared.events(this.#wantsPrevious);
     const wanted = events.filter(
       (event) => isNew(event) && !(event.type === EventType.PUT ? this.#noPut : this.#noDelete),

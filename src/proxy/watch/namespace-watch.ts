@@ -1,4 +1,6 @@
-/** Watches moved below a prefix, events moved back (etcd client/v3/namespace/watch.go). */
+/**
+ * Adds a namespace prefix to the keys of watches, and strips it from their events (etcd client/v3/namespace/watch.go).
+ */
 import type { KeyNamespace } from "../kv/key-namespace.ts";
 import type { StartWatch } from "./watch-broadcast.ts";
 

@@ -17,20 +17,23 @@ import type { Upstream } from "../upstream.ts";
 export interface UpstreamWatchOptions {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
-  /** 0: from now on. */
+  /** 0 starts the watch after the current revision. */
   readonly startRevision: number;
-  /** Of the client that asked first. */
+  /** The auth token of the client for which the watch is created. */
   readonly token: string;
-  /** Ends with NoLeader when the cluster has none. */
+  /** If true, the watch fails with NoLeader when the cluster has no leader. */
   readonly requireLeader: boolean;
 }
 
 export interface UpstreamListener {
-  /** `created` comes once, however often the stream is opened again; after `canceled` nothing follows. */
+  /**
+   * Receives the watch's responses. `created` is delivered once, however often the stream is reopened. Nothing follows
+   * `canceled`.
+   */
   onResponse(response: WatchResponse): void;
-  /** It has begun again, on another stream. */
+  /** Called when the watch has been recreated on a new stream. */
   onResumed?(): void;
-  /** The stream was refused and is not opened again; nothing follows. */
+  /** Called when the cluster has rejected the stream, which is not reopened. No more callbacks follow. */
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
@@ -53,7 +56,7 @@ export class UpstreamWatches {
 interface LinkedWatch {
   readonly options: UpstreamWatchOptions;
   readonly listener: UpstreamListener;
-  /** From where it goes on when the stream breaks; 0: from now on. */
+  /** The revision to resume from if the stream breaks. 0 means after the current revision. */
   nextRevision: number;
   wasCreated: boolean;
 }
@@ -70,8 +73,8 @@ class WatchLink implements StreamOwner {
     const { path } = WatchService.watch;
     this.#stream = new SharedStream(
       upstream,
-      // DIVERGES from etcd: a member that is cut off would silence all watches here, and all that join them later (ADR
-      // 0040).
+      // DIVERGES from etcd: prefer a member with a leader. A partitioned member would stall all watches on this stream,
+      // and all that join them later (ADR 0040).
       { path, scope, retryMinMs: RETRY_MIN_MS, retryMaxMs: RETRY_MAX_MS, prefersLeader: true },
       this,
     );
@@ -124,8 +127,8 @@ class WatchLink implements StreamOwner {
     if (response.canceled) {
       this.#watches.onCanceled(watch, response);
       this.#watches.remove(watch);
-      // One that was begun again, with a token that the cluster has forgotten meanwhile, was created long ago for its
-      // listener.
+      // Recreating a watch can fail, for example if its token has expired. The listener has already seen `created`, so
+      // report only the cancellation.
       if (watch.wasCreated) response.created = false;
       watch.listener.onResponse(response);
       this.#closeWhenUnused();

@@ -1,44 +1,49 @@
 /**
- * One watch at the cluster and the watches of clients that hear it (etcd server/proxy/grpcproxy/watch_broadcast.go). A
- * client's watch from a revision that the cluster's watch has passed cannot join it; one that starts later can, and
- * leaves out what comes before.
+ * A broadcast: one watch on the cluster, and the client watches ("receivers") that share its events (etcd
+ * server/proxy/grpcproxy/watch_broadcast.go). A client watch cannot join if the broadcast has passed its start
+ * revision. One that starts at a later revision can join, and skips the earlier events.
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { type ClientWatch, SharedResponse } from "./client-watch.ts";
 import type { UpstreamListener, UpstreamWatch, UpstreamWatchOptions } from "./upstream-watches.ts";
 
-/** Starts a watch at the cluster. */
+/** Starts a watch on the cluster. */
 export type StartWatch = (options: UpstreamWatchOptions, listener: UpstreamListener) => UpstreamWatch;
 
 export interface BroadcastEvents {
-  /** After each response: it may be far enough to be merged with another one. */
+  /** Called after each response, since the broadcast may have advanced enough to merge with another. */
   onProgress(broadcast: WatchBroadcast): void;
-  /** The cluster has ended the watch; its receivers have been told of a cancellation, but for those that survive it. */
+  /**
+   * Called when the cluster has canceled the watch. The cancellation has been sent to all receivers that it affects.
+   */
   onCanceled(broadcast: WatchBroadcast, last: SharedResponse): void;
-  /** The stream was refused: the streams of the receivers end with this. */
+  /** Called when the cluster has rejected the stream. The receivers' streams must be closed with this status. */
   onRefused(broadcast: WatchBroadcast, status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
 /**
- * A member sends so many revisions of the past at once. Who joins a watch that is further behind waits for it, and may
- * end with it at a compaction.
+ * A member sends this many past revisions per batch. A client watch does not join a broadcast that lags by more,
+ * because it would have to wait, and a compaction could cancel both.
  */
 const BATCH_REVISIONS = 1000;
 
 export class WatchBroadcast {
   readonly receivers: Set<ClientWatch>;
-  /** The first revision that has not come yet; 0 before the cluster has said from where "now" counts. */
+  /**
+   * The first revision not yet received. For a watch without a start revision, it is 0 until the cluster reports its
+   * current revision.
+   */
   nextRevision: number;
   /** False until the cluster has confirmed the watch. */
   hasStarted: boolean;
-  /** At its last response the store was further than the watch: events from the past may still be to come. */
+  /** True if the store was ahead of the watch at the last response, so past events may still be coming. */
   #isCatchingUp: boolean;
   readonly #upstream: UpstreamWatch;
   readonly #counters: ProxyCounters;
   readonly #events: BroadcastEvents;
 
-  /** Starts the watch at the cluster for its first receiver. */
+  /** Starts the cluster watch for its first receiver. */
   constructor(first: ClientWatch, start: StartWatch, counters: ProxyCounters, events: BroadcastEvents) {
     this.receivers = new Set([first]);
     this.nextRevision = first.nextRevision;
@@ -56,7 +61,7 @@ export class WatchBroadcast {
     );
   }
 
-  /** True when the watch hears this one from now on. */
+  /** Adds the watch as a receiver if its revision is compatible. Returns whether it joined. */
   join(watch: ClientWatch): boolean {
     const isTooFar = this.nextRevision > watch.nextRevision;
     const awaitsNow = this.nextRevision === 0 && watch.nextRevision !== 0;
@@ -66,7 +71,7 @@ export class WatchBroadcast {
     return true;
   }
 
-  /** Hands all receivers over to one that is not ahead of this one. */
+  /** Moves all receivers to a broadcast that is not ahead of this one. */
   mergeInto(other: WatchBroadcast): void {
     this.#bringUp();
     for (const watch of this.receivers) other.receivers.add(watch);
@@ -74,23 +79,23 @@ export class WatchBroadcast {
   }
 
   /**
-   * The receivers are as far as this one, also those that nothing happened to: a compaction before it is none of
-   * theirs.
+   * Advances all receivers to this broadcast's revision, including those that got no events, so that a compaction below
+   * that revision does not cancel them.
    */
   #bringUp(): void {
     for (const watch of this.receivers) watch.nextRevision = Math.max(watch.nextRevision, this.nextRevision);
   }
 
   /**
-   * Not into one that has yet to catch up with this one from the past: the receivers would wait for it, and a
-   * compaction meanwhile would end them.
+   * True if the other broadcast has started and is not ahead. If it is still catching up, it must be at the same
+   * revision. Otherwise the receivers would wait for it, and a compaction meanwhile would cancel them.
    */
   canMergeInto(other: WatchBroadcast): boolean {
     const lead = this.nextRevision - other.nextRevision;
     return other.hasStarted && (other.#isCatchingUp ? lead === 0 : lead >= 0);
   }
 
-  /** Ends the watch at the cluster. */
+  /** Cancels the cluster watch. */
   stop(): void {
     this.#upstream.cancel();
   }
@@ -99,11 +104,11 @@ export class WatchBroadcast {
     const { response } = shared;
     if (response.canceled) this.#bringUp();
     const last = response.events.at(-1)?.kv?.modRevision;
-    // The header says how far the store is. That of the confirmation, and of events from the past, says nothing of how
-    // far the watch is.
+    // The header has the store's revision. In a create response or a batch of past events, that is not the watch's
+    // position.
     if (last !== undefined) this.nextRevision = last + 1;
     else if (this.hasStarted || this.nextRevision === 0) {
-      // Never back: the watch at the cluster does not go back either when a member that is behind tells its progress.
+      // Never move back. The cluster watch also keeps its position when a lagging member reports older progress.
       this.nextRevision = Math.max(this.nextRevision, (response.header?.revision ?? 0) + 1);
     }
     this.hasStarted = true;

@@ -1,6 +1,7 @@
 /**
- * The Watch service of the proxy (etcd server/proxy/grpcproxy/watch.go): each client's stream with its watches, which
- * share watches at the cluster. A client that reads too slowly loses its stream, and holds up nobody.
+ * The proxy's Watch service (etcd server/proxy/grpcproxy/watch.go). It serves each client's stream, and the client
+ * watches share watches on the cluster. A client that reads too slowly has its stream closed, so it delays no other
+ * client.
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { decoded } from "../../api/grpc/received-message.ts";
@@ -34,32 +35,32 @@ import { WatchRanges } from "./watch-ranges.ts";
 
 export interface WatchProxyOptions {
   readonly start: StartWatch;
-  /** Asked whether a client may read what it wants to watch. */
+  /** Used to check that a client may read the keys that it wants to watch. */
   readonly kv: KvLayer;
   readonly counters: ProxyCounters;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Of refusals that no watch has a number for. */
+/** The watch ID in the response to a rejected create request. */
 const NO_WATCH_ID = -1;
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
-/** What may wait for one client. */
+/** The maximum number of response bytes buffered for one client. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * DIVERGES from etcd, whose Canceled ends the client's watches for good. With this code they go on behind what was sent
- * (ADR 0040).
+ * DIVERGES from etcd, whose code Canceled ends the client's watches permanently. With Unavailable, the client resumes
+ * them after the last event that it received (ADR 0040).
  */
 const TOO_FAR_BEHIND = {
   code: GrpcCode.Unavailable,
   message: "grpcproxy: too many watch responses wait for this client",
 };
 /**
- * Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token
- * share at one that is too large.
+ * The limit on a watch's key and range end together. Members accept messages of at least 512 KiB. A message above their
+ * limit would close the stream that all watches with that token share.
  */
 const KEY_BYTES_MAX = 256 * 1024;
-/** Between two attempts to ask a cluster that is away. */
+/** The delay between retries while the cluster is unavailable or memory is short. */
 const RETRY_MS = 100;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
@@ -88,17 +89,17 @@ class WatchProxyStream implements ClientStream {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #watches: Map<number, ClientWatch>;
-  /** Requests are taken one after the other: a permission may have to be asked for. */
+  /** Serializes the stream's requests, because a create request must wait for a permission check. */
   #queue: Promise<void>;
   /**
-   * Of the newest watch. Nothing later is answered before it: a refusal names no watch, and clients take it for that of
-   * their oldest request.
+   * Resolves when the newest watch has its create response. Later requests wait for it, because a rejection has no
+   * watch ID, and clients match it to their oldest pending request.
    */
   #creation: Settlement<void> | undefined;
-  /** Of the watches. */
+  /** The memory charged for this stream's watches. */
   #heldBytes: number;
   #nextId: number;
-  /** A request for a watch waits for memory. */
+  /** True while a create request waits for memory. */
   #awaitsMemory: boolean;
   #closed: boolean;
 
@@ -140,7 +141,8 @@ class WatchProxyStream implements ClientStream {
   }
 
   onEnded(watch: ClientWatch, isCompacted: boolean): void {
-    // As at a member, a compacted watch stays until it is cancelled: its client may wait for the answer to that.
+    // As on a member, a compacted watch stays until the client cancels it, because the client may wait for the cancel
+    // response.
     if (!isCompacted) this.#forget(watch);
   }
 
@@ -176,7 +178,10 @@ class WatchProxyStream implements ClientStream {
     }
   }
 
-  /** As at a member: a stream without watches is refused, and one with watches keeps them while the new one waits. */
+  /**
+   * Waits until the memory budget admits a new watch. As on a member, a stream without watches is rejected instead, and
+   * a stream with watches keeps them while it waits.
+   */
   async #awaitMemory(): Promise<void> {
     this.#awaitsMemory = true;
     while (!this.#closed && !this.#call.charge.admits()) {
@@ -186,7 +191,10 @@ class WatchProxyStream implements ClientStream {
     this.#awaitsMemory = false;
   }
 
-  /** The cancellation of a watch that runs frees memory, so it does not wait behind one that needs some. */
+  /**
+   * Handles a cancel request for a running watch immediately, and returns true if it did. Canceling frees memory, so it
+   * must not queue after a create request that is waiting for memory.
+   */
   #cancelsAtOnce(message: Uint8Array): boolean {
     const id = decoded(this, WatchRequest.decode, message, malformedMessage)?.cancelRequest?.watchId;
     if (id === undefined || !this.#watches.has(id)) return false;
@@ -204,7 +212,7 @@ class WatchProxyStream implements ClientStream {
       return;
     }
     const { token, requireLeader } = this.#scope;
-    // DIVERGES from etcd, which gives numbers of its own to watches whose clients chose theirs (ADR 0040).
+    // DIVERGES from etcd, whose proxy assigns its own ID even if the client chose one (ADR 0040).
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
     const watch = new ClientWatch({ id, request, token, requireLeader, stream: this });
     this.#watches.set(watch.id, watch);
@@ -233,8 +241,8 @@ class WatchProxyStream implements ClientStream {
   }
 
   /**
-   * Why the client may not watch the range; undefined when it may. A cluster that is away refuses nothing: it is asked
-   * again.
+   * Returns why the client may not watch the range, or undefined if it may. While the cluster is unavailable, the
+   * permission check is retried.
    */
   async #refusal({ key, rangeEnd, startRevision }: WatchCreateRequest): Promise<string | undefined> {
     if (startRevision < 0) return ETCD_ERRORS.Compacted.message;
@@ -257,8 +265,8 @@ class WatchProxyStream implements ClientStream {
         if (code !== GrpcCode.Unavailable)
           return isKnown ? message : `rpc error: code = ${GRPC_CODE_NAMES[code]} desc = ${message}`;
         if (!this.#scope.requireLeader || message !== ETCD_ERRORS.NoLeader.message) await sleep(this.#clock, RETRY_MS);
-        // The read has been at every endpoint. The client wants to hear of this one: it looks for another way to the
-        // cluster.
+        // The read has tried every endpoint. A client that requires a leader must get NoLeader, so that it can try
+        // another route to the cluster.
         else this.fail({ code, message });
       }
     }
@@ -289,7 +297,10 @@ class WatchProxyStream implements ClientStream {
   }
 }
 
-/** Keeps nothing of the message, which may be megabytes of unknown fields, or of filters, around a short key. */
+/**
+ * Decodes a request without retaining the message, which may hold megabytes of unknown fields or filters around a short
+ * key.
+ */
 function decodeDetached(message: Uint8Array): WatchRequest {
   const request = WatchRequest.decode(message);
   const create = request.createRequest;
@@ -300,7 +311,7 @@ function decodeDetached(message: Uint8Array): WatchRequest {
   return request;
 }
 
-/** Without an end, up to the end of all keys, or an end behind the beginning. */
+/** True if the range is valid: a single key, no upper bound, or an end that is greater than the start. */
 function isRange({ key, rangeEnd }: WatchCreateRequest): boolean {
   if (rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0)) return true;
   return Buffer.compare(rangeEnd, key) > 0;

@@ -1,7 +1,7 @@
 /**
- * All watches of all clients by what they watch (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go):
- * those of one range share watches at the cluster, and watches at the cluster that have caught up with each other
- * become one. Large ones are left alone: moving many receivers gains little.
+ * Groups the watches of all clients by key range (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go).
+ * Client watches on one range share cluster watches (see watch-broadcast.ts), and cluster watches that have caught up
+ * with each other are merged. One with many receivers is not merged, because moving them gains little.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -12,8 +12,8 @@ import { type BroadcastEvents, type StartWatch, WatchBroadcast } from "./watch-b
 
 const MERGED_RECEIVERS_MAX = 5;
 /**
- * Clients that lose a stream open another one, with a new token, and go on where they were. Without the proxy they lose
- * it when the member restarts.
+ * Closing the stream with this status makes a client open a new one with a new token, and resume its watches. Without
+ * the proxy, the member's restart would have closed the stream.
  */
 const LOG_IN_AGAIN = { code: GrpcCode.Unavailable, message: ETCD_ERRORS.InvalidAuthToken.message };
 
@@ -31,7 +31,7 @@ export class WatchRanges {
     counters.watchersCoalesced = () => this.#broadcastOf.size - this.broadcastCount;
   }
 
-  /** Watches at the cluster. */
+  /** The number of watches on the cluster. */
   get broadcastCount(): number {
     let count = 0;
     for (const group of this.#groups.values()) count += group.size;
@@ -48,7 +48,7 @@ export class WatchRanges {
     for (const broadcast of group) {
       if (!broadcast.join(watch)) continue;
       this.#broadcastOf.set(watch, broadcast);
-      // Last: it may end the client's stream, which removes the watch.
+      // Announce last, because sending may close the client's stream, which removes the watch.
       if (broadcast.hasStarted) watch.announce();
       return;
     }
@@ -57,7 +57,7 @@ export class WatchRanges {
     this.#broadcastOf.set(watch, broadcast);
   }
 
-  /** Does nothing for a watch that the cluster has ended. */
+  /** Removes a client watch. Does nothing if the cluster has already canceled it. */
   remove(watch: ClientWatch): void {
     const broadcast = this.#broadcastOf.get(watch);
     if (broadcast === undefined) return;
@@ -97,7 +97,7 @@ export class WatchRanges {
     }
   }
 
-  /** Forgets a broadcast that is over; gives its receivers. */
+  /** Removes a broadcast that has ended, and returns its receivers. */
   #release(id: string, broadcast: WatchBroadcast): ClientWatch[] {
     const watches = [...broadcast.receivers];
     for (const watch of watches) this.#broadcastOf.delete(watch);

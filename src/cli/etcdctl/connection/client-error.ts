@@ -1,6 +1,7 @@
 /**
- * Errors of calls, worded as clientv3 words them: etcd's own refusals by their text alone, a deadline as Go's context,
- * the rest as grpc-go prints a status. Source of behaviour: client/v3 (ContextError), api/v3rpc/rpctypes.
+ * The errors of etcdctl's calls, worded as in clientv3. etcd's known errors are shown by their message alone, a timeout
+ * as Go's "context deadline exceeded", and the rest as grpc-go formats a status. Follows etcd's client/v3
+ * (ContextError) and api/v3rpc/rpctypes.
  */
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -9,7 +10,7 @@ import type { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 export class ClientError extends Error {
   override readonly name = "ClientError";
   readonly code: GrpcCode;
-  /** Which of etcd's refusals, when it is one that clients know. */
+  /** The error's name in etcd's error table, if clientv3 recognizes it. */
   readonly kind: EtcdErrorName | undefined;
 
   constructor(message: string, code: GrpcCode, kind: EtcdErrorName | undefined, cause?: unknown) {
@@ -19,13 +20,13 @@ export class ClientError extends Error {
   }
 }
 
-/** Refusals that servers send with code Unknown and clients know all the same. */
+/** Errors that clientv3 recognizes although servers send them with code Unknown. */
 const KNOWN_UNKNOWN: ReadonlySet<string> = new Set([
   "RequestTooManyRequests",
   "TooManyRequests",
   "MemberNotEnoughStarted",
 ]);
-/** Not in the client's table: shown as a status. */
+/** Errors that are missing from clientv3's table, and so are shown as a full gRPC status. */
 const UNKNOWN_TO_CLIENTS: ReadonlySet<string> = new Set([
   "Canceled",
   "DeadlineExceeded",
@@ -41,7 +42,10 @@ function kindOf(message: string): EtcdErrorName | undefined {
   });
 }
 
-/** The error of a failed call. `deadlinePassed`: the caller's own deadline, which then is the reason. */
+/**
+ * Converts a failed call's error. If `deadlinePassed` is true, DeadlineExceeded is reported as the caller's own
+ * timeout.
+ */
 export function clientError(error: GrpcError, deadlinePassed: boolean): ClientError {
   const kind = kindOf(error.details);
   if (kind !== undefined) return new ClientError(error.details, error.code, kind, error);
@@ -57,7 +61,7 @@ export function isKind(error: unknown, kind: EtcdErrorName): boolean {
   return error instanceof ClientError && error.kind === kind;
 }
 
-/** Whether the server may answer again soon: the connection broke, or there is no leader. */
+/** True if a retry may succeed soon, for example because the connection broke or there is no leader. */
 export function isTransient(error: unknown): boolean {
   return error instanceof ClientError && (error.code === GrpcCode.Unavailable || error.code === GrpcCode.Internal);
 }

@@ -1,8 +1,9 @@
 /**
- * etcdctl's connection to a cluster: sends calls to the endpoints that answer (`endpoints.ts`), waits for one while
- * none does (until the call's deadline), retries what is safe to send twice, and renews the auth token (`login.ts`).
- * Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go). What scripts see of that, down to the
- * words, is kept here; the library in `src/client` is free of it.
+ * etcdctl's connection to a cluster. It sends calls to connected endpoints (`endpoints.ts`), waits until the call's
+ * deadline if there is none, retries calls that are safe to repeat, and renews the auth token (`login.ts`).
+ *
+ * It follows clientv3 (client.go, retry_interceptor.go, retry.go) in everything that scripts can observe, including
+ * error texts. The library in `src/client` does not have that constraint.
  */
 import type { ConnectionOptions } from "node:tls";
 import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
@@ -21,7 +22,7 @@ import { Endpoints, type EndpointsConfig } from "./endpoints.ts";
 import { Login, type LoginConfig } from "./login.ts";
 
 export interface ConnectionConfig extends EndpointsConfig, LoginConfig {
-  /** 0: etcd's default. */
+  /** The maximum request size. 0 means etcd's default. */
   readonly sendBytesMax: number;
 }
 
@@ -29,7 +30,7 @@ export const SEND_BYTES_MAX: number = 2 * 1024 * 1024;
 const RETRIES_MAX = 100;
 const RETRY_WAIT_MS = 25;
 
-/** Methods that may be sent again when the connection broke or the server gave up. */
+/** The methods that are retried after a broken connection or a server-side timeout. */
 const REPEATABLE: ReadonlySet<string> = new Set([
   "Range",
   "MemberList",
@@ -51,8 +52,8 @@ const REPEATABLE: ReadonlySet<string> = new Set([
 const API_VERSION_METADATA = { "client-api-version": "3.7" } as const;
 
 /**
- * Whether a text of the request is not UTF-8. It would go out as another one: all passwords with such a byte would be
- * the same.
+ * True if a string in the request is not valid UTF-8. Encoding would replace the invalid bytes, so different passwords
+ * could become equal.
  */
 function hasRawText(value: unknown): boolean {
   if (typeof value === "string") return hasRawBytes(value);
@@ -73,7 +74,7 @@ export class Connection {
     this.#login = new Login(config, clock, (request, deadline) => this.call(AuthAuthenticateMethod, request, deadline));
   }
 
-  /** Begins to dial; waits only where a user must be authenticated. Throws {@link ClientError}. */
+  /** Starts dialing. Waits for a connection only if a user must log in. Throws {@link ClientError}. */
   static async open(config: ConnectionConfig, clock: Clock): Promise<Connection> {
     const connection = new Connection(config, clock);
     if (config.endpoints.length === 0)
@@ -95,12 +96,12 @@ export class Connection {
     return connection;
   }
 
-  /** For endpoints whose scheme asks for TLS. */
+  /** The TLS options for endpoints whose scheme requires TLS. */
   get schemeTls(): ConnectionOptions | undefined {
     return this.#endpoints.schemeTls;
   }
 
-  /** Empty without a login. */
+  /** The auth token, or empty if there is none. */
   get token(): string {
     return this.#login.token;
   }
@@ -110,7 +111,7 @@ export class Connection {
     await this.#endpoints.readyChannel(deadline);
   }
 
-  /** One request, one reply. Throws {@link ClientError}. */
+  /** Makes a unary call, with retries. Throws {@link ClientError}. */
   async call<I extends object, O extends object>(
     method: MethodInfo<I, O>,
     request: I | Init<I>,
@@ -153,21 +154,23 @@ export class Connection {
         if (error.code === GrpcCode.Unavailable && error.details === WRITE_ELSEWHERE) continue;
         if (await this.renewToken(failure, deadline)) continue;
         if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
-        // A member without a leader gives up after a time of its own. The original repeats writes then too, and may
-        // write twice.
+        // A member without a leader times out by itself. Go's client then retries writes too, and may apply them twice.
+        // We retry only repeatable calls.
         const gaveUp = failure.code === GrpcCode.DeadlineExceeded;
         if (!repeatable || !(gaveUp || failure.code === GrpcCode.Unavailable)) throw failure;
       }
     }
   }
 
-  /** Opens a streaming call on an endpoint that answers. The listener hears everything that follows. */
+  /** Opens a streaming call on a connected endpoint. Its messages and its final status go to the listener. */
   async open(
     path: string,
     listener: CallListener,
     deadline: Deadline,
     metadata?: Readonly<Record<string, string>>,
-    /** Ends the stream earlier than `deadline`, and changes nothing else. */
+    /**
+     * A timeout for the stream itself, which may end it before `deadline`. It does not affect connecting or logging in.
+     */
     timeoutMs?: number,
   ): Promise<GrpcClientCall> {
     const channel = await this.#channelForToken(deadline, "stream");
@@ -178,7 +181,7 @@ export class Connection {
     return openUntilLogin(open, listener, () => this.#login.replaceToken());
   }
 
-  /** The next call dials again. */
+  /** Closes the current connections. The next call redials. */
   disconnect(): void {
     this.#endpoints.disconnect();
   }
@@ -214,14 +217,14 @@ export class Connection {
   }
 
   /**
-   * For what has no deadline, a token whose connection has broken is replaced first; clientv3 logs in before each
-   * stream. A member does not refuse a simple token whose login it has yet to apply, it waits: after a restore from a
-   * snapshot, in vain.
+   * Returns a connected channel. For a call without a deadline, first replaces a token whose issuing connection has
+   * broken (clientv3 logs in before every stream). A member does not reject a simple token whose login it has not
+   * applied yet. It waits for that login, which after a snapshot restore never comes.
    */
   async #channelForToken(deadline: Deadline, use: "call" | "stream"): Promise<GrpcChannel> {
     const channel = await this.#endpoints.readyChannel(deadline);
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return channel;
-    // A stream can be opened again with a later token; a write cannot be sent again.
+    // A stream can be reopened with a newer token, so it waits only briefly. A write cannot be resent.
     await (use === "stream" ? this.#login.refreshBriefly() : this.#login.insistOnToken());
     return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
   }

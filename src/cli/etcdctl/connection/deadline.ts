@@ -1,7 +1,7 @@
-/** How long a call of etcdctl may take, with all its attempts. */
+/** The deadline of an etcdctl call, which covers all its attempts. */
 import type { Clock } from "../../../io/clock.ts";
 
-/** When a call gives up, on the clock's time; undefined waits for ever. */
+/** A time on the monotonic clock, or undefined for no deadline. */
 export type Deadline = number | undefined;
 
 export function hasPassed(deadline: Deadline, clock: Clock): boolean {

@@ -1,11 +1,13 @@
 /**
- * A stream that had to be opened with a token from before its connection broke. A restored cluster would never answer
- * it.
+ * Guards a stream that had to be opened with a token "in doubt": one that was issued before the connection broke. If
+ * the cluster was restored meanwhile, it would never respond on that stream.
  */
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 
-/** Its listener hears this, and opens it again as after a broken connection. */
+/**
+ * The status of a stream that was canceled to use a new token. Its listener reopens it, as after a broken connection.
+ */
 export const TOKEN_REPLACED: CallStatus = {
   code: GrpcCode.Unavailable,
   message: "the token was replaced",
@@ -14,8 +16,8 @@ export const TOKEN_REPLACED: CallStatus = {
 };
 
 /**
- * As long as the stream has had no answer, logins go on; a new token ends it. `logIn` never rejects, and resolves to
- * whether there is one.
+ * Opens a stream, and keeps trying to log in until the stream gets its first response. If a new token arrives first,
+ * the stream ends with {@link TOKEN_REPLACED}. `logIn` resolves to whether it got a new token, and never rejects.
  */
 export function openUntilLogin(
   open: (listener: CallListener) => GrpcClientCall,

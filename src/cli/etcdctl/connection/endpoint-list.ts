@@ -1,5 +1,6 @@
 /**
- * Which endpoints a command of --endpoints or --cluster asks. Source of behaviour: etcdctl/ctlv3/command/ep_command.go.
+ * Resolves the endpoints that a command with --endpoints or --cluster queries. Follows etcd's
+ * etcdctl/ctlv3/command/ep_command.go.
  */
 import { ClusterService } from "../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../cobra/command.ts";
@@ -8,11 +9,11 @@ import { isKind } from "./client-error.ts";
 import { Connection } from "./connection.ts";
 import { type ClientSettings, clock, commandDeadline, failed, listedEndpoints } from "./session.ts";
 
-/** The flag's endpoints, or with --cluster the client URLs of all members. */
+/** Returns the endpoints from --endpoints, or with --cluster the client URLs of all members. */
 export async function endpointsAsked(invocation: Invocation, settings: ClientSettings): Promise<readonly string[]> {
   if (!invocation.flags.bool("cluster")) {
     const endpoints = listedEndpoints(invocation);
-    // DIVERGES: etcdctl asks nobody and succeeds.
+    // DIVERGES: with no endpoints, etcd's etcdctl queries nothing and succeeds.
     if (endpoints.length === 0) throw new CommandExit(ExitCode.BadConnection, "etcdclient: no available endpoints");
     return endpoints;
   }
@@ -20,7 +21,7 @@ export async function endpointsAsked(invocation: Invocation, settings: ClientSet
   try {
     connection = await Connection.open(settings.config(), clock);
   } catch (error) {
-    // Unusable TLS files too, with which other commands end as with bad arguments.
+    // Unusable TLS files also exit with the general error code here, whereas other commands report bad arguments.
     throw error instanceof CommandExit ? new CommandExit(ExitCode.Error, error.reason) : failed(error);
   }
   try {
@@ -34,8 +35,8 @@ export async function endpointsAsked(invocation: Invocation, settings: ClientSet
 }
 
 /**
- * Connects to one of `all`. A learner takes no login, but knows the tokens that voters give out, so the login is made
- * at another endpoint then. Throws {@link ClientError}.
+ * Connects to `endpoint`, which is one of `all`. A learner rejects logins but accepts tokens issued by voters, so for a
+ * learner the login goes to another endpoint. Throws {@link ClientError}.
  */
 export async function openMember(
   settings: ClientSettings,

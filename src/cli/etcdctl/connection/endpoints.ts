@@ -1,4 +1,7 @@
-/** The endpoints of a connection: dials all of them, again when one fails, and gives out those that answer in turn. */
+/**
+ * The endpoints of an etcdctl connection. Dials all of them, redials those that fail, and hands out the connected ones
+ * round-robin.
+ */
 import type { ConnectionOptions } from "node:tls";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -15,19 +18,20 @@ export interface EndpointsConfig {
   readonly endpoints: readonly string[];
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** 0: etcd's default. */
+  /** The maximum response size. 0 means etcd's default. */
   readonly receiveBytesMax: number;
   readonly tls: ConnectionOptions | undefined;
-  /** Undefined: no endpoint is behind a proxy. */
+  /** Chooses the HTTP proxy for an endpoint. If undefined, no proxy is used. */
   readonly proxyFor: ProxyChoice | undefined;
   /**
-   * Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names
-   * none.
+   * Called for each unresponsive endpoint when a call times out, because "context deadline exceeded" does not name one.
    */
   readonly onNoAnswer: (endpoint: string, reason: string, usesTls: boolean) => void;
-  /** Called once, after `onNoAnswer`, when a call without a deadline has long been waiting for its first connection. */
+  /**
+   * Called once, after `onNoAnswer`, when a call without a deadline has waited five seconds for the first connection.
+   */
   readonly onLongWait?: () => void;
-  /** No lease depends on a quick reconnection, so the pauses between dials may grow to seconds. */
+  /** Set if no lease depends on reconnecting quickly. The delay between dials may then grow to seconds. */
   readonly redialsSlowly?: boolean;
 }
 
@@ -37,14 +41,14 @@ interface Endpoint {
   channel: GrpcChannel | undefined;
   dialing: boolean;
   backoffMs: number;
-  /** Why there is no connection while there is none. */
+  /** Why the endpoint is not connected. Meaningful only while `channel` is undefined. */
   failure: string;
-  /** The HTTP error with which something other than etcd ended the last failed call. */
+  /** The HTTP error of the last failed call, if it came from something other than etcd, such as a proxy. */
   httpError?: string | undefined;
 }
 
 const BACKOFF_MIN_MS = 50;
-/** Short: a session of 2 s has a few tenths of a second left after a restart that took 1.5 s. */
+/** Kept short, because a session with a 2 s TTL has only a few tenths of a second left after a 1.5 s restart. */
 const BACKOFF_MAX_MS = 200;
 const SLOW_BACKOFF_MAX_MS = 3000;
 const LONG_WAIT_MS = 5000;
@@ -57,7 +61,7 @@ export class Endpoints {
   #next: number;
   #closed: boolean;
   #firstConnection: "pending" | "overdue" | "made";
-  /** Of calls that wait for an endpoint. */
+  /** The timed waits of calls that need an endpoint. They are woken when a dial succeeds or a backoff ends. */
   readonly #pauses: Pauses;
 
   constructor(config: EndpointsConfig, clock: Clock) {
@@ -79,19 +83,19 @@ export class Endpoints {
     return this.#endpoints.length;
   }
 
-  /** For endpoints whose scheme asks for TLS. */
+  /** The TLS options for endpoints whose scheme requires TLS. */
   get schemeTls(): ConnectionOptions | undefined {
     return this.#schemeTls;
   }
 
-  /** Begins to dial all of them, and waits for none. */
+  /** Starts dialing all endpoints, without waiting for any. */
   async start(): Promise<void> {
     if (this.#endpoints.some(({ address }) => address.tls === "always"))
       this.#schemeTls ??= (await import("./tls-files.ts")).tlsWithoutFlags();
     for (const endpoint of this.#endpoints) this.#dial(endpoint);
   }
 
-  /** The next call dials again. */
+  /** Closes the current connections. The next call redials. */
   disconnect(): void {
     for (const endpoint of this.#endpoints) endpoint.channel?.close();
   }
@@ -102,13 +106,19 @@ export class Endpoints {
     this.#pauses.end();
   }
 
-  /** The error of a call whose deadline has passed; tells `onNoAnswer` who is to blame. `asked` owes an answer. */
+  /**
+   * Returns the error for a call that timed out, and reports the unresponsive endpoints to `onNoAnswer`. `asked` is the
+   * channel on which the call was waiting, if any.
+   */
   outOfTime(asked?: GrpcChannel): ClientError {
     this.#reportSilent(asked);
     return deadlineExceeded();
   }
 
-  /** Calls are repeated after a proxy's 502 or 503, which would otherwise look like a slow member in the end. */
+  /**
+   * Records an HTTP error for the timeout report. Calls are retried after a proxy's 502 or 503, so the final timeout
+   * would otherwise look like a slow member.
+   */
   callFailed(channel: GrpcChannel | undefined, details: string): void {
     const endpoint = this.#endpoints.find((each) => channel !== undefined && each.channel === channel);
     if (endpoint !== undefined) endpoint.httpError = details.startsWith("unexpected HTTP status") ? details : undefined;
@@ -128,7 +138,7 @@ export class Endpoints {
     return tls === "always" ? this.#schemeTls : this.#config.tls;
   }
 
-  /** Waits for an endpoint that answers; they take turns. */
+  /** Waits for a connected endpoint, and picks among them round-robin. */
   async readyChannel(deadline: Deadline): Promise<GrpcChannel> {
     const overdue = deadline === undefined ? this.#clock.now() + LONG_WAIT_MS : undefined;
     for (;;) {
@@ -138,7 +148,7 @@ export class Endpoints {
           this.#next = (this.#next + i + 1) % this.#endpoints.length;
           return endpoint.channel;
         }
-        // Also when another one is connected: that may be a learner, or cut off from the others.
+        // Dial even if another endpoint is connected, because that one may be a learner or partitioned.
         this.#dial(endpoint);
       }
       if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
@@ -153,11 +163,11 @@ export class Endpoints {
   }
 
   #untilChange(deadline: Deadline): Promise<void> {
-    // Not without end: Node ends a program that waits for nothing, with status 0.
+    // Always wait with a timer. With nothing pending, Node would exit with status 0.
     return this.#pauses.wait(deadline === undefined ? BACKOFF_MAX_MS : Math.max(0, deadline - this.#clock.now()));
   }
 
-  /** Dials in the background, unless the pause after the last failure still lasts; the pauses grow. */
+  /** Dials in the background, unless the endpoint is still in its exponential backoff. */
   #dial(endpoint: Endpoint): void {
     const { target, authority } = endpoint.address;
     if (endpoint.dialing || endpoint.channel?.usable === true || this.#closed || target === undefined) return;
@@ -173,7 +183,7 @@ export class Endpoints {
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
       ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
       onClosed: () => {
-        // One that was told to go away can end after the next is made.
+        // A connection that received GOAWAY can close after its replacement is established.
         if (endpoint.channel?.usable === true) return;
         endpoint.channel = undefined;
         endpoint.failure = "connection closed";
@@ -188,7 +198,7 @@ export class Endpoints {
         this.#pauses.end();
       },
       (error: GrpcError) => {
-        // Told when a call runs out of its time; until then the next attempt may succeed.
+        // The failure is reported only if a call times out. Until then, the next dial may succeed.
         endpoint.failure = error.details;
         this.#clock.setTimer(endpoint.backoffMs, () => {
           endpoint.dialing = false;

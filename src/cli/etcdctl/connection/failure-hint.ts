@@ -1,6 +1,6 @@
 /**
- * The cause and the next step for errors whose text, which is etcd's, names neither. A hint only adds a line, so it
- * can go by the messages of the system, of TLS and of the server.
+ * Adds a likely cause and a next step to errors whose etcd message gives neither. A hint only adds a line of output, so
+ * it is safe to choose it by matching the text of system, TLS and server errors.
  */
 import { inlineCommand, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -60,15 +60,19 @@ const ERROR_RULES: Rules = [
   ],
 ];
 
-/** The endpoint to blame, if the command failed for lack of a response. `reason` is as for {@link errorHint}. */
+/**
+ * Returns the unresponsive endpoint to report, if the command failed for lack of a response. `reason` is as for
+ * {@link errorHint}.
+ */
 export function blamedSilence(reason: string | undefined, silences: readonly Silence[]): Silence | undefined {
   if (reason !== undefined && !/context deadline exceeded|^unhealthy cluster/.test(reason)) return undefined;
   return silences.find((each) => each.reason.startsWith("connected")) ?? silences[0];
 }
 
 /**
- * `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. `etcdctl` has the
- * user's connection flags, without which doctor might examine another cluster.
+ * Returns the hint for an error. `reason` is the text after `Error:`, which commands that list failures per endpoint do
+ * not have. `etcdctl` is the program name with the user's connection flags, so that a suggested `doctor` command
+ * examines the same cluster.
  */
 export function errorHint(reason: string, limits: ClientLimits, etcdctl?: readonly string[]): string | undefined {
   if (/unexpected (HTTP status code|content-type)/.test(reason))

@@ -1,4 +1,6 @@
-/** An {@link EtcdClient} from etcdctl's global flags and ETCDCTL_ variables, for commands that etcd lacks. */
+/**
+ * Builds an {@link EtcdClient} from etcdctl's global flags and ETCDCTL_ variables, for commands that only etcd-ts has.
+ */
 
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { parseEndpoint } from "../../../client/connection/endpoint.ts";
@@ -42,7 +44,10 @@ export async function clientOptions(invocation: Invocation): Promise<FlagClientO
   };
 }
 
-/** Runs `work` with a client and closes it. An {@link EtcdError} ends the command with its message and exit code 1. */
+/**
+ * Runs `work` with a client, and then closes the client. On an {@link EtcdError}, the command exits with its message
+ * and code 1.
+ */
 export async function withClient<T>(
   invocation: Invocation,
   work: (client: EtcdClient, options: FlagClientOptions) => Promise<T>,
@@ -64,7 +69,7 @@ export async function unreachableHint(error: unknown, options: FlagClientOptions
   if (!(error instanceof EtcdError)) return undefined;
   if (error.kind !== "NotConnected") return await unreachableHint(error.cause, options);
   const endpoint = options.endpoints.find((each) => error.message.includes(each)) ?? options.endpoints[0]!;
-  // The endpoint's name must not be taken for a part of the reason.
+  // Remove the endpoint from the message, so that its name cannot match a hint's pattern.
   const reason = error.message.replace(endpoint, "");
   const failure = { endpoint, reason, usesTls: parseEndpoint(endpoint, options.tls !== undefined).tls };
   return connectionHint(await examined(withProxy(failure, options.machine?.proxyFor)));

@@ -17,12 +17,12 @@ import { TOKEN_REPLACED } from "./doubted-stream.ts";
 
 const RETRY_MS = 500;
 /**
- * Assumed until the server has said otherwise. As in Go's client, a long --dial-timeout makes it longer: the cluster is
- * far away then.
+ * The TTL that is assumed until the first response. As in Go's client, a long --dial-timeout extends it, since that
+ * implies a distant cluster.
  */
 const FIRST_TTL_MS_MIN = 5000;
 
-/** Resolves when the lease is gone. */
+/** Keeps the lease alive, and resolves when it has expired or been revoked. */
 export function keepLease(
   connection: Connection,
   id: bigint,
@@ -39,11 +39,11 @@ class LeaseKeeper {
   readonly #id: bigint;
   readonly #onReply: (reply: LeaseKeepAliveResponse) => void;
   readonly #expire: () => void;
-  /** Fires when the lease has had no answer for its whole time. */
+  /** Fires when a whole TTL has passed without a response. */
   #expiry: Timer;
   #call: GrpcClientCall | undefined;
   #timer: Timer | undefined;
-  /** A renewal has yet to be answered: a new stream begins with it. */
+  /** True while a keep-alive awaits its response. A new stream then resends it at once. */
   #isDue: boolean;
   #over: boolean;
 
@@ -70,7 +70,7 @@ class LeaseKeeper {
           onMessage: (bytes) => this.#onMessage(LeaseKeepAliveResponse.decode(bytes)),
           onEnd: (status) => {
             if (this.#over) return;
-            // Without a pause: the lease has waited for the login already.
+            // Reopen without a delay, because the lease has already waited for the login.
             if (status === TOKEN_REPLACED) void this.open();
             else void this.#again(clientError(new GrpcError(status), false));
           },
@@ -104,7 +104,10 @@ class LeaseKeeper {
     this.#onReply(reply);
   }
 
-  /** Whatever ended the stream: the next endpoint may be no learner, and only the lease's time says that it is gone. */
+  /**
+   * Reopens the stream after any error. The next endpoint may not be a learner, and only the TTL decides that the lease
+   * is lost.
+   */
   async #again(failure: ClientError): Promise<void> {
     this.#call = undefined;
     try {

@@ -1,5 +1,6 @@
 /**
- * Hints for exceeded limits. Several errors have one text on both ends, and only their number tells whose limit it is.
+ * Hints for errors about exceeded limits. Some errors have the same text whether the client or the server raised them,
+ * and only the number shows whose limit was hit.
  */
 
 /** etcdctl's own limits in this run, in bytes. */
@@ -25,20 +26,20 @@ export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: Cli
   if (verb === undefined) return undefined;
   const limit = Number(number);
   const size = Number(/\((\d+) vs\./.exec(reason)?.[1] ?? 0);
-  // No member has so low a limit.
+  // No member has such a low limit, so it must be a proxy's.
   if (verb === "received" && limit !== receiveBytesMax && limit < MEMBER_OVERHEAD_BYTES)
     return "a grpc-proxy refused the member's response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied.";
   if (verb === "received")
     return limit === receiveBytesMax
       ? "etcdctl refused the response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied."
       : `the server refused a message above ${limit} bytes. A member allows its --max-request-bytes plus 512 KiB: make the request smaller, ${RAISE_ON_MEMBERS}` +
-          // No request of this run is so large.
+          // etcdctl cannot have sent a request this large, so the message may have been a response.
           (size > sendBytesMax ? " A grpc-proxy in between limits responses with its --max-recv-bytes." : "");
   if (reason.includes("nothing was written"))
     return "the member refused the write, since its response exceeds the free memory. Delete a smaller range, write without --prev-kv, or read the keys in a request of their own.";
   if (reason.includes("the list does not fit"))
     return "the member refused the read, since it exceeds the free memory. Read a smaller range, unsorted, or one range at a time; ask for a lease without --keys. Or raise the members' memory limit.";
-  // On a stream, etcd leaves out the prefix.
+  // On a stream, etcd omits the "grpc: " prefix.
   if (prefix !== undefined || (limit === MESSAGE_BYTES_MAX && limit !== sendBytesMax))
     return (
       `the member did not send the response, which exceeds ${limit === MESSAGE_BYTES_MAX ? "gRPC's 2 GiB" : "what its memory limit allows"}. ` +

@@ -1,5 +1,5 @@
 /**
- * The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3
+ * Holds the auth token of an etcdctl connection, and decides when to log in and when to log in again. Follows clientv3
  * (client.go, retry_interceptor.go).
  */
 
@@ -15,12 +15,12 @@ export interface LoginConfig {
   readonly dialTimeoutMs: number;
   readonly username: string;
   readonly password: string;
-  /** Tried in turn if `password` is wrong. */
+  /** Alternative readings of the password, tried in order if the server rejects `password`. */
   readonly otherPasswords?: readonly string[];
   readonly token: string;
 }
 
-/** Makes the call `Authenticate`, and tells {@link Login.answeredOn} where it was answered. */
+/** Makes the Authenticate call, and passes the channel that responded to {@link Login.answeredOn}. */
 type SendLogin = (
   request: { readonly name: string; readonly password: string },
   deadline: Deadline,
@@ -28,15 +28,15 @@ type SendLogin = (
 
 /** A login that replaces a token as a precaution. Neither promise rejects. */
 interface Refresh {
-  /** Resolves to why it failed, if it did. */
+  /** Resolves to the login's error, or to undefined on success. */
   readonly done: Promise<ClientError | undefined>;
-  /** Resolves when it is done, or waited for no longer. */
+  /** Resolves when the login has finished or the wait for it has timed out. */
   readonly waitedFor: Promise<void>;
 }
 
 /**
- * For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short
- * lease lives.
+ * The wait for a precautionary login is this long, or half of --dial-timeout if that is longer. During an election, a
+ * login can take longer than a short lease's TTL.
  */
 const REFRESH_WAIT_MS_MIN = 1000;
 const REFRESH_RETRY_MS = 500;
@@ -59,12 +59,12 @@ export class Login {
     this.#refreshing = undefined;
   }
 
-  /** Empty: calls go without one. */
+  /** The auth token. If it is empty, calls are sent without one. */
   get token(): string {
     return this.#token;
   }
 
-  /** The first login, where there is a password and no token. Throws {@link ClientError}. */
+  /** Performs the first login, if a password but no token was given. Throws {@link ClientError}. */
   async start(): Promise<void> {
     const { token, username, password, dialTimeoutMs } = this.#config;
     if (token !== "" || username === "" || password === "") return;
@@ -76,14 +76,13 @@ export class Login {
   }
 
   /**
-   * After a call or a stream was refused: true when that was for its token, and a new one was got with which it can be
-   * made again.
+   * Handles a rejected call or stream. If the token was the cause, logs in again and returns true, so that the caller
+   * can retry.
    */
   async renewToken(failure: ClientError, deadline: Deadline): Promise<boolean> {
     const { username, password, token } = this.#config;
     if (token !== "") return false;
-    // Users that a certificate names have no token: the server looks at the newest users and roles when it is asked
-    // again.
+    // A user identified by a certificate has no token. A plain retry is checked against the current users and roles.
     if (username === "" || password === "") return isKind(failure, "AuthOldRevision");
     if (!isKind(failure, "UserEmpty") && !isKind(failure, "InvalidAuthToken") && !isKind(failure, "AuthOldRevision"))
       return false;
@@ -92,8 +91,8 @@ export class Login {
   }
 
   /**
-   * Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be
-   * somebody else's.
+   * Logs in. Concurrent calls keep using the old token meanwhile. They can handle its rejection, whereas without a
+   * token they would run as a different user.
    */
   async #authenticate(deadline: Deadline): Promise<void> {
     try {
@@ -110,17 +109,20 @@ export class Login {
     }
   }
 
-  /** The connection over which it was got has broken. */
+  /**
+   * True if the connection that issued the token has broken. The cluster may have been restored since, and not know the
+   * token.
+   */
   get isTokenInDoubt(): boolean {
     return this.#token !== "" && this.#issuer?.usable === false;
   }
 
-  /** Logs in as a precaution; resolves when that is done, or has taken too long. */
+  /** Logs in as a precaution. Resolves when the login has finished or has taken too long. */
   refreshBriefly(): Promise<void> {
     return this.#refresh().waitedFor;
   }
 
-  /** One login at a time. After a failure the old token stays. */
+  /** Starts a precautionary login, or joins the one in progress. If it fails, the old token is kept. */
   #refresh(): Refresh {
     if (this.#refreshing !== undefined) return this.#refreshing;
     const { promise, resolve } = settlement<void>();
@@ -135,18 +137,22 @@ export class Login {
     return this.#refreshing;
   }
 
-  /** One more attempt; resolves to whether the token is beyond doubt. */
+  /** Makes one attempt to replace a token in doubt. Resolves to true if the token is no longer in doubt. */
   async replaceToken(): Promise<boolean> {
     if (this.isTokenInDoubt) await this.#refresh().done;
     if (this.isTokenInDoubt) await sleep(this.#clock, REFRESH_RETRY_MS);
     return !this.isTokenInDoubt;
   }
 
-  /** Logs in until that succeeds. Throws {@link ClientError} when the password is refused or the connection closed. */
+  /**
+   * Retries the login until it succeeds. Throws {@link ClientError} if the password is rejected or the connection is
+   * closed.
+   */
   async insistOnToken(): Promise<void> {
     while (this.isTokenInDoubt) {
       const failure = await this.#refresh().done;
-      // Also if the new token is in doubt at once: a proxy in between may end its connections after each call.
+      // Stop even if the new token is already in doubt, because an intermediate proxy may close its connection after
+      // every call.
       if (failure === undefined) return;
       if (failure.kind === "AuthFailed" || failure.code === GrpcCode.Canceled) throw failure;
       await sleep(this.#clock, REFRESH_RETRY_MS);

@@ -1,13 +1,16 @@
-/** The first words of a printed etcdctl command that connects as the user's own command did. */
+/** Builds the start of a suggested etcdctl command, with the same connection flags as the user's own command. */
 import { absoluteValue } from "../../absolute-paths.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { environmentName } from "../../flags/flag-definition.ts";
 
 const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
-/** They belong to the user's own login, and would be tried for another user. */
+/** These belong to the user's own login. They are cleared when the command is for another user. */
 const SECRET_FLAGS = ["password", "auth-jwt-token"];
 
-/** Repeats the user's connection flags, without the password. etcdctl refuses a flag whose variable is set too. */
+/**
+ * Returns a function that builds the command prefix for an endpoint, without the password. A setting that is in the
+ * environment is overridden through `env`, because etcdctl rejects a flag whose variable is also set.
+ */
 export function pastedEtcdctl(
   { flags }: Pick<Invocation, "flags">,
   environment: Readonly<Record<string, string | undefined>> = process.env,

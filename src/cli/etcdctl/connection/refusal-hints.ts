@@ -1,6 +1,7 @@
 /**
- * What etcd's refusals mean, and what to do. Limits are in `limit-hints.ts`, and errors of the connection, of space and
- * of time in `failure-hint.ts`. A test checks that each row of the error table has a hint or is in the runbook.
+ * Hints that explain etcd's errors and suggest a next step. Exceeded limits are covered in `limit-hints.ts`, and
+ * connection, space and timeout errors in `failure-hint.ts`. A test checks that every entry of the error table has a
+ * hint or is in the runbook.
  */
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
 import { changing, inlineCommand, reading } from "../../../base/text/printed-command.ts";
@@ -83,7 +84,7 @@ const BY_NAME: Readonly<Partial<Record<EtcdErrorName, string>>> = {
   ElectionNoLeader: "no candidate holds this election. This is not about the cluster's leader.",
 };
 
-/** Refusals that are not in etcd's table. */
+/** Hints for errors that are not in etcd's error table. */
 const BY_TEXT: readonly (readonly [text: string, hint: string])[] = [
   ["bcrypt: password length exceeds", "choose a password of at most 72 bytes."],
   [
@@ -114,7 +115,7 @@ const BY_TEXT: readonly (readonly [text: string, hint: string])[] = [
   ],
 ];
 
-/** `reason` contains the server's text, often after a prefix. */
+/** Returns the hint for a server error. `reason` contains the server's message, often after a prefix. */
 export function refusalHint(reason: string): string | undefined {
   const named = Object.entries(BY_NAME).find(([name]) => reason.includes(ETCD_ERRORS[name as EtcdErrorName].message));
   return (named ?? BY_TEXT.find(([text]) => reason.includes(text)))?.[1];

@@ -1,6 +1,6 @@
 /**
- * From flags and environment to a configured, connected client with a printer: what every command begins with.
- * Source of behaviour: etcdctl/ctlv3/command/global.go, pkg/flags (environment).
+ * The common setup of every etcdctl command: reads flags and environment, and creates the connection and the output
+ * printer. Follows etcd's etcdctl/ctlv3/command/global.go and pkg/flags (environment variables).
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
@@ -27,7 +27,7 @@ import type { SecureFlags } from "./tls-files.ts";
 export interface Session {
   readonly connection: Connection;
   readonly printer: Printer;
-  /** The end of --command-timeout, counted from the start of the command. */
+  /** When --command-timeout expires, counted from the start of the command. */
   readonly deadline: Deadline;
 }
 
@@ -41,7 +41,10 @@ export async function openSession(invocation: Invocation): Promise<Session> {
   return { connection, printer: settings.printer, deadline };
 }
 
-/** Opens a session for the length of `work`; a refusal of the server is the end of the program, as `end` has it. */
+/**
+ * Opens a session, runs `work`, and closes the session. `end` converts an error from `work` into the error with which
+ * the program exits.
+ */
 export async function withSession(
   invocation: Invocation,
   work: (session: Session) => Promise<void>,
@@ -61,13 +64,13 @@ export interface ClientSettings {
   readonly endpoints: readonly string[];
   readonly printer: Printer;
   /**
-   * The configuration, for other endpoints than the flags' where given. Throws {@link CommandExit} for unusable TLS
-   * files.
+   * Returns the connection settings, optionally for other endpoints than those in the flags. Throws {@link CommandExit}
+   * for unusable TLS files.
    */
   config(endpoints?: readonly string[]): ConnectionConfig;
 }
 
-/** Reads flags and environment; asks for a password where needed. */
+/** Reads flags and environment variables, and prompts for a password if needed. */
 export async function clientSettings(invocation: Invocation): Promise<ClientSettings> {
   applyEnvironment(invocation);
   const { flags } = invocation;
@@ -107,14 +110,17 @@ let silences: Silence[] = [];
 let limits: ClientLimits = { sendBytesMax: 0, receiveBytesMax: 0 };
 let etcdctl: readonly string[] | undefined;
 
-/** The hint for a command that ends with this reason. */
+/** Returns the hint to print for a command that failed with this reason. */
 export async function explainFailure(reason: string | undefined): Promise<string | undefined> {
   const silence = blamedSilence(reason, silences);
   if (silence === undefined) return errorHint(reason ?? "", limits, etcdctl);
   return connectionHint(silence.reason.startsWith("connected") ? silence : await examined(silence));
 }
 
-/** A line like those that the Go client logs: programs that read stderr know to skip them. */
+/**
+ * Records an unresponsive endpoint, and logs it in the Go client's format, which programs that parse stderr already
+ * skip.
+ */
 function tellNoAnswer(endpoint: string, error: string, usesTls: boolean): void {
   const silence = withProxy({ endpoint, reason: error, usesTls }, proxyFromEnvironment(process.env));
   silences = [...silences.filter((each) => each.endpoint !== endpoint), silence];
@@ -124,7 +130,7 @@ function tellNoAnswer(endpoint: string, error: string, usesTls: boolean): void {
   );
 }
 
-/** Opens the connection; refusals end the program as a bad connection. */
+/** Opens the connection. On failure, the program exits with the bad-connection code. */
 export async function connect(config: ConnectionConfig): Promise<Connection> {
   try {
     return await Connection.open(config, clock);
@@ -134,8 +140,8 @@ export async function connect(config: ConnectionConfig): Promise<Connection> {
 }
 
 /**
- * One after the other: a user's password takes the server a tenth of a second each time, and all at once would run out
- * of their time.
+ * Opens connections one at a time. Each password check takes the server a tenth of a second, so concurrent logins would
+ * time out.
  */
 export async function connectAll(config: ConnectionConfig, count: number): Promise<Connection[]> {
   const connections: Connection[] = [];
@@ -150,7 +156,10 @@ export function commandDeadline(invocation: Invocation): Deadline {
 /** Long enough for a member to restart. */
 const CONNECT_WAIT_MS = 15_000;
 
-/** When a command that has no time limit of its own stops trying to connect. DIVERGES: etcdctl tries forever. */
+/**
+ * Returns the deadline for connecting, for commands that otherwise run without a time limit. DIVERGES: etcd's etcdctl
+ * tries forever.
+ */
 export function connectDeadline({ flags }: Invocation): Deadline {
   const given = ["dial-timeout", "command-timeout"]
     .filter((name) => flags.changed(name))
@@ -159,7 +168,7 @@ export function connectDeadline({ flags }: Invocation): Deadline {
   return clock.now() + (given.length === 0 ? CONNECT_WAIT_MS : Math.max(...given));
 }
 
-/** The error of a call as the end of the program. */
+/** Converts a call's error to a {@link CommandExit} with the given exit code. Other errors are returned unchanged. */
 export function failed(error: unknown, code: number = ExitCode.Error, wrap?: (text: string) => string): Error {
   if (error instanceof CommandExit) return error;
   if (!(error instanceof Error)) throw error;
@@ -172,8 +181,8 @@ export function badArgs(reason: string): CommandExit {
 }
 
 /**
- * Flags that were not given take ETCDCTL_<FLAG>. Texts that a flag refuses are passed over, as etcdctl does, but a word
- * that is no boolean switches off: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
+ * Sets flags that were not given from ETCDCTL_<FLAG> variables. Invalid values are ignored, as in etcd, except that an
+ * invalid boolean means false: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
  */
 function applyEnvironment(invocation: Invocation): void {
   const { flags, command } = invocation;
@@ -185,7 +194,7 @@ function applyEnvironment(invocation: Invocation): void {
     const value = environmentVariable(variable);
     if (value === undefined || value === "") continue;
     if (flag.changed) {
-      // DIVERGES: etcdctl refuses equal values too.
+      // DIVERGES: etcd's etcdctl rejects a variable and a flag together even if their values are equal.
       if (flag.hasValue(value)) continue;
       tellOfVariable("fatal", variable, SHADOWED);
       throw new CommandExit(ExitCode.Error, undefined);
@@ -198,14 +207,20 @@ function applyEnvironment(invocation: Invocation): void {
       tellOfVariable("warn", variable, "unrecognized environment variable");
 }
 
-/** Not in etcdctl. Commands log in as root with this file's password, unless `--user` is another one or empty. */
+/**
+ * An etcd-ts addition. Commands log in as root with the password in this file, unless `--user` is empty or names
+ * another user.
+ */
 const ROOT_PASSWORD_FILE = "ETCDCTL_ROOT_PASSWORD_FILE";
-/** Of `watch`, and what chose between the APIs of older releases: scripts go on setting it. */
+/**
+ * Other recognized variables: those of `watch`, and ETCDCTL_API, which selected the API in older releases and which
+ * scripts still set.
+ */
 const OTHER_VARIABLES = ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END", "ETCDCTL_API"];
 const SHADOWED =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";
 
-/** A log line as etcdctl's: scripts that look for such lines see the same. */
+/** Logs a message about an environment variable in the format of etcd's etcdctl, which scripts may match. */
 function tellOfVariable(level: string, variable: string, msg: string): void {
   const ts = new Date(clock.wallNow()).toISOString();
   const line = { level, ts, caller: "flags/flag.go", msg, "environment-variable": variable };
@@ -233,7 +248,10 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
   return listedEndpoints(invocation);
 }
 
-/** The items of --endpoints. A list of only empty items stays as it is, and fails with etcd's exit code. */
+/**
+ * Returns the items of --endpoints. If all items are empty, the list is returned unchanged, so that the command fails
+ * with etcd's exit code.
+ */
 export function listedEndpoints({ flags }: Invocation): readonly string[] {
   const endpoints = splitUrlList(flags.list("endpoints"));
   return endpoints.length > 0 ? endpoints : flags.list("endpoints");
@@ -253,7 +271,7 @@ function secureFlags(invocation: Invocation): SecureFlags {
   };
 }
 
-/** Without it the modules of TLS are not loaded. */
+/** True if any flag calls for TLS. Otherwise the TLS modules are not loaded. */
 export function usesTls(flags: SecureFlags): boolean {
   const { cert, key, cacert, serverName, insecureTransport, insecureSkipVerify } = flags;
   return cert !== "" || key !== "" || cacert !== "" || serverName !== "" || !insecureTransport || insecureSkipVerify;
@@ -279,7 +297,7 @@ async function authFromFlags(invocation: Invocation): Promise<AuthFlags> {
   return userAndPassword(flags.text("user"), flags.text("password"), "Password: ");
 }
 
-/** `name:password`, or the password from its own flag, or from a prompt. */
+/** Returns the credentials. The password comes from its own flag, from `name:password`, or from a prompt. */
 export async function userAndPassword(user: string, password: string, prompt: string): Promise<AuthFlags> {
   if (user === "") return login("", [""]);
   if (password !== "") return login(user, givenPasswords(password));
@@ -288,7 +306,10 @@ export async function userAndPassword(user: string, password: string, prompt: st
   return login(user, await askPassword(prompt));
 }
 
-/** `$(cat FILE)` keeps the file's byte order mark and carriage return, which the stored password may lack. */
+/**
+ * Returns the password, followed by variants without a byte order mark or trailing carriage return. `$(cat FILE)` keeps
+ * both, but the stored password may lack them.
+ */
 function givenPasswords(given: string): Passwords {
   const line = given.replace(/\r$/, "");
   return [given, ...new Set([line, withoutMark(line)].filter((each) => each !== given && each !== ""))];

@@ -1,4 +1,4 @@
-/** TLS from the flags --cert, --key, --cacert. */
+/** Builds etcdctl's TLS options from --cert, --key and --cacert. */
 import type { DialTls } from "../../../net/transport/socket/second-opinion.ts";
 import { type ClientTlsFlags, clientTls } from "../../../tls/client-tls.ts";
 import { TlsSettingsError } from "../../../tls/tls-settings.ts";
@@ -8,7 +8,7 @@ export interface SecureFlags extends ClientTlsFlags {
   readonly insecureTransport: boolean;
 }
 
-/** Throws {@link CommandExit} when files are missing or do not fit. */
+/** Throws {@link CommandExit} if a file is missing or invalid, or the certificate and key do not match. */
 export function tlsFromFlags(flags: SecureFlags): DialTls {
   try {
     return clientTls(flags, { wallNow: Date.now });
@@ -17,10 +17,10 @@ export function tlsFromFlags(flags: SecureFlags): DialTls {
   }
 }
 
-/** Reading the machine's authorities takes tens of milliseconds. As in Go, a process does it once. */
+/** Cached because loading the system's CAs takes tens of milliseconds. As in Go, a process does it once. */
 let withoutFlags: DialTls | undefined;
 
-/** For an endpoint whose scheme asks for TLS, when no flag does. */
+/** Returns the default TLS options, for an endpoint whose scheme requires TLS when no TLS flag is set. */
 export function tlsWithoutFlags(): DialTls {
   withoutFlags ??= tlsFromFlags({
     cert: "",

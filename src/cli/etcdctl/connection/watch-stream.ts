@@ -26,13 +26,14 @@ import type { Connection } from "./connection.ts";
 
 export interface WatchListener {
   /**
-   * The server has created the watch, for the first time or on a new stream. With this callback a watch does not resume
-   * after the last revision it saw: it starts as requested each time, and the listener reads the state that it missed.
+   * Called when the server has created the watch, for the first time or on a new stream. If this callback is set, the
+   * watch does not resume after the last revision it saw. It restarts as originally requested, and the listener must
+   * read the state that it missed.
    */
   onCreated?(): void;
-  /** Events, progress, or the end of the watch (`canceled`). */
+  /** Receives events, progress notifications, and the server's cancellation of the watch. */
   onResult(result: WatchResult): void;
-  /** The watch is over; `reason` says why, where there is a reason. */
+  /** Called when the watch has ended, with the reason if there is one. */
   onEnd(reason: string | undefined): void;
 }
 
@@ -51,21 +52,21 @@ export class WatchStream {
   readonly #connection: Connection;
   readonly #endsWithoutLeader: boolean;
   readonly #watches: Set<Watch>;
-  /** By their numbers on the present stream. */
+  /** The created watches, by their ID on the current stream. */
   readonly #byId: Map<number, Watch>;
-  /** Sent and not yet confirmed, in order. */
+  /** The watches that await their create response, in the order of their requests. */
   #creating: Fifo<Watch>;
   #call: GrpcClientCall | undefined;
   #opening: boolean;
   #closed: boolean;
   #wantsProgress: boolean;
   #isPaused: boolean;
-  /** Why the stream is given up, when its token is the reason. */
+  /** Set when the stream is canceled because the server rejected its token. */
   #staleToken: ClientError | undefined;
 
   /**
-   * `endsWithoutLeader`: the watches end when the cluster has had no leader for a while; otherwise they wait for the
-   * next one.
+   * With `endsWithoutLeader`, the watches end when the cluster has had no leader for a while. Otherwise they wait for a
+   * new leader.
    */
   constructor(connection: Connection, options: { readonly endsWithoutLeader?: boolean } = {}) {
     this.#connection = connection;
@@ -81,7 +82,7 @@ export class WatchStream {
     this.#staleToken = undefined;
   }
 
-  /** Begins a watch. Returns what ends it without a word. */
+  /** Starts a watch. Returns a function that cancels it without notifying the listener. */
   watch(request: Init<WatchCreateRequest>, listener: WatchListener): () => void {
     const watch: Watch = { request, listener, nextRevision: request.startRevision ?? 0, id: undefined, over: false };
     this.#watches.add(watch);
@@ -90,7 +91,7 @@ export class WatchStream {
     return () => this.#forget(watch);
   }
 
-  /** Asks for a progress notification of all watches. */
+  /** Requests a progress notification for all watches. */
   requestProgress(): void {
     if (this.#call === undefined) {
       this.#wantsProgress = true;
@@ -98,7 +99,7 @@ export class WatchStream {
     } else this.#call.send(WatchRequest.encode({ progressRequest: {} }));
   }
 
-  /** The server holds back what comes next, but for a few megabytes that are on their way. */
+  /** Applies back-pressure. The server stops sending, apart from a few megabytes already in flight. */
   pause(): void {
     this.#isPaused = true;
     this.#call?.pauseReceiving();
@@ -115,7 +116,7 @@ export class WatchStream {
   }
 
   async #open(): Promise<void> {
-    // Whoever asked for another watch meanwhile may have been faster.
+    // A new watch may have opened the stream during the retry delay.
     if (this.#opening || this.#closed || this.#call !== undefined) return;
     this.#opening = true;
     try {
