@@ -1,6 +1,4 @@
-/**
- * The program `etcdutl`: works on the files of a stopped member and on snapshots.
- */
+/** The `etcdutl` program: works on snapshots and on the files of a stopped member. */
 import { processSurroundings } from "./etcdutl/process-surroundings.ts";
 import { runEtcdutl } from "./etcdutl/run-etcdutl.ts";
 import { processArguments } from "./exact-process.ts";

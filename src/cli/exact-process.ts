@@ -1,18 +1,18 @@
 /**
- * Arguments and environment as the program got them. Node replaces what is not UTF-8 in its own; elsewhere than on
- * Linux there is nothing better.
+ * Reads arguments and environment variables with their exact bytes. Node replaces bytes that are not UTF-8 with U+FFFD,
+ * so such values are read again from /proc. This works only on Linux; elsewhere Node's values are used.
  */
 import { readFileSync } from "node:fs";
 import { rawText } from "../base/text/raw-text.ts";
 
 const REPLACEMENT = "\ufffd";
 
-/** The arguments behind the program's name, bytes that are not UTF-8 as base/text/raw-text.ts says. */
+/** Returns the arguments after the program name. Bytes that are not UTF-8 are represented as raw-text.ts describes. */
 export function processArguments(): readonly string[] {
   return exactArguments(process.argv.slice(2), () => given("cmdline"));
 }
 
-/** A variable of the environment, likewise. */
+/** Returns an environment variable. Bytes that are not UTF-8 are represented as raw-text.ts describes. */
 export function environmentVariable(name: string): string | undefined {
   const value = process.env[name];
   if (value?.includes(REPLACEMENT) !== true) return value;
@@ -30,7 +30,7 @@ function given(what: "cmdline" | "environ"): Uint8Array {
   }
 }
 
-/** The arguments with raw bytes kept, out of a command line whose words end with zeros. Exported for tests. */
+/** Recovers the exact bytes of `args` from a command line of NUL-terminated words. Exported for tests. */
 export function exactArguments(args: readonly string[], commandLine: () => Uint8Array): readonly string[] {
   if (!args.some((arg) => arg.includes(REPLACEMENT))) return args;
   const words = textsUpToZeros(commandLine());

@@ -1,7 +1,8 @@
 /**
- * Heap for what grows with a database: leases, the keys of one deletion, and those that `snapshot status` counts. V8
- * takes half of the memory for its heap, but 4 GB at most (2 GB on machines with less than 15 GB), and the limit stays
- * what it was when Node started. A member whose heap is full ends, and would do so again at each start.
+ * Restarts the process with a larger V8 heap if the database is large. Some heap use grows with the database: leases,
+ * the keys of one deletion, and the keys that `snapshot status` counts. By default V8 limits its heap to half of the
+ * memory, but at most 4 GB (2 GB on machines with less than 15 GB), and the limit cannot change after Node starts. A
+ * member that runs out of heap crashes, and would crash again at every start.
  */
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
@@ -9,15 +10,18 @@ import { memoryLimit } from "../io/node/memory-usage.ts";
 import { isSingleExecutable } from "../io/package-files.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 
-/** Allows for an object and a string per key in a file without values. */
+/**
+ * The heap bytes to allow per byte of database: enough for an object and a string per key, even if all values are
+ * empty.
+ */
 const HEAP_PER_DATABASE = 5;
 const CHOSEN_HEAP = /max[-_](old[-_]space|heap)[-_]size/;
 
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
 /**
- * The program begins anew, as the same process, where its database may need more heap than it has: Node 22.15 and later
- * can. Who chose a size keeps it.
+ * Re-executes the program (execve, Node 22.15 and later) with a larger heap if the database may need more than the
+ * current limit. Does nothing if the user has set a heap size.
  */
 export function beginWithLargerHeap(database: string, logger?: ServerLogger): void {
   const { execve } = process as { execve?: Execve };
@@ -44,7 +48,7 @@ export function beginWithLargerHeap(database: string, logger?: ServerLogger): vo
   execve(execPath, [execPath, ...execArgv, option, ...argv.slice(1)], env);
 }
 
-/** 0 if the file cannot be examined. Whatever opens it next reports that, with its advice. */
+/** Returns the file's size, or 0 if stat fails. The code that opens the file next reports that error, with advice. */
 function sizeOf(path: string): number {
   try {
     return statSync(path).size;

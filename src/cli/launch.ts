@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * What `dist/cli/etcd.js`, `etcdctl.js` and `etcdutl.js` are: each runs the bundle of its name with the code that was
- * compiled for it (ADR 0041). The proxies and `etcd dev` have bundles of their own.
+ * The source of `dist/cli/etcd.js`, `etcdctl.js` and `etcdutl.js`. Each runs the bundle of the same name with its
+ * precompiled V8 code cache (ADR 0041). The proxies and `etcd dev` have separate bundles.
  */
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -5,7 +5,7 @@ import type { LogFields } from "../io/logger.ts";
 import { readPackageFile } from "../io/package-files.ts";
 import { goPlatform, type ProgramVersions } from "./flags/help.ts";
 
-/** Version of the package, from the package.json above the compiled program. */
+/** Reads the package version from the package.json above the compiled program. */
 function packageVersion(): string {
   for (const up of ["../../package.json", "../../../package.json"]) {
     try {
@@ -21,7 +21,7 @@ function packageVersion(): string {
   return "unknown";
 }
 
-/** The commit that scripts/build.mjs recorded beside the programs. */
+/** Reads the Git commit that scripts/build.mjs recorded beside the built programs. */
 function builtCommit(): string {
   try {
     return readPackageFile(new URL("COMMIT", import.meta.url))
@@ -33,7 +33,7 @@ function builtCommit(): string {
   }
 }
 
-/** Lines of `etcd --version`. */
+/** Collects the values that `etcd --version` prints. */
 export function programVersions(): ProgramVersions {
   return {
     etcd: SERVER_VERSION_TEXT,
@@ -45,7 +45,7 @@ export function programVersions(): ProgramVersions {
   };
 }
 
-/** What the line "starting an etcd server" says of the program and the machine, by etcd's names. */
+/** The fields about the program and the machine in the log line "starting an etcd server", under etcd's field names. */
 export function machineFields(): LogFields {
   const { etcd, gitSha, node, platform, arch } = programVersions();
   const { os, goArch } = goPlatform({ platform, arch });

@@ -1,4 +1,4 @@
-/** The sub-commands `gateway` and `grpc-proxy` as a program of their own, which needs nothing of the server. */
+/** The entry point of `etcd gateway` and `etcd grpc-proxy`. It is a separate bundle that does not load the server. */
 
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
@@ -16,7 +16,10 @@ void proxyMain(process.argv.slice(2)).then((status) => {
   if (status !== 0) process.exit(status);
 });
 
-/** Resolves to the exit status; what was started goes on. */
+/**
+ * Runs the subcommand with the real clock, logger and output. Resolves to the exit status; a proxy that has started
+ * keeps running.
+ */
 function proxyMain(args: readonly string[]): Promise<number> {
   return runProxy(args, {
     commandLine: ["etcd", ...args],

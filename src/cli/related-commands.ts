@@ -1,4 +1,7 @@
-/** What etcdctl and etcdutl suggest when they are given each other's commands, or flags of other tools and releases. */
+/**
+ * The hints that etcdctl and etcdutl print when they are given each other's commands, or flags of other tools and
+ * releases.
+ */
 import { changing, inlineCommand } from "../base/text/printed-command.ts";
 import type { ProgramSpec } from "./cobra/command.ts";
 

@@ -1,4 +1,7 @@
-/** What the server and the proxies set for their process before anything else. */
+/**
+ * Process-wide setup that the server and the proxies run first: V8 flags, the process name, signals and crash
+ * reporting.
+ */
 import { writeFileSync } from "node:fs";
 import { allowEarlyCollections } from "../io/node/dead-buffers.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
@@ -25,13 +28,13 @@ export function prepareProcess(): void {
 }
 
 /**
- * `pgrep etcd`, `killall etcd` and `ps -C etcd` of scripts and monitors find the program, where they would see some
- * node. The command line stays as it was given.
+ * Sets the process name to `etcd` instead of `node`, so that `pgrep etcd`, `killall etcd` and `ps -C etcd` in scripts
+ * and monitors find it. The command line is unchanged.
  */
 function nameProcess(): void {
   try {
     writeFileSync("/proc/self/comm", "etcd");
   } catch {
-    // Another system, or no /proc.
+    // Not Linux, or /proc is not mounted.
   }
 }

@@ -1,4 +1,4 @@
-/** Signals as Go's programs take them, where Node's do otherwise. */
+/** Makes the process handle signals as a Go program does, where Node's defaults differ. */
 import { isatty } from "node:tty";
 
 const TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
@@ -7,33 +7,36 @@ const TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
   SIGHUP: "hangup",
 };
 
-/** As Go's os.Signal says it. */
+/** The signal's name as Go's os.Signal prints it. */
 export function signalText(signal: NodeJS.Signals): string {
   return TEXTS[signal] ?? signal;
 }
 
 /**
- * Log rotation and supervisors send these to whole groups. Go's programs live on; Node would end, and open a debugger
- * to everybody on the machine.
+ * Ignores SIGUSR1, SIGUSR2 and SIGALRM, as Go programs do. Log rotation and supervisors send them to whole process
+ * groups. Node would exit or, on SIGUSR1, open a debugger to every user of the machine.
  */
 export function outliveUserSignals(): void {
   for (const signal of ["SIGUSR1", "SIGUSR2", "SIGALRM"] as const) process.on(signal, () => undefined);
 }
 
-/** Of a program of Go that a signal should have ended and did not. */
+/** The exit status of a Go program when a fatal signal fails to kill it, as happens to PID 1. */
 const NOT_ENDED_STATUS = 2;
 
 /**
- * Whether this program ends with its terminal (SIGHUP). Under nohup(1) it must not, and Node has forgotten by now that
- * the signal was ignored. What is left of nohup is that no output is a terminal, and on Linux no input either
- * (elsewhere the input stays as it was).
+ * True if SIGHUP should stop the program, because it is attached to a terminal. Under nohup(1) it must not stop, but
+ * Node resets the ignored signal at startup. So nohup is recognized by its redirections: stdout and stderr are not a
+ * terminal, and on Linux neither is stdin (other systems leave stdin unchanged).
  */
 export function endsWithTerminal(): boolean {
   const descriptors = process.platform === "linux" ? [0, 1, 2] : [1, 2];
   return descriptors.some((descriptor) => isatty(descriptor));
 }
 
-/** For programs that have nothing to put in order at their end, or do that in handlers of their own. */
+/**
+ * Ignores SIGHUP when there is no terminal. As PID 1, also exits on SIGHUP, SIGINT and SIGTERM unless another handler
+ * is installed. For programs that need no cleanup at exit, or do it in their own handlers.
+ */
 export function takeSignals(): void {
   if (!endsWithTerminal()) process.on("SIGHUP", () => undefined);
   if (!isFirstProcess()) return;
@@ -43,14 +46,17 @@ export function takeSignals(): void {
     });
 }
 
-/** Ends the process by the signal that asked for it: whoever waits sees which one it was. */
+/** Terminates the process by re-raising `signal`, so that the parent sees which signal stopped it. */
 export function endBySignal(signal: NodeJS.Signals): void {
   if (isFirstProcess()) process.exit(0);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
 }
 
-/** In a container. The kernel keeps signals from it that it has no handler for, so that none ends it by itself. */
+/**
+ * True for PID 1, as in a container. The kernel does not deliver signals to PID 1 unless it has a handler, so their
+ * default action cannot terminate it.
+ */
 function isFirstProcess(): boolean {
   return process.pid === 1;
 }

@@ -1,6 +1,6 @@
 /**
- * Tells systemd that a program serves: units of `Type=notify`, as etcd's own is, count as failed until then (etcd
- * server/etcdmain/main.go).
+ * Notifies systemd that the program is ready. A unit of `Type=notify`, such as etcd's own, fails to start without that
+ * notification (etcd server/etcdmain/main.go).
  */
 import { execFile } from "node:child_process";
 import { utf8 } from "../base/bytes.ts";
@@ -15,17 +15,20 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const CAP_SYS_ADMIN = 1n << 21n;
 const RETRY_MS = 50;
 
-/** Loads the add-on before any socket is open: its loader takes a process report, which looks up each peer's name. */
+/**
+ * Loads the native add-on that sends the notification. Call it before any socket is open: the add-on's loader takes a
+ * Node process report, which does a reverse DNS lookup for each connected peer.
+ */
 export function prepareNotification(environment: Environment): void {
   if (environment.NOTIFY_SOCKET) loadDatagramSender();
 }
 
-/** Sends READY=1 from this process, the only one that systemd listens to by default. */
+/** Sends READY=1 from this process. By default, systemd accepts notifications only from a unit's main process. */
 export function notifySystemd(environment: Environment, logger: Logger): void {
   const address = environment.NOTIFY_SOCKET ?? "";
   const send = address !== "" && !address.startsWith("vsock") ? loadDatagramSender() : undefined;
   logger.info("notifying init daemon");
-  // Without systemd, etcd logs the same.
+  // etcd also logs success when it does not run under systemd.
   if (address === "") logger.info("successfully notified init daemon");
   else if (send === undefined) notifyByProgram(environment, logger);
   else sendReady(send, address, logger);
@@ -36,23 +39,23 @@ function sendReady(send: SendDatagram, address: string, logger: Logger): void {
     send(address, utf8("READY=1"));
     logger.info("successfully notified init daemon");
   } catch (error) {
-    // systemd's queue may be full while the machine boots.
+    // Retry: systemd's socket queue may be full while the machine boots.
     if (error instanceof FileError && error.code === "EAGAIN")
       setTimeout(() => sendReady(send, address, logger), RETRY_MS).unref();
     else logger.error("failed to notify systemd for readiness", { error: reasonOf(error) });
   }
 }
 
-/** Whether a program that this process starts has CAP_SYS_ADMIN. `status`: the text of /proc/self/status. */
+/** True if a child of this process would have CAP_SYS_ADMIN. `status` is the content of /proc/self/status. */
 export function passesOnSysAdmin(status: string): boolean {
-  // The children of other users than root get only the ambient set.
+  // Unless the user is root, a child process gets only the ambient capabilities.
   const line = /^Uid:\s+\d+\s+0\s/m.test(status) ? /^CapEff:\s+([0-9a-f]+)$/m : /^CapAmb:\s+([0-9a-f]+)$/m;
   return (BigInt(`0x${line.exec(status)?.[1] ?? 0}`) & CAP_SYS_ADMIN) !== 0n;
 }
 
 /**
- * The fallback, by systemd's own program. It can send our process ID only with CAP_SYS_ADMIN; any other unit, also one
- * of root, needs `NotifyAccess=all`.
+ * The fallback, which runs `systemd-notify`. That program can send this process's ID only with CAP_SYS_ADMIN. Without
+ * the capability the unit needs `NotifyAccess=all`, even if it runs as root.
  */
 export function notifyByProgram(
   environment: Environment,
@@ -68,7 +71,7 @@ export function notifyByProgram(
   try {
     execFile("systemd-notify", ["--ready"], { env: environment }, told);
   } catch (error) {
-    // Some failures to start a program are thrown (EPERM, E2BIG). None is a reason to end.
+    // Some spawn failures are thrown synchronously (EPERM, E2BIG). None of them should stop the server.
     told(error as Error);
   }
 }

@@ -1,25 +1,27 @@
-/**
- * The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons.
- */
+/** The V8 flags that the server and the proxies set at run time. docs/internals/tuning.md has the reasons. */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.ts";
 
-/** Node 20's. Later versions have other flags, and complain of this one. */
+/** Only Node 20's V8 has --interrupt-budget. Later versions use other flags, and print an error for this one. */
 const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");
-/** Bytecode that a function runs between two looks at whether to optimize it. */
+/** V8's default for how much bytecode a function executes between checks on whether to optimize it. */
 const USUAL_INTERRUPT_BUDGET = 67_584;
 const USUAL_GROWTH_FACTOR = 2;
 
 let growthFactor = USUAL_GROWTH_FACTOR;
 
-/** Without a quick optimizing compiler, the many small functions of a request stay slow for thousands of calls. */
+/**
+ * Halves the interrupt budget on Node 20. It has no fast mid-tier compiler, so the many small functions of a request
+ * would stay unoptimized for thousands of calls.
+ */
 export function optimizeSooner(): void {
   if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${USUAL_INTERRUPT_BUDGET / 2}`);
 }
 
 /**
- * V8 collects the whole heap when it, with the buffers outside of it, has grown by a share of what lived last time. Of
- * a small heap that is little: puts of 4 KiB had a collection every 200 ms. To be called anew as the heap grows.
+ * Makes full garbage collections less frequent on a small heap. V8 starts one when the heap, including external
+ * buffers, has grown by a percentage of what survived the last one. For a small heap that is very little: 4 KiB puts
+ * caused a collection every 200 ms. Call this again as the heap grows.
  */
 export function paceCollections(memoryBytes: number): void {
   const heapBytes = getHeapStatistics().used_heap_size;
@@ -27,8 +29,8 @@ export function paceCollections(memoryBytes: number): void {
 }
 
 /**
- * Under lasting load V8 doubles its young generation again and again, on Node 26 to 64 MiB. That limit is fixed when
- * Node starts, but the growth can be stopped. To be called regularly.
+ * Caps the growth of V8's young generation. Under sustained load V8 keeps doubling it, on Node 26 up to 64 MiB. That
+ * maximum is fixed when Node starts, but the growth factor can be set to 1. Call this regularly.
  */
 export function limitYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
@@ -43,7 +45,10 @@ function setGrowthFactor(factor: number): void {
   growthFactor = factor;
 }
 
-/** For the build: V8 takes only compiled code that was stored under the flags of a start (ADR 0041). */
+/**
+ * Resets the flags to V8's defaults, for the build. V8 accepts cached code only if it was stored under the flags that a
+ * starting process has (ADR 0041).
+ */
 export function restoreFlags(): void {
   if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${USUAL_INTERRUPT_BUDGET}`);
   setFlagsFromString("--heap-growing-percent=0");

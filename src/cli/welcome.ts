@@ -1,4 +1,7 @@
-/** The plain lines that end the output of `npm start`. Other starts print only the log, which programs parse. */
+/**
+ * The welcome message that `npm start` prints once the server is ready. Other ways of starting print only the log,
+ * which programs parse.
+ */
 
 import { resolve } from "node:path";
 import { joinHostPort } from "../base/go/go-address.ts";
@@ -19,7 +22,7 @@ export function isNpmStart(environment: NodeJS.ProcessEnv): boolean {
   return environment.npm_lifecycle_event === "start" && environment.npm_package_name === "etcd-ts";
 }
 
-/** Waits for the storage version, which is the last thing that a new member logs. */
+/** Prints the message once the storage version is set, which is the last thing that a new member logs at startup. */
 export async function printWelcome(server: EtcdServer, config: ServerConfig, logger: ServerLogger): Promise<void> {
   if (config.listenClientUrls.length === 0) return;
   const { member } = server.running;
@@ -32,7 +35,7 @@ export async function printWelcome(server: EtcdServer, config: ServerConfig, log
   writeOut(welcomeText(config, server.clientPorts[0] ?? 0));
 }
 
-/** `port` is the one that the first client URL is bound to. */
+/** `port` is the port that the first client URL is actually bound to. */
 export function welcomeText(config: ServerConfig, port: number): string {
   const url = config.listenClientUrls[0]!;
   const host = ["0.0.0.0", "::"].includes(url.hostname) ? "127.0.0.1" : url.hostname;

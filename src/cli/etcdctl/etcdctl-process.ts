@@ -1,14 +1,14 @@
-/** The process around one etcdctl command. */
+/** Sets up the process (signals, uncaught errors, exit code) for running one etcdctl command. */
 import type { ProgramOutput } from "../cobra/program-output.ts";
 import { writeError, writeOut } from "../print/output.ts";
 import { endWhenUncaught } from "../print/uncaught.ts";
 import { takeSignals } from "../signals.ts";
 
-/** Exits with the code that `run` resolves to. */
+/** Calls `run`, and exits with the code that it resolves to. */
 export function runProcess(args: readonly string[], run: (output: ProgramOutput) => Promise<number>): void {
   endWhenUncaught();
   takeSignals();
-  // In place: watch reads the command line a second time, as etcdctl does.
+  // Update process.argv in place, because `watch` parses the raw command line again, as in etcd's etcdctl.
   process.argv.splice(2, Infinity, ...args);
   void run({ stdout: writeOut, stderr: writeError }).then(process.exit);
 }

@@ -1,4 +1,4 @@
-/** The whole of etcdctl as data: groups, commands, global flags. */
+/** The program spec of etcdctl without etcd-ts's extensions: command groups, commands and global flags. */
 import type { CommandSpec, ProgramSpec } from "../cobra/command.ts";
 import { AUTH_COMMANDS, AUTH_GROUP } from "./commands/auth/auth-commands.ts";
 import { CLUSTER_COMMANDS, CLUSTER_GROUP } from "./commands/cluster/cluster-commands.ts";
@@ -8,7 +8,7 @@ import { KEY_VALUE_GROUP } from "./commands/key-value/single-key-commands.ts";
 import { UTILITY_COMMANDS, UTILITY_GROUP } from "./commands/utility/utility-commands.ts";
 import { GLOBAL_FLAGS } from "./global-flags.ts";
 
-/** In the order in which etcdctl names commands that a misspelled one may have meant. */
+/** The order in which etcd's etcdctl lists its suggestions for a misspelled command. */
 const ORDER =
   "get put del txn compaction alarm defrag endpoint move-leader watch version lease member snapshot make-mirror lock elect auth user role check completion downgrade options".split(
     " ",

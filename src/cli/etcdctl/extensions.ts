@@ -1,4 +1,6 @@
-/** The commands and flags that etcd's etcdctl lacks: one spec file and one line here for each feature. */
+/**
+ * The commands and flags that etcd's etcdctl lacks. Short specs are declared here, and longer ones beside their code.
+ */
 
 import { ETCDCTL_BACKUP } from "../backup/backup-commands.ts";
 import type { CommandSpec } from "../cobra/command.ts";
@@ -9,7 +11,10 @@ import { snapshotCommand } from "../etcdutl/snapshot-commands.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { INSPECTION, SOURCE_FLAGS } from "./commands/inspect/inspect-commands.ts";
 
-/** `etcdctl snapshot restore|status`, which etcd removed in 3.6: etcdutl's commands. Connection flags are unused. */
+/**
+ * `etcdctl snapshot restore|status`, which etcd removed in 3.6. They run etcdutl's commands and ignore the connection
+ * flags.
+ */
 function snapshotFileCommands(): Extension {
   const surroundings = processSurroundings();
   const adapt = (spec: CommandSpec): CommandSpec => ({
@@ -25,7 +30,6 @@ function snapshotFileCommands(): Extension {
   return { under: "snapshot", commands: snapshotCommand(surroundings).commands!.map(adapt) };
 }
 
-/** `etcdctl member shrink` as data for the command-line parser. */
 const MEMBER_SHRINK: Extension = {
   under: "member",
   commands: [
@@ -52,7 +56,6 @@ and removes the others one at a time. It can be repeated.
   ],
 };
 
-/** `etcdctl doctor` as data for the command-line parser. */
 const DOCTOR: Extension = {
   commands: [
     {
@@ -95,7 +98,6 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
   ],
 };
 
-/** `etcdctl follow` as data for the command-line parser. */
 const FOLLOW: Extension = {
   commands: [
     {
@@ -137,7 +139,6 @@ Otherwise shows what may be lost, and bumps the revision. Refuses while the sour
   ],
 };
 
-/** `etcdctl console` as data for the command-line parser. */
 const CONSOLE: Extension = {
   commands: [
     {
@@ -163,7 +164,7 @@ It connects with etcdctl's endpoints, certificates and user, and is read-only wi
 };
 
 export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
-  // A spec file holds only data, and imports its code inside `run`.
+  // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
   snapshotFileCommands(),
   MEMBER_SHRINK,
   DOCTOR,

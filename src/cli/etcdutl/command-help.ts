@@ -1,4 +1,4 @@
-/** Descriptions and examples for the commands that etcdutl shares with etcd's, whose help has neither. */
+/** Long descriptions and examples for the commands that come from etcd's etcdutl, whose own help has neither. */
 import type { Extension } from "../cobra/extension.ts";
 
 export const COMMAND_HELP: readonly Extension[] = [

@@ -1,6 +1,5 @@
 /**
- * The commands of etcdutl as data for the command-line parser, and what they call. What a command needs is loaded when
- * it runs.
+ * The command specs of etcdutl, with their handlers. Each handler imports its dependencies when it runs.
  * Source of behaviour: etcd etcdutl/ctl.go and etcdutl/*_command.go.
  */
 

@@ -1,5 +1,6 @@
 /**
- * Log lines of etcdutl on stderr: zap's console form with times in seconds (etcdutl's GetLogger). Level info and above.
+ * etcdutl's logger. It writes level info and above to stderr, in zap's console format with timestamps in whole seconds
+ * (etcdutl's GetLogger).
  */
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fieldsText } from "../log/zap-line.ts";
@@ -15,7 +16,7 @@ export class ConsoleLogger implements Logger {
     this.#context = context;
   }
 
-  /** Below the level of the tool. */
+  /** etcdutl does not log debug messages. */
   debug(): void {}
 
   info(message: string, fields?: LogFields): void {
@@ -43,7 +44,7 @@ export class ConsoleLogger implements Logger {
   }
 }
 
-/** RFC 3339 in local time: `2026-01-02T15:04:05Z` or `...+02:00`. */
+/** Formats a time as RFC 3339 in the local time zone: `2026-01-02T15:04:05Z` or `...+02:00`. */
 function secondsText(wallMs: number): string {
   const offset = -new Date(wallMs).getTimezoneOffset();
   const local = new Date(wallMs + offset * 60_000).toISOString().slice(0, 19);

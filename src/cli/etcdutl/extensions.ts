@@ -1,4 +1,6 @@
-/** The commands and flags that etcd's etcdutl lacks: one spec file and one line here for each feature. */
+/**
+ * The commands and flags that etcd's etcdutl lacks. Short specs are declared here, and longer ones in their own files.
+ */
 
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
@@ -9,7 +11,6 @@ import { COMMAND_HELP } from "./command-help.ts";
 import { MEMBER_FLAGS } from "./member-flags.ts";
 import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 
-/** `etcdutl recover` as data for the command-line parser. */
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
 const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
 
@@ -51,7 +52,6 @@ the command for each other one. With --name it writes a cluster of one, and neve
   };
 }
 
-/** `etcdutl verify` as data for the command-line parser. */
 function verifyCommand(surroundings: CommandSurroundings): Extension {
   return {
     commands: [
@@ -76,7 +76,7 @@ Exits with status 1 if anything is damaged.
 
 export const ETCDUTL_EXTENSIONS: readonly ((surroundings: CommandSurroundings) => Extension | readonly Extension[])[] =
   [
-    // A spec file holds only data, and imports its code inside `run`.
+    // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
     etcdutlBackup,
     recoverCommand,
     verifyCommand,

@@ -1,9 +1,9 @@
 /**
- * `etcdutl hashkv`: the hash that Maintenance.HashKV of a member with this file gives (etcd
+ * `etcdutl hashkv`: computes the hash that Maintenance.HashKV would return on a member with this database file (etcd
  * server/storage/mvcc/hash.go).
  *
- * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot
- * no longer fits.
+ * DIVERGES: the file is only read. etcd's etcdutl opens it for writing, which invalidates the SHA-256 at the end of a
+ * saved snapshot.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -29,12 +29,12 @@ const STEP_KEYS = 5000;
 
 export interface HashOptions {
   readonly path: string;
-  /** 0: the latest. Below 0: nothing is hashed, as in the original. */
+  /** The revision to hash up to; 0 for the latest. With a negative revision nothing is hashed, as in etcd. */
   readonly revision: number;
   readonly lockTimeoutMs: number;
 }
 
-/** Throws ToolError. */
+/** Hashes the key-value history in a database or snapshot file. Throws ToolError. */
 export async function hashKeyValues(environment: ToolEnvironment, options: HashOptions): Promise<KeyValueHash> {
   const { fileSystem, clock } = environment;
   const { path, revision } = options;
@@ -55,7 +55,7 @@ async function hashDatabase(
 ): Promise<KeyValueHash> {
   try {
     const { scheduled = 0, finished = -1 } = readCompactionMarks(reader);
-    // Without a compaction all entries count, and the index of keys is not needed.
+    // If the store was never compacted, every entry is hashed and the key index need not be built.
     if (scheduled <= 0 && finished <= 0) return await hashAll(reader, revision, finished);
     return await hashWithIndex(environment, reader, revision);
   } catch (error) {
@@ -101,8 +101,8 @@ async function hashWithIndex(
 }
 
 /**
- * Gives what is in the file. The mark of a compaction that a restored store resumes is the one in the file: it is
- * dropped.
+ * A backend that reads from the file and discards writes. Its only write would be the compaction marker of a resumed
+ * compaction, and the file already has that marker.
  */
 class DiscardingBackend implements Backend {
   readonly sizeBytes: number;
@@ -143,7 +143,7 @@ class DiscardingBackend implements Backend {
   }
 }
 
-/** Leases are of no interest to the hash: every one exists. */
+/** Lease hooks that report every lease as existing, because leases do not affect the hash. */
 class AllLeases implements LeaseHooks {
   has(): boolean {
     return true;

@@ -1,4 +1,4 @@
-/** The database of a stopped member, opened for writing. */
+/** Opens the database of a stopped member for writing. */
 
 import { withClosing } from "../../io/closing.ts";
 import { keepingOwner } from "../../offline/ownership.ts";
@@ -9,7 +9,10 @@ import { databasePath } from "../../storage/data-dir.ts";
 
 const CACHE_BYTES = 64 << 20;
 
-/** Throws ToolError when the file is damaged, or still locked after `lockTimeoutMs` (0: waits without end). */
+/**
+ * Opens the database, calls `use` and closes it. Throws ToolError if the file is damaged, or is still locked after
+ * `lockTimeoutMs` (0 waits forever).
+ */
 export async function withDatabase(
   environment: ToolEnvironment,
   dataDir: string,

@@ -1,4 +1,7 @@
-/** The flags of the one-step restore, which `snapshot restore`, `backup restore` and `recover` share. */
+/**
+ * The flags of a one-step restore (`--member`), which restores a member of the source's cluster in place. `snapshot
+ * restore`, `backup restore` and `recover` share them.
+ */
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
@@ -27,7 +30,7 @@ export const MEMBER_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-/** Throws ToolError. */
+/** True if --member is given. Throws ToolError if the related flags conflict. */
 export function isOneStep(flags: FlagSet): boolean {
   const refuse = (message: string): ToolError => new ToolError(message, ExitCode.BadArgs);
   if (!flags.changed("member")) {

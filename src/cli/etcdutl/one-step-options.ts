@@ -1,4 +1,4 @@
-/** Reads the flags of a one-step restore. */
+/** Converts the flags of a one-step restore (`--member`) to its options. */
 import { randomBytes } from "node:crypto";
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
 import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
@@ -11,7 +11,10 @@ import type { Invocation } from "../cobra/command.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
 
-/** `fixed`: flag values for a repeated command, such as the moment that `10m ago` meant. Throws ToolError. */
+/**
+ * `fixed` has flag values that replace the user's in printed commands, such as the absolute time that `10m ago` meant.
+ * Throws ToolError.
+ */
 export function oneStepOptions(
   invocation: Invocation,
   defaultRevisionBump: number,

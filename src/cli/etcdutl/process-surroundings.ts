@@ -1,4 +1,4 @@
-/** The real disk, clock and output for commands that work on files. */
+/** Creates the real file system, clock, logger and output streams for commands that work on files. */
 
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";

@@ -1,6 +1,6 @@
 /**
- * `etcdutl recover --member`. The other machines lack the sources, so the recovered state is also saved as a snapshot,
- * from which they restore the same cluster.
+ * `etcdutl recover --member`. The other machines do not have the source directories, so the recovered state is also
+ * saved as a snapshot, from which they restore the same cluster.
  */
 import { resolve } from "node:path";
 import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
@@ -21,8 +21,8 @@ import type { RecoveryPlan } from "../../recover/recovery-plan.ts";
 import { entryCheck } from "../../server/member/entry-check.ts";
 
 /**
- * Throws ToolError if the member's directory is a source, and an interrupted restore has moved its data. It completes
- * half a move only if it `mayChange` files.
+ * Throws ToolError if the member's own data directory is one of the sources and an interrupted restore has already
+ * moved its data aside. A half-finished move is completed first if `mayChange` is true.
  */
 export async function requireSourceInPlace(
   environment: ToolEnvironment,
@@ -47,7 +47,9 @@ export async function requireSourceInPlace(
   );
 }
 
-/** Resolves to the recovered revision, before the bump, and the report. */
+/**
+ * Restores the member. Resolves to the recovered revision (before --bump-revision is added) and the report to print.
+ */
 export async function recoverMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
@@ -85,7 +87,7 @@ export async function recoverMember(
     if (hasOthers) lines.push(`Delete ${file} and its copies afterwards.`);
     return { revision, text: `${terminalLines(lines.join("\n"))}\n` };
   } finally {
-    // The recovery's own error matters more.
+    // Ignore a cleanup error, which would hide the recovery's own error.
     await fileSystem.remove(partial).catch(() => undefined);
   }
 }

@@ -1,4 +1,7 @@
-/** Runs `etcdutl recover`. The sources stay locked from the moment they are read until the new member is written. */
+/**
+ * `etcdutl recover`: builds a new cluster from the data directories of stopped members. These sources stay locked from
+ * the moment they are read until the new member is written.
+ */
 
 import { resolve } from "node:path";
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
@@ -79,7 +82,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
   });
 }
 
-/** A source that is the member's own directory has the member's --wal-dir. */
+/** Returns the member's --wal-dir if `source` is the member's own data directory. */
 function ownLog({ dataDir, walDir }: NewMember | OneStepOptions, source: string): string | undefined {
   return resolve(source) === resolve(dataDir) ? walDir : undefined;
 }
@@ -98,7 +101,8 @@ async function makePlan(
     const source = await withArchive(url, flags, (archive) => readArchiveSource(environment, archive, alone, options));
     return await planFromSources(environment, directories, source);
   };
-  // An older archive can still replace a damaged database, or decide a conflict.
+  // Also read an archive that is older than the directories if it could replace a damaged database or resolve a
+  // conflict between them.
   const needsOlder = await planFromSources(environment, directories, undefined).then(
     (plan) => knownLoss(plan) !== undefined,
     (error: unknown) => error instanceof ConflictError || Promise.reject(error),
@@ -106,7 +110,7 @@ async function makePlan(
   return await withBackup(needsOlder);
 }
 
-/** Adds the command line for each set of sources that agree. */
+/** Extends a conflict error with one `recover` command for each group of sources that agree. */
 function withCommands(error: ConflictError, invocation: Invocation, directories: readonly StoppedMember[]): ToolError {
   const choices = error.groups.map((group) => {
     const has = (name: string): boolean => group.some((each) => each.name === name);
@@ -121,7 +125,10 @@ function withCommands(error: ConflictError, invocation: Invocation, directories:
   return new ToolError(message).withHint("`etcdctl diff PREFIX --from DIR --to DIR` shows the keys that differ.");
 }
 
-/** The command line with only the `kept` directories. Without any, it restores the archive. */
+/**
+ * Returns the user's command with only the `kept` source directories. If none is kept, returns an `etcdutl backup
+ * restore` command instead.
+ */
 function narrowedCommand(
   invocation: Invocation,
   kept: readonly boolean[],

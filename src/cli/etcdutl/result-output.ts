@@ -1,32 +1,32 @@
 /**
- * What `snapshot status` and `hashkv` print, in the forms of --write-out: simple, json, fields and table
- * (etcdutl/printer*.go). `protobuf` is a known form that neither supports.
+ * Formats the results of `snapshot status` and `hashkv` for --write-out: simple, json, fields or table
+ * (etcdutl/printer*.go). `protobuf` is a valid format name, but neither command supports it.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { renderTable } from "../print/table.ts";
 
-/** One value under its names in the three forms. */
+/** One result value, with its label in the json, fields and table formats. */
 interface ResultField {
   readonly json: string;
   readonly field: string;
   readonly heading: string;
   readonly value: number | string;
-  /** Where the short forms (simple, table) show it otherwise. */
+  /** The text for the simple and table formats, if it differs from `value`. */
   readonly short?: string;
 }
 
 export type OutputForm = "simple" | "json" | "fields" | "table" | "protobuf";
 const FORMS: readonly string[] = ["simple", "json", "fields", "table", "protobuf"];
 
-/** Throws ToolError for a form that does not exist. */
+/** Validates the --write-out value. Throws ToolError for an unknown format. */
 export function outputForm(text: string): OutputForm {
   if (!FORMS.includes(text)) throw new ToolError("unsupported output format", ExitCode.BadFeature);
   return text as OutputForm;
 }
 
-/** The text for stdout. Throws ToolError for protobuf. */
+/** Returns the text for stdout. Throws ToolError for the protobuf format. */
 export function resultText(form: OutputForm, fields: readonly ResultField[]): string {
   const short = fields.map((field) => field.short ?? String(field.value));
   switch (form) {

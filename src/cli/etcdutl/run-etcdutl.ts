@@ -1,4 +1,6 @@
-/** Runs one command line of etcdutl and gives its exit status: the program, and tests without a process. */
+/**
+ * Runs one etcdutl command and returns its exit status. Used by the program, and by tests that run etcdutl in-process.
+ */
 
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { withExtensions } from "../cobra/extension.ts";
@@ -7,7 +9,9 @@ import { etcdutlProgram } from "./commands.ts";
 import { ETCDUTL_EXTENSIONS } from "./extensions.ts";
 import { toolExit } from "./tool-exit.ts";
 
-/** Exit statuses: 0, 1 failed, 2 the database is locked, 4 output form not supported, 128 wrong arguments. */
+/**
+ * Exit statuses: 0 success, 1 failure, 2 the database is locked, 4 unsupported output format, 128 invalid arguments.
+ */
 export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {
   const { stdout, stderr } = surroundings;
   try {

@@ -21,7 +21,7 @@ export const SALVAGE_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-/** Throws ToolError. */
+/** True if --salvage is given. Throws ToolError if --salvage-report is misused. */
 export function wantsSalvage(flags: FlagSet): boolean {
   if (!flags.bool("salvage") && flags.text("salvage-report") !== "")
     throw new ToolError("--salvage-report needs --salvage", ExitCode.BadArgs);

@@ -1,5 +1,5 @@
 /**
- * `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd
+ * The command specs and handlers of `etcdutl snapshot status|restore`. Source of behaviour: etcd
  * etcdutl/snapshot_command.go.
  */
 
@@ -16,7 +16,7 @@ import { isOneStep, MEMBER_FLAGS } from "./member-flags.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 
-/** Size that bbolt's memory map would begin with: shown, without effect. */
+/** The default of --initial-memory-map-size. The flag is accepted for compatibility and has no effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
 
 export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec {
@@ -27,7 +27,7 @@ export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec 
   };
 }
 
-/** DIVERGES: the file name "-" means stdin. */
+/** Wraps a command so that the file name "-" means stdin. DIVERGES: etcdutl treats "-" as a file. */
 function readingStdin(
   command: (surroundings: CommandSurroundings, isStream?: boolean) => CommandSpec,
   surroundings: CommandSurroundings,
@@ -39,7 +39,7 @@ function readingStdin(
       const { args, flags } = invocation;
       if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
       const { withPipedSnapshot } = await import("../../offline/snapshot/piped-snapshot.ts");
-      // A program that restarts with a larger heap could not read stdin again.
+      // Disable the restart with a larger heap: the restarted process could not read stdin again.
       const { makeRoomForKeys: _restart, ...environment } = surroundings.environment;
       const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
       await withPipedSnapshot(process.stdin, { fileSystem: environment.fileSystem, mayBeDamaged }, async (path) => {

@@ -1,4 +1,7 @@
-/** `etcdutl snapshot restore --member`. */
+/**
+ * `etcdutl snapshot restore --member`: restores a member of the snapshot's cluster in place, and sets its old data
+ * aside.
+ */
 import { join, relative, resolve } from "node:path";
 import { isInMember } from "../../backup/restore/old-data.ts";
 import { restoreInOneStep } from "../../backup/restore/one-step.ts";

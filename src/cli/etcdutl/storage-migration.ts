@@ -1,5 +1,5 @@
 /**
- * `etcdutl migrate`: brings the database of a stopped member to the storage version of another etcd.
+ * `etcdutl migrate`: converts the database of a stopped member to the storage version of another etcd release.
  * Source of behaviour: etcd etcdutl/migrate_command.go, server/storage/schema.
  */
 
@@ -29,7 +29,7 @@ import { problemText } from "../../storage/wal/wal-problem.ts";
 import { outlineWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
 import { ExitCode } from "../cobra/program.ts";
 
-/** Reads `X.Y`. Throws ToolError. */
+/** Parses a target version `X.Y`. Throws ToolError. */
 export function migrationTarget(text: string): Version {
   if (text.split(".").length !== 2) {
     throw new ToolError(`wrong target version format, expected "X.Y", got ${goQuote(text)}`, ExitCode.BadArgs);
@@ -49,7 +49,7 @@ export function migrationTarget(text: string): Version {
   return target;
 }
 
-/** Changes the open database; the caller commits and closes it. Throws ToolError. */
+/** Migrates the open database; the caller commits and closes it. Throws ToolError. */
 export async function migrate(
   environment: ToolEnvironment,
   backend: BoltBackend,
@@ -96,7 +96,7 @@ export async function migrate(
 }
 
 /**
- * The error for a migration after which the target release still would not start, since the cluster's version is
+ * Returns an error if the target release still would not start after the migration, because the cluster version is
  * higher. DIVERGES: etcdutl reports success.
  */
 export function startRefusal(backend: BoltBackend, target: Version): ToolError | undefined {
@@ -114,7 +114,7 @@ export function startRefusal(backend: BoltBackend, target: Version): ToolError |
   );
 }
 
-/** The lowest version that can read what is in the log behind its newest snapshot. */
+/** Returns the lowest etcd version that can read the WAL entries after the newest snapshot. */
 async function walMinimumVersion(environment: ToolEnvironment, dataDir: string): Promise<Version | undefined> {
   const { fileSystem, logger } = environment;
   const failed = (why: string): ToolError => {

@@ -1,4 +1,4 @@
-/** The message and exit code for a failure of a command that works on files. */
+/** Converts the failure of a command that works on files to a message and an exit code. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Logger } from "../../io/logger.ts";

@@ -1,4 +1,7 @@
-/** Runs `etcdutl verify`: one line for each file and one for what a start would do, and a failure if any is damaged. */
+/**
+ * `etcdutl verify`: prints one line for each file checked, and one that says what the member would do at startup. Fails
+ * if any file is damaged.
+ */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -109,14 +112,15 @@ function judgeLog({ dirs, log, database }: Survey, found: Assessment): Verdict {
     return damaged(
       `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but the only voter has applied entry ${database.index}`,
     );
-  // etcd applies entries before its log has them. This server does not.
+  // etcd may apply entries before they are in its WAL, so a database ahead of the WAL is normal if etcd wrote it.
+  // etcd-ts never does that.
   const isLagging = found.log === "doubtful" && isAhead && !database.isSealed;
   if (found.logProblem !== undefined && !isLagging) return damaged(found.logProblem);
   const lag = isAhead ? `; the database is ahead of it, at entry ${database.index}` : "";
   return { isDamaged: false, text: `ok, checksums verified up to entry ${log.lastIndex}${lag}` };
 }
 
-/** A running member would change pages under the reader. */
+/** Runs `read` under a shared file lock, because a running member would change pages during the read. */
 async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, read: () => Promise<T>): Promise<T> {
   const file = await fileSystem.open(path, "read");
   return await withClosing(file, async () => {
@@ -141,7 +145,8 @@ async function judge(bolt: OfflineBolt): Promise<Verdict> {
   const { reader } = bolt;
   const { damagedMeta, file } = reader.file;
   const { problems } = await bolt.check();
-  // A start takes the other meta page, and the WAL has what that lacks.
+  // Skip the problem of a damaged meta page: at startup the member uses the other one, and replays the missing writes
+  // from the WAL.
   const [problem] = problems.slice(damagedMeta?.offset === 0 ? 1 : 0);
   if (problem !== undefined) return damaged(`${file.path}: ${problem}`);
   await scrubDatabase(reader, { from: 0, isOver: () => false, pause: () => Promise.resolve() });

@@ -4,7 +4,10 @@ import { getRawAsset } from "node:sea";
 import { loadBundle } from "../../io/node/compiled-code.ts";
 import type { EmbeddedFiles } from "../../io/package-files.ts";
 
-/** No file can exist below /dev/null, so a lookup that misses the assets cannot load foreign code. */
+/**
+ * The base URL of embedded files. No file can exist below /dev/null, so a lookup that misses the assets cannot load
+ * code from disk.
+ */
 const ROOT = "file:///dev/null/etcd-ts/";
 const MFD_CLOEXEC = 1;
 
@@ -25,7 +28,7 @@ export function runEmbedded(path: string): unknown {
   return loadBundle(new URL(path, ROOT)).run();
 }
 
-/** A view of read-only memory. */
+/** Returns an embedded asset without copying it. The memory is read-only. */
 function asset(path: string): Buffer {
   return Buffer.from(getRawAsset(path) as ArrayBuffer);
 }
@@ -41,7 +44,8 @@ function library(name: string): unknown {
 function loadAddon(name: string): unknown {
   const ffi = process.getBuiltinModule("node:ffi") as Ffi;
   const libc = ffi.dlopen("libc.so.6", { memfd_create: { arguments: ["string", "u32"], return: "i32" } });
-  // Never closed: dlopen(3) would mistake another add-on with the same descriptor number for this one.
+  // The descriptor is never closed: if another add-on reused its number, dlopen(3) would see the same path and return
+  // this add-on.
   const fd = libc.functions.memfd_create(name, MFD_CLOEXEC);
   if (fd < 0) throw new Error(`cannot load ${name}: memfd_create failed`);
   writeFileSync(fd, asset(`libraries/${name}`));

@@ -1,6 +1,7 @@
 /**
- * The cause and the next step for the last log line of a member that fails. Damage has its own advice, in
- * `server/start/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
+ * Finds the cause and the next step for the last log line of a member that fails. Advice for damaged data is in
+ * `next-step.ts`.
+ * DIVERGES: etcd logs nearly every failed start as "discovery failed".
  */
 
 import { resolve } from "node:path";
@@ -22,7 +23,7 @@ import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
 
 const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
 
-/** Undefined for a failure that is not known here. Those of joins and backups name their step in the error. */
+/** Returns undefined for an unrecognized failure. Join and backup errors carry their next step in their own message. */
 export function failureAdvice(error: unknown, config: ServerConfig): Advice | undefined {
   if (error instanceof ListenError) return listenAdvice(error, config);
   if (error instanceof TlsFileError || error instanceof TlsSettingsError) return tlsAdvice(error, config);
@@ -52,7 +53,10 @@ export function removalStep(config: ServerConfig): string {
   );
 }
 
-/** Not the data directory itself, which is often a mount point. */
+/**
+ * Returns the commands that move the member's data aside. They move `member/` and the WAL, because the data directory
+ * itself is often a mount point.
+ */
 function moveAside(config: ServerConfig, suffix: string): string {
   const { member, wal } = dataDir(resolve(config.dataDir), config.walDir && resolve(config.walDir));
   const paths = config.walDir === "" ? [member] : [wal.replace(/\/+$/, ""), member];
@@ -79,7 +83,10 @@ function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
   return { cause: "a TLS file cannot be used", step: `check ${flags.join(", ") || "the file in the error"}: ${need}` };
 }
 
-/** A majority has elected the shorter log, so either side may hold writes that the other lacks. */
+/**
+ * A majority has elected a leader whose Raft log lacks committed entries. The leader and the follower may each hold
+ * writes that the other lacks, so the operator must choose.
+ */
 function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
   const recover = inlineCommand(reading`etcdutl recover DATA_DIR --member=NAME --data-dir=DATA_DIR`);
   return {
@@ -92,7 +99,10 @@ function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
   };
 }
 
-/** These errors differ only in their texts, most of which are etcd's. A match decides nothing but the advice. */
+/**
+ * Startup errors that can be told apart only by their messages, most of which are etcd's. A match affects only the
+ * advice.
+ */
 function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] {
   const own = urlTexts(config.advertisePeerUrls)
     .map((url) => `${config.name}=${url}`)
@@ -166,7 +176,10 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
   ];
 }
 
-/** Undefined for other errors. `path` is the directory that `flag` names. */
+/**
+ * Advice for a healthy file system that lacks a feature, or has reached a limit other than free space. Returns
+ * undefined for other errors. `path` is the directory that `flag` names.
+ */
 function limitAdvice(error: FileError, { flag, path }: Record<"flag" | "path", string>): Advice | undefined {
   const { code, operation } = error;
   const move = `move the member's files to a local file system such as ext4 or XFS, and set ${flag} to it`;

@@ -1,4 +1,4 @@
-/** Advice for errors of the operating system: an address that cannot be bound, or a directory that cannot be used. */
+/** Advice for operating system errors: an address that cannot be bound, or a directory that cannot be used. */
 
 import { readdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -11,7 +11,9 @@ import { listenOverlaps } from "../config/address-warnings.ts";
 
 export interface Advice {
   readonly cause: string;
-  /** Commands and flags to paste are in backquotes. Words in capitals are placeholders. */
+  /**
+   * What the operator should do. Commands and flags to paste are in backquotes, and words in capitals are placeholders.
+   */
   readonly step: string;
 }
 
@@ -58,7 +60,7 @@ export function diskAdvice(code: string, { flag, path }: { readonly flag: string
     case "EACCES":
     case "EPERM": {
       const owner = String(process.getuid?.() ?? "USER");
-      // A new WAL is created beside its directory, and then renamed.
+      // A new WAL directory is created under a temporary name and then renamed, so its parent must be writable too.
       const parent = flag === "--wal-dir" ? `. A first start also writes to ${dirname(path)}` : "";
       return {
         cause: "the member has no permission for its files",
@@ -98,18 +100,18 @@ export function diskAdvice(code: string, { flag, path }: { readonly flag: string
   }
 }
 
-/** In a data directory or a WAL directory. */
+/** Matches the names that a member creates in its data directory or WAL directory. */
 const OWN_ENTRY = /^(member|fixtures|bootstrap\.json|restore\.unfinished|\d\.tmp|[0-9a-f]{16}-[0-9a-f]{16}\.wal)(\.|$)/;
 
 interface Directory {
   readonly flag: string;
   readonly path: string;
   readonly owner: string;
-  /** Undefined if it cannot be listed. */
+  /** The names in the directory; undefined if it cannot be listed. */
   readonly entries: readonly string[] | undefined;
 }
 
-/** A missing directory has no entries. */
+/** Lists a directory. Returns [] if it does not exist, and undefined if it cannot be listed. */
 function entriesOf(path: string): string[] | undefined {
   try {
     return readdirSync(systemPath(path));
@@ -118,6 +120,7 @@ function entriesOf(path: string): string[] | undefined {
   }
 }
 
+/** Says how to give the member its directory, without giving it other programs' files if the directory is shared. */
 export function permissionStep({ flag, path, owner, entries }: Directory): string {
   const chown = inlineCommand(changing`chown ${owner} ${path}`);
   if (entries === undefined)

@@ -1,6 +1,7 @@
 /**
- * Feature gates: named switches with a stage, set by `Name=true,Other=false`. AllAlpha and AllBeta set every gate of
- * their stage that is not set by itself. Source of behaviour: etcd pkg/featuregate, server/features.
+ * Feature gates: named switches with a maturity stage, set as `Name=true,Other=false`. AllAlpha and AllBeta set every
+ * gate of their stage that is not set explicitly.
+ * Source of behaviour: etcd pkg/featuregate, server/features.
  */
 
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -28,12 +29,12 @@ const GATES: Readonly<Record<FeatureName | "AllAlpha" | "AllBeta", Gate>> = {
   TxnModeWriteWithSharedBuffer: { stage: "BETA", byDefault: true },
 };
 
-/** The lines of the help text. */
+/** One line of help text for each feature gate. */
 export const KNOWN_FEATURES: readonly string[] = Object.entries(GATES).map(
   ([name, gate]) => `${name}=true|false (${gate.stage} - default=${gate.byDefault})`,
 );
 
-/** The gates that were set, in the order of setting. */
+/** The values of the feature gates. A gate that was not set has its default. */
 export class FeatureGates {
   readonly #set: Map<string, boolean>;
 
@@ -41,7 +42,7 @@ export class FeatureGates {
     this.#set = new Map();
   }
 
-  /** Adds settings; returns why not, or undefined. Nothing is set when one of them is refused. */
+  /** Applies a list of `Name=value` pairs. Returns an error message and sets nothing if any pair is invalid. */
   set(text: string): string | undefined {
     const wanted = new Map<string, boolean>();
     for (const part of text.split(",")) {

@@ -1,4 +1,4 @@
-/** How flags are named in the environment. */
+/** Maps flag names to environment variable names. */
 
 /** The environment variable of a flag: `ETCD_DATA_DIR` for `data-dir`. */
 export function environmentName(prefix: string, flag: string): string {

@@ -1,4 +1,4 @@
-/** Hints that follow etcd's error for a wrong flag, value or subcommand. */
+/** Hints that are printed after etcd's error for a wrong flag, value or subcommand. */
 import { closestNames } from "../../base/text/closest-names.ts";
 import type { Option } from "../../server/config/options/option.ts";
 import { parseGoBool } from "./go-number.ts";
@@ -9,7 +9,7 @@ const ETCDCTL_COMMANDS =
   "alarm auth backup compaction defrag del diff doctor downgrade du elect endpoint get history lease lock make-mirror " +
   "member move-leader put role snapshot top txn undelete user watch console export import revert";
 
-/** Completes "expected ...". */
+/** Describes the values that an option accepts, as a phrase to follow "expected". */
 export function expectedValue({ kind, unit, values }: Option): string {
   if (values !== undefined) return `one of ${values.join(", ")}`;
   if (kind === "size" || unit?.endsWith("bytes")) return `a number of ${unit ?? "bytes"} or a size such as 8GiB`;
@@ -23,7 +23,7 @@ export function expectedValue({ kind, unit, values }: Option): string {
   return kind === "string" ? "a single value" : "a list of values";
 }
 
-/** For the flag that the parser refused. */
+/** Returns hints for a flag that the parser rejected: the values that it takes, or a similar flag name. */
 export function flagHints(name: string): string[] {
   const option = SERVER_FLAGS.find((each) => each.name === name);
   if (option !== undefined) return [`--${name} takes ${expectedValue(option)}.`];
@@ -33,7 +33,7 @@ export function flagHints(name: string): string[] {
   return closest === undefined ? [] : [`Did you mean --${closest}?`];
 }
 
-/** For the word at `index`, which is neither a flag nor its value. */
+/** Returns a hint for the stray argument at `index`, which is neither a flag nor a flag's value. */
 export function wordHint(args: readonly string[], index: number): string | undefined {
   const [before = "", word = ""] = args.slice(index - 1);
   const flag = SERVER_FLAGS.find(({ name }) => name === before.replace(/^--?/, ""));

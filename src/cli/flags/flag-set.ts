@@ -1,6 +1,7 @@
 /**
- * Parsing with the semantics of Go's flag package: `-x` and `--x` are one, `--x=v` or `--x v`, booleans take no
- * separate argument, the last of several counts, `--` or the first word without a dash ends the flags.
+ * Parses the server's flags with the semantics of Go's flag package. `-x` and `--x` are equivalent, and a value is
+ * given as `--x=v` or `--x v`. Booleans take no separate argument. If a flag is repeated, the last value wins. `--` or
+ * the first argument without a dash ends the flags.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -14,7 +15,10 @@ import { FeatureGates } from "./feature-gates.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";
 import { inUnit, splitUrls } from "./natural-values.ts";
 
-/** A list of URLs keeps the texts it was given besides: --cors may be "*". */
+/**
+ * The value of a URL list flag. `texts` has the values as strings, including special ones that are not URLs, such as
+ * "*" for --cors.
+ */
 export interface UrlsValue {
   readonly urls: readonly GoUrl[];
   readonly texts: ReadonlySet<string>;
@@ -46,7 +50,7 @@ export class FlagSet {
     }
   }
 
-  /** Parses arguments (without the program's name). Flags before a refused one stay set. */
+  /** Parses the arguments, without the program name. Flags that precede an invalid one stay set. */
   parse(args: readonly string[]): ParseOutcome {
     const earlier = new Map<string, string>();
     let i = 0;
@@ -90,14 +94,14 @@ export class FlagSet {
     return { kind: "ok", rest: args.slice(i) };
   }
 
-  /** Sets one flag from elsewhere (environment); returns why not, or undefined. */
+  /** Sets a flag from text, such as an environment variable. Returns an error message, or undefined on success. */
   set(name: string, value: string): string | undefined {
     const reason = this.#assign(this.#definitions.get(name)!, value);
     if (reason === undefined) this.#given.add(name);
     return reason;
   }
 
-  /** Whether the text means the value that the flag has, as `1m` does for `60s`. */
+  /** True if `text` parses to the flag's current value, as `1m` does for `60s`. */
   hasValue(name: string, text: string): boolean {
     const definition = this.#definitions.get(name)!;
     const other = new FlagSet([definition]);
@@ -106,7 +110,7 @@ export class FlagSet {
     return isDeepStrictEqual(other.setting(definition), this.setting(definition));
   }
 
-  /** Sets one flag to a value that was read already. It does not count as given. */
+  /** Sets a flag to an already parsed value, without marking it as given. */
   put(name: string, value: FlagValue): void {
     this.#values.set(name, value);
   }
@@ -120,7 +124,7 @@ export class FlagSet {
     return this.#given;
   }
 
-  /** Names in alphabetical order, as Go visits them. */
+  /** All flag names in alphabetical order, the order of Go's flag.VisitAll. */
   names(): string[] {
     return [...this.#definitions.keys()].sort();
   }
@@ -133,7 +137,7 @@ export class FlagSet {
     return this.#values.get(name) as boolean;
   }
 
-  /** The value as the option's field holds it. */
+  /** Returns the flag's value in the type of the option's configuration field. */
   setting({ name, kind }: Option): unknown {
     if (kind === "origins") return [...this.urls(name).texts];
     return kind === "urls" ? this.urls(name).urls : this.#values.get(name);
@@ -172,7 +176,8 @@ export class FlagSet {
       case "uint32": {
         const reason = this.#assignInteger(name, inUnit(definition, text), { signed: false, bits: 32 });
         if (reason === undefined) return undefined;
-        // This kind is etcd's own, so it passes strconv's error on as it is.
+        // etcd implements uint32 flags itself, and reports strconv's full error instead of the flag package's "parse
+        // error".
         const why = reason === "parse error" ? "invalid syntax" : reason;
         return `strconv.ParseUint: parsing ${goQuote(text)}: ${why}`;
       }
@@ -235,7 +240,7 @@ export class FlagSet {
     const old = this.urls(definition.name);
     if (old.texts.has(text)) return undefined;
     if (text === (definition.kind === "origins" ? "*" : "")) {
-      // An exception ("" or "*") joins what was there; the URLs stay.
+      // As in etcd, a special value ("" or "*") is added to the existing texts and leaves the URLs unchanged.
       this.#values.set(definition.name, { urls: old.urls, texts: new Set([...old.texts, text]) });
       return undefined;
     }

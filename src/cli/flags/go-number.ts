@@ -1,4 +1,4 @@
-/** Booleans and integers as Go's strconv reads them for flags (base 0: `0x10`, `0b1`, `0o7`, `010`, `1_000`). */
+/** Parses booleans and integers as Go's strconv does for flags (base 0: `0x10`, `0b1`, `0o7`, `010`, `1_000`). */
 
 export type IntegerResult =
   | { readonly ok: true; readonly value: bigint }
@@ -7,7 +7,7 @@ export type IntegerResult =
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
-/** undefined when the text is not one of Go's spellings. */
+/** Returns undefined if the text is not one of Go's spellings of true or false. */
 export function parseGoBool(text: string): boolean | undefined {
   return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
 }

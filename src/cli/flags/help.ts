@@ -1,8 +1,8 @@
-/** Help of the server in etcd's shape: usage (stderr), then flags in groups (stdout). */
+/** The server's help and version output, in etcd's layout: the usage on stderr, then the flags in groups on stdout. */
 import type { TableOption } from "../../server/config/options/option-table.ts";
 import { KNOWN_FEATURES } from "./feature-gates.ts";
 
-/** What goes to stderr for --help and for every refused flag. */
+/** The usage text, printed on stderr for --help and after every flag error. */
 export const USAGE = `Usage:
 
   etcd [flags]
@@ -31,7 +31,7 @@ export const USAGE = `Usage:
     Serve the API in front of a cluster.
 `;
 
-/** What goes to stdout for --help. */
+/** The list of flags, printed on stdout for --help. */
 export function flagsHelp(options: readonly TableOption[]): string {
   const etcd = groupsHelp(options.filter(({ isOwn }) => !isOwn));
   const own = groupsHelp(options.filter(({ isOwn }) => isOwn));
@@ -57,18 +57,18 @@ export function helpLines({ help, kind }: TableOption): readonly string[] {
 }
 
 export interface ProgramVersions {
-  /** The version of etcd whose behaviour this is. */
+  /** The etcd version that this server is compatible with. */
   readonly etcd: string;
   /** The version of this package. */
   readonly package: string;
   readonly node: string;
-  /** As Node names them: linux, x64. */
+  /** The operating system and, in `arch`, the CPU architecture, in Node's naming: linux, x64. */
   readonly platform: string;
   readonly arch: string;
   readonly gitSha: string;
 }
 
-/** As Go names them: linux, amd64. */
+/** Converts Node's platform and architecture names to Go's: linux, amd64. */
 export function goPlatform({ platform, arch }: Pick<ProgramVersions, "platform" | "arch">): {
   readonly os: string;
   readonly goArch: string;
@@ -79,7 +79,7 @@ export function goPlatform({ platform, arch }: Pick<ProgramVersions, "platform" 
   };
 }
 
-/** The lines of --version: etcd's own first, so that tools which parse them go on working. */
+/** The output of --version. etcd's lines come first, so that tools that parse them keep working. */
 export function versionLines(versions: ProgramVersions): string {
   const { os, goArch } = goPlatform(versions);
   return [

@@ -1,17 +1,20 @@
-/** Values that etcd refuses although their meaning is clear, rewritten into the form that it accepts. */
+/** Normalizes flag values that etcd rejects although their meaning is clear, such as `8GiB` for a number of bytes. */
 
 import { nsToMs } from "../../base/go/go-duration.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { Option } from "../../server/config/options/option.ts";
 
-/** A list without items stays as typed, so that it is refused as in etcd. */
+/** Splits a comma-separated URL list. A list without items is returned as typed, so that it is rejected as in etcd. */
 export function splitUrls(text: string): string[] {
   const items = cleanUrlList(text);
   return items.length === 0 ? [text] : items;
 }
 
-/** `8GiB` or `5s` as a number of the option's unit. Any other text is returned unchanged. */
+/**
+ * Converts a size or duration such as `8GiB` or `5s` to a number in the option's unit. Any other text is returned
+ * unchanged.
+ */
 export function inUnit({ unit }: Option, text: string): string {
   if (unit === undefined || !/[a-z]$/i.test(text)) return text;
   if (unit === "bytes" || unit === "megabytes") {

@@ -1,12 +1,13 @@
-/** Judges the command line of a running etcd with this server's own parser, for `etcdctl doctor --migration`. */
+/** For `etcdctl doctor --migration`: checks the command line of a running etcd with this server's flag parser. */
 import { flagHints } from "./flag-hints.ts";
 import { FlagSet } from "./flag-set.ts";
 import { renamedFlags } from "./renamed-flags.ts";
 import { SERVER_FLAGS } from "./server-flags.ts";
 
 /**
- * One sentence for each flag that cannot be kept. `args` is without the program's name. No sentence repeats a value,
- * which may be secret. Rules that involve several settings are not applied: variables may supply the others.
+ * Returns one sentence for each flag that etcd-ts would not accept. `args` excludes the program name. No sentence
+ * quotes a value, which may be secret. Rules that involve several settings are not checked, because environment
+ * variables may supply the other settings.
  */
 export function refusedFlags(args: readonly string[]): string[] {
   const refusals: string[] = [];
@@ -14,7 +15,7 @@ export function refusedFlags(args: readonly string[]): string[] {
     const [, name, inlineValue] = /^--?([^=]+)(=.*)?$/s.exec(args[at]!) ?? [];
     if (name === undefined) continue;
     const kind = SERVER_FLAGS.find((flag) => flag.name === name)?.kind;
-    // etcd takes no arguments besides flags, so any other word after an unknown flag is its value.
+    // etcd takes no positional arguments, so a word without a dash after an unknown flag is that flag's value.
     const takesValue =
       kind === undefined ? !/^--?[a-z]/i.test(args[at + 1] ?? "") : kind !== "bool" && kind !== "ignored";
     const words = inlineValue === undefined && takesValue ? args.slice(at, ++at + 1) : [args[at]!];
@@ -28,7 +29,8 @@ function valueRefusal(name: string, words: readonly string[]): string[] {
   const flags = new FlagSet(SERVER_FLAGS);
   const isRefused = flags.parse(words).kind === "refused";
   if (name === "discovery-fallback" && flags.text(name) === "proxy") return [`--${name} can no longer be proxy`];
-  // A leftover of a recovery. The start is refused only if the other members have a quorum by themselves.
+  // --force-new-cluster is usually left over from a recovery. Always report it: startup rejects it only if the other
+  // members have a quorum by themselves.
   if (name === "force-new-cluster" && flags.bool(name)) return [`--${name} must go: it removes all other members`];
   if (!isRefused) return [];
   if (name === "feature-gates") return [`--${name} names a gate that etcd 3.7 does not have`];

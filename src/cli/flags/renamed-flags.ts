@@ -1,7 +1,7 @@
 /**
- * Flags that have other names since etcd 3.6. Release 3.7 knows the old ones no more: on a command line it refuses
- * them, in a configuration file it passes over them, and a check that was wished for is not made. Operators who come
- * from an older release are told the new name here.
+ * Maps the `experimental-` flags that etcd 3.6 renamed to their new names, for hints to operators who upgrade. etcd 3.7
+ * rejects the old names on the command line. In a configuration file it ignores them, which can silently disable a
+ * check that the operator asked for.
  */
 import type { FeatureName } from "../../server/config/config.ts";
 import { SERVER_FLAGS } from "./server-flags.ts";
@@ -16,7 +16,7 @@ const GATES: Readonly<Record<string, FeatureName>> = {
   "txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
 };
 
-/** `--old is now --new` for each name that has a successor. */
+/** Returns the hint `--old is now --new` for each of the names that was renamed. */
 export function renamedFlags(names: Iterable<string>): readonly string[] {
   return [...new Set(names)].flatMap((name) => {
     const successor = successorOf(name);
@@ -24,7 +24,10 @@ export function renamedFlags(names: Iterable<string>): readonly string[] {
   });
 }
 
-/** The flag without dashes, with its value if that is fixed. */
+/**
+ * Returns the replacement for a renamed flag, without dashes, or undefined. If the flag became a feature gate, the
+ * result includes the gate: `feature-gates=Name=true|false`.
+ */
 export function successorOf(name: string): string | undefined {
   if (!name.startsWith(PREFIX)) return undefined;
   const rest = name.slice(PREFIX.length);

@@ -1,4 +1,7 @@
-/** Sends the warnings of Node and of libraries to the log. Node would print them as plain text between its lines. */
+/**
+ * Sends warnings from Node and from libraries to the logger. Node would print them as plain text between the structured
+ * log lines.
+ */
 import type { ServerLogger } from "./zap-logger.ts";
 
 /** Honours --no-warnings, NODE_NO_WARNINGS and --disable-warning, as Node's own listener does. */
@@ -7,7 +10,7 @@ export function logProcessWarnings(logger: Pick<ServerLogger, "warn">): void {
   if (printer === undefined) return;
   const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ");
   const disabled = [...options.matchAll(/--disable-warning[= ]+"?([^\s"]+)/g)].map((match) => match[1]);
-  // Whoever passes one of these wants Node's own output.
+  // A user who passes one of these options wants Node's own output.
   if (/--(redirect-warnings|trace-warnings|trace-deprecation)/.test(options)) return;
   process.off("warning", printer);
   process.on("warning", ({ name, message, code, detail }: Error & { code?: string; detail?: string }) => {

@@ -1,11 +1,12 @@
 /**
- * A log whose advice names options as the member was given them. etcd's own texts stay, since people search for them.
+ * A logger that rewrites flag names in advice to the form in which the member was configured: environment variables or
+ * configuration keys. etcd's own messages stay unchanged, because people search for them.
  */
 import { isAllFlags, reworded, type Wording } from "../../base/text/settings-form.ts";
 import type { LogFields, LogValue } from "../../io/logger.ts";
 import type { ServerLogger } from "./zap-logger.ts";
 
-/** Other fields hold data, which may be a user's. */
+/** The log fields that are rewritten. Other fields hold data, which may be user data. */
 const ADVICE_FIELDS = ["hint", "next-step", "reason", "cause", "error"];
 
 const ETCD_TEXT = new RegExp(
@@ -31,7 +32,10 @@ export function logText(text: string, wording: Wording): string {
   return !/--|flag/.test(text) || ETCD_TEXT.test(text) ? text : reworded(text, wording);
 }
 
-/** A line that names a key also gets the file's path, as `config-file`. */
+/**
+ * Wraps a logger. If the member uses a configuration file, each rewritten line also gets the file's path in the field
+ * `config-file`.
+ */
 export function rewordedLogger(logger: ServerLogger, wording: Wording): ServerLogger {
   if (isAllFlags(wording.form)) return logger;
   const line = (level: "info" | "warn" | "error" | "fatal") => (message: string, fields?: LogFields) => {

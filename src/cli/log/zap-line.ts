@@ -1,10 +1,10 @@
 /**
- * One log line in the two forms of zap that etcd is configured for: JSON
+ * Formats a log line in the two zap encodings that etcd supports. JSON:
  *
  *   {"level":"info","ts":"2026-01-02T15:04:05.000000Z","logger":"...","caller":"...","msg":"...", fields...}
  *
- * and console, with tabs between time, level, logger, caller, message and the fields as JSON. Source: zap zapcore, etcd
- * client/pkg/logutil.
+ * Console: time, level, logger, caller, message and the fields as JSON, separated by tabs.
+ * Source: zap zapcore, etcd client/pkg/logutil.
  */
 import type { LogFields, LogValue } from "../../io/logger.ts";
 
@@ -18,7 +18,7 @@ export interface LineHead {
   readonly message: string;
 }
 
-/** Fields as they stand inside of an object: `"a":1,"b":"x"`. Fields that are undefined are left out. */
+/** Formats fields as the inside of a JSON object: `"a":1,"b":"x"`. Undefined fields are left out. */
 export function fieldsText(fields: LogFields | undefined, spaced = false): string {
   if (fields === undefined) return "";
   let text = "";
@@ -31,14 +31,14 @@ export function fieldsText(fields: LogFields | undefined, spaced = false): strin
   return text;
 }
 
-/** The line of JSON, with its line break. `fields` are of {@link fieldsText}. */
+/** Returns a JSON log line, with its newline. `fields` is the result of {@link fieldsText}. */
 export function jsonLine(head: LineHead, fields: string): string {
   const name = head.name === "" ? "" : `,"logger":${quoted(head.name)}`;
   const tail = fields === "" ? "" : `,${fields}`;
   return `{"level":"${head.level}","ts":"${timeText(head.wallMs)}"${name},"caller":${quoted(head.caller)},"msg":${quoted(head.message)}${tail}}\n`;
 }
 
-/** The line for a console, with its line break. `fields` are of {@link fieldsText}, spaced. */
+/** Returns a console log line, with its newline. `fields` is the result of {@link fieldsText} with `spaced` set. */
 export function consoleLine(head: LineHead, fields: string): string {
   const parts = [timeText(head.wallMs), head.level];
   if (head.name !== "") parts.push(head.name);
@@ -86,10 +86,11 @@ function valueText(value: LogValue, spaced: boolean): string {
   }
 }
 
-/** JSON text with zap's choice of escapes. */
+/** Quotes a string as JSON, with the same escapes as zap. */
 function quoted(text: string): string {
   const json = JSON.stringify(text);
-  // Only these two differ: zap knows short escapes for line break, return and tab alone.
+  // Only backspace and form feed differ from JSON.stringify: zap has short escapes only for newline, carriage return
+  // and tab.
   return /\\[bf]/.test(json)
     ? json.replace(
         /(?<!\\)((?:\\\\)*)\\([bf])/g,

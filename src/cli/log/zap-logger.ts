@@ -1,7 +1,7 @@
 /**
- * The server's logger: zap's lines, levels and sampling over buffered sinks.
+ * The server's logger. It has zap's line formats, levels and sampling, and writes to buffered sinks.
  *
- * Two fields are special in `with`: `caller` becomes the line's caller and `logger` its logger name, as zap prints them
+ * Two fields are special in `with`: `caller` sets the line's caller and `logger` its logger name, which zap prints
  * before the message:
  *
  *   const log = logger.with({ caller: "etcdserver/server.go" });
@@ -24,12 +24,12 @@ const LEVEL_RANK: Readonly<Record<LogLevel, number>> = {
   fatal: 6,
 };
 
-/** A logger with an end. */
+/** A Logger that can also log fatal errors, be flushed and be closed. */
 export interface ServerLogger extends Logger {
-  /** A line of level fatal, written before this returns. Ending the process is up to the caller. */
+  /** Logs at level fatal and flushes before returning. The caller is responsible for exiting the process. */
   fatal(message: string, fields?: LogFields): void;
   with(fields: LogFields): ServerLogger;
-  /** Writes what is pending before it returns: for exits. */
+  /** Writes all buffered lines before returning. Call it before the process exits. */
   flushSync(): void;
   /** Resolves when all lines are written. */
   close(): Promise<void>;
@@ -39,7 +39,7 @@ export type LoggerResult =
   | { readonly ok: true; readonly logger: ServerLogger }
   | { readonly ok: false; readonly reason: string };
 
-/** Opens the sinks of the configuration. */
+/** Opens the configured log outputs, and creates a logger that writes to them. */
 export function openLogger(config: LoggingConfig): LoggerResult {
   const sinks: LogSink[] = [];
   const clock = new WallClock();
@@ -60,15 +60,16 @@ export function openLogger(config: LoggingConfig): LoggerResult {
 }
 
 /**
- * A pipe must not block: a write that nobody reads would hold its thread for good, and Node waits for all threads
- * before it exits. Node's own stream of the descriptor sets that when it is made, at the latest with the first HTTP/1.1
+ * Returns the descriptor of stdout or stderr, in non-blocking mode if it is a pipe. A blocking write to a pipe that is
+ * not being read would hold its thread forever, and Node waits for all threads before it exits. Node sets that mode
+ * when it creates `process.stdout` or `process.stderr`, which would otherwise happen as late as the first HTTP/1.1
  * request.
  */
 function standardStream(descriptor: 1 | 2): number {
   return (descriptor === 1 ? process.stdout : process.stderr).fd;
 }
 
-/** A logger over sinks of the caller; `wallNow` gives milliseconds since the epoch, with a fraction. */
+/** Creates a logger that writes to the given sinks. `wallNow` returns milliseconds since the epoch, with a fraction. */
 export function createLogger(options: {
   readonly level: LogLevel;
   readonly format: "json" | "console";
@@ -78,7 +79,7 @@ export function createLogger(options: {
   return new ZapLogger(new Core(options), "", "etcdmain/etcd.ts", "");
 }
 
-/** What all loggers made by `with` share. */
+/** The state that a logger shares with all loggers derived from it by `with`. */
 class Core {
   readonly rank: number;
   readonly console: boolean;
@@ -104,7 +105,7 @@ class ZapLogger implements ServerLogger {
   readonly #core: Core;
   readonly #name: string;
   readonly #caller: string;
-  /** Fields of `with`, printed once. */
+  /** The fields added by `with`, already formatted so that each line can reuse the text. */
   readonly #context: string;
 
   constructor(core: Core, name: string, caller: string, context: string) {
@@ -171,7 +172,10 @@ const SAMPLE_FIRST = 100;
 const SAMPLE_THEREAFTER = 100;
 const SAMPLED_MESSAGES_MAX = 4096;
 
-/** Of equal messages in one second the first hundred pass and then every hundredth, as zap is set up by etcd. */
+/**
+ * Samples like zap in etcd's configuration: of identical messages within one second, the first 100 are logged, then
+ * every 100th.
+ */
 class Sampler {
   readonly #counters: Map<string, { count: number; sinceMs: number }>;
 
@@ -187,7 +191,7 @@ class Sampler {
       counter = { count: 0, sinceMs: nowMs };
       this.#counters.set(key, counter);
     }
-    // The wall clock may have been set back.
+    // Use the absolute difference, because the wall clock may have been set back.
     if (Math.abs(nowMs - counter.sinceMs) >= SAMPLE_TICK_MS) {
       counter.count = 0;
       counter.sinceMs = nowMs;
@@ -197,7 +201,10 @@ class Sampler {
   }
 }
 
-/** Wall time with microseconds: the monotonic clock, set to the wall clock again when the two part. */
+/**
+ * Wall-clock time with microsecond resolution. It is the monotonic clock plus an offset, which is corrected when the
+ * result drifts from the wall clock by more than 20 ms.
+ */
 class WallClock {
   #offsetMs: number;
 
@@ -213,7 +220,7 @@ class WallClock {
   }
 }
 
-/** The file that a path or a `file:` URL names, or why it cannot be opened, in Go's words. */
+/** Opens the log file that a path or a `file:` URL names. On failure, returns Go's error message instead. */
 function openOutput(output: string): LogSink | string {
   let path = output;
   if (/^file:\//i.test(output)) {

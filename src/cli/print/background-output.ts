@@ -1,6 +1,7 @@
 /**
- * Stdout of a command whose work matters more than its reports: it must not stand still when a pipe is full or a
- * terminal is paused, as it would in `writeOut`. etcdctl prints such reports in a goroutine beside the work.
+ * Asynchronous stdout for commands whose work matters more than their output, such as `lease keep-alive`. `writeOut`
+ * would block that work while a pipe is full or a terminal is paused. etcd's etcdctl prints such output in a separate
+ * goroutine.
  */
 import { write } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,7 +11,9 @@ import { rawBytes } from "../../base/text/raw-text.ts";
 import { endForUnwritableOut, type Write } from "./output.ts";
 import type { Printer } from "./printer.ts";
 
-/** Reports beyond these are left out, as those of a lease are by etcd's client. */
+/**
+ * Output beyond this many buffered bytes is dropped, as etcd's client drops keep-alive responses that are not consumed.
+ */
 const UNWRITTEN_BYTES_MAX = 1 << 20;
 const FULL_PIPE_WAIT_MS = 10;
 
@@ -19,12 +22,12 @@ export class BackgroundOutput {
   #unwrittenBytes = 0;
   #writing: Promise<void> | undefined;
 
-  /** Further reports should be left out. */
+  /** True if the buffer is full, and the caller should drop further output. */
   get isFull(): boolean {
     return this.#unwrittenBytes > UNWRITTEN_BYTES_MAX;
   }
 
-  /** Bytes must not be changed afterwards. */
+  /** Queues data for writing. The caller must not modify the bytes afterwards. */
   readonly write: Write = (data) => {
     const bytes = typeof data === "string" ? rawBytes(data) : data;
     this.#waiting.push(bytes);
@@ -32,7 +35,7 @@ export class BackgroundOutput {
     this.#writing ??= this.#writeWaiting();
   };
 
-  /** Resolves when all that was taken is written. */
+  /** Resolves when all queued data is written. */
   async flush(): Promise<void> {
     await this.#writing;
   }
@@ -47,7 +50,7 @@ export class BackgroundOutput {
   }
 }
 
-/** Prints, and lets other work go on until it is written. */
+/** Calls `print` and resolves when its output is written, without blocking the event loop. */
 export async function printInBackground(printer: Printer, print: (printer: Printer) => void): Promise<void> {
   const output = new BackgroundOutput();
   print(printer.to(output.write));

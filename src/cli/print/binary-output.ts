@@ -1,4 +1,7 @@
-/** Snapshots on stdout. Writes are asynchronous, so that keepalives and signals work while the reader is slow. */
+/**
+ * Writes snapshots to stdout. Writes are asynchronous, so that keepalives and signal handlers run while the reader is
+ * slow.
+ */
 import { createReadStream, writev } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -7,7 +10,7 @@ import { fileErrorText } from "../../io/node/file-error.ts";
 
 export const TERMINAL_REFUSAL = "a snapshot is not written to a terminal: redirect stdout, or give a file name";
 
-/** May write only a part. */
+/** Writes chunks to stdout. The write may be partial; check `bytesWritten`. */
 export async function writeStdout(chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> {
   try {
     return await promisify(writev)(1, chunks);

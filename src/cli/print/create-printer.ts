@@ -1,4 +1,4 @@
-/** The printer of an output format. */
+/** Creates the printer for a --write-out format. */
 import { unreachable } from "../../base/assert.ts";
 import { writeOut } from "./output.ts";
 import type { Printer } from "./printer.ts";
@@ -7,8 +7,8 @@ import { SimplePrinter } from "./simple-printer.ts";
 const FORMATS = ["simple", "fields", "json", "protobuf", "table"] as const;
 
 /**
- * undefined for a format that does not exist. Only the usual one is loaded with the program: the others know all
- * messages.
+ * Returns undefined for an unknown format. All printers but the default one are imported lazily, because they load the
+ * codecs of all messages.
  */
 export async function createPrinter(format: string, isHex: boolean): Promise<Printer | undefined> {
   const known = FORMATS.find((name) => name === format);

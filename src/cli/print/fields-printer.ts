@@ -30,7 +30,7 @@ export class FieldsPrinter extends MessagePrinter {
     return new FieldsPrinter(write, this.#isHex);
   }
 
-  /** What has no layout of its own. */
+  /** A message without its own method in this class is not supported in this format. */
   protected override message(): void {
     this.refuse();
   }

@@ -172,7 +172,7 @@ export class JsonPrinter extends MessagePrinter {
     writePieces(this.write, bigJsonPieces(value, "\n"));
   }
 
-  /** An empty slice in Go is null. */
+  /** Go encodes an empty (nil) slice as null. */
   #printList(list: readonly JsonValue[]): void {
     this.#print(list.length === 0 ? null : list);
   }
@@ -184,7 +184,7 @@ function object(fields: Fields): Map<string, JsonValue> {
   return map;
 }
 
-/** clientv3 embeds the header: its fields stand beside the others. */
+/** clientv3's lease structs embed the response header, so its fields appear at the top level. */
 function leaseStruct(
   reply: { readonly header: rpc.ResponseHeader | undefined },
   fields: Fields,
@@ -232,7 +232,11 @@ function hexMember(member: rpc.Member): JsonValue {
   ]);
 }
 
-/** The struct of a message; a Map keeps the order of the fields whatever their names. */
+/**
+ * Converts a message as Go's encoding/json encodes protoc-gen-go structs: fields in declaration order under their proto
+ * names, zero fields omitted, 64-bit integers and enums as numbers, bytes in base64. The result is a Map, which keeps
+ * the field order for any names.
+ */
 export function goStruct<M extends object>(codec: MessageCodec<M>, message: M): Map<string, JsonValue> {
   const out = new Map<string, JsonValue>();
   for (const field of codec.fields) {
@@ -247,7 +251,7 @@ function list(field: FieldInfo, values: readonly unknown[]): JsonValue | undefin
   return values.length === 0 ? undefined : LazyJsonList.of(values, (value) => element(field, value));
 }
 
-/** undefined for a zero value, which Go omits. */
+/** Converts a non-repeated field. Returns undefined for a zero value, which Go omits. */
 function single(field: FieldInfo, value: unknown): JsonValue | undefined {
   switch (field.kind) {
     case "message":

@@ -1,6 +1,7 @@
 /**
- * The base of the formats that treat all messages alike: every method hands its message and codec to one place. The
- * rest (endpoints) is refused unless a format overrides it. Source of behaviour: etcdctl/ctlv3/command/printer.go.
+ * The base class for output formats that treat all messages alike: each method passes its message and codec to
+ * `message`. Endpoint results are not protobuf messages, and are unsupported unless a subclass overrides their methods.
+ * Source of behaviour: etcdctl/ctlv3/command/printer.go.
  */
 
 import * as rpc from "../../proto/generated/rpc.ts";
@@ -20,10 +21,10 @@ export abstract class MessagePrinter implements Printer {
 
   abstract to(write: Write): Printer;
 
-  /** Prints any message, or refuses. */
+  /** Prints any message, or calls `refuse` if the format does not support it. */
   protected abstract message<M extends object>(codec: MessageCodec<M>, message: M): void;
 
-  /** Ends the command: the format does not know this result. */
+  /** Fails the command because the format does not support this result. */
   protected refuse(): never {
     throw new CommandExit(ExitCode.BadFeature, `${this.format} not supported as output format`);
   }

@@ -1,38 +1,41 @@
 /**
- * A program's stdout and stderr, written whole before anything goes on: a pipe whose reader is slow makes the program
- * wait, and nothing is left behind when it ends right after. (`process.stdout` would keep what a full pipe does not
- * take, and lose it with `process.exit`.)
+ * Synchronous writes to stdout and stderr. A slow pipe reader blocks the program, and no output is lost if the program
+ * exits right after a write. `process.stdout` would buffer what a full pipe does not accept, and lose it at
+ * `process.exit`.
  */
 import { writeSync } from "node:fs";
 import { rawBytes } from "../../base/text/raw-text.ts";
 
-/** What a shell shows of a program that SIGPIPE has ended, as it ends Go's. */
+/** The status that a shell reports for a process killed by SIGPIPE, as a Go program is when its stdout is closed. */
 const BROKEN_PIPE_STATUS = 141;
 const UNWRITABLE_STATUS = 1;
 const FULL_PIPE_WAIT_MS = 1;
 const GATHERED_LENGTH = 1 << 16;
 
-/** {@link writeOut}, or what takes its place. */
+/** The type of {@link writeOut} and of its replacements. */
 export type Write = (data: string | Uint8Array) => void;
 
 /**
- * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout
- * any more (`| head`), and when it cannot be written: DIVERGES: etcd's tools say nothing and end with 0, though half of
- * what `get > file` found is lost on a full disk.
+ * Writes to stdout: bytes unchanged, and text as UTF-8 with its raw bytes restored (raw-text.ts). Exits the process if
+ * the reader has closed the pipe (`| head`) or the write fails.
+ * DIVERGES: etcd's tools ignore a failed write and exit with 0, even if a full disk has truncated the output of `get >
+ * file`.
  */
 export function writeOut(data: string | Uint8Array): void {
   const failure = writeAll(1, data);
   if (failure !== undefined) endForUnwritableOut(failure);
 }
 
-/** Ends the process as {@link writeOut} does after this error. */
+/** Exits the process after a failed write to stdout, as {@link writeOut} does. */
 export function endForUnwritableOut(failure: NodeJS.ErrnoException): never {
   if (failure.code === "EPIPE") process.exit(BROKEN_PIPE_STATUS);
   writeError(`Error: cannot write to stdout: ${failure.message}\n`);
   process.exit(UNWRITABLE_STATUS);
 }
 
-/** Writes a text that may be too long for one string: V8's end at 512 MiB. Short pieces leave together. */
+/**
+ * Writes text that may exceed V8's string limit of 512 MiB, given as chunks. Small chunks are combined into one write.
+ */
 export function writePieces(write: Write, pieces: Iterable<string>): void {
   let gathered = "";
   for (const piece of pieces) {
@@ -44,12 +47,12 @@ export function writePieces(write: Write, pieces: Iterable<string>): void {
   write(gathered);
 }
 
-/** Writes to stderr; nobody need read it, and a full disk under it changes nothing. */
+/** Writes to stderr. Errors, such as a closed pipe or a full disk, are ignored. */
 export function writeError(text: string): void {
   writeAll(2, text);
 }
 
-/** The error that kept the rest from being written. */
+/** Writes all of `data`. Returns the error that stopped the write, or undefined. */
 function writeAll(descriptor: number, data: string | Uint8Array): NodeJS.ErrnoException | undefined {
   let bytes = typeof data === "string" ? rawBytes(data) : data;
   while (bytes.length > 0) {
@@ -58,7 +61,7 @@ function writeAll(descriptor: number, data: string | Uint8Array): NodeJS.ErrnoEx
     } catch (error) {
       const failure = error as NodeJS.ErrnoException;
       if (failure.code !== "EAGAIN") return failure;
-      // A pipe that another process made non-blocking is full.
+      // The pipe is full, and another process has made it non-blocking. Wait and retry.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_WAIT_MS);
     }
   }

@@ -1,15 +1,18 @@
-/** How commands show results: one method for each result, one class for each output format. */
+/**
+ * The interface through which commands print results. It has one method per kind of result, and one implementation per
+ * output format.
+ */
 import type * as rpc from "../../proto/generated/rpc.ts";
 import type { Write } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
-/** Methods throw CommandExit where the format does not know the result. */
+/** A method throws CommandExit if the format does not support that result. */
 export interface Printer {
   readonly format: "simple" | "fields" | "json" | "protobuf" | "table";
-  /** The same format, written elsewhere. */
+  /** Returns a printer of the same format that writes to `write`. */
   to(write: Write): Printer;
   del(reply: rpc.DeleteRangeResponse): void;
-  /** `valueOnly` matters to the simple format alone. */
+  /** `valueOnly` affects only the simple format. */
   get(reply: rpc.RangeResponse, valueOnly?: boolean): void;
   put(reply: rpc.PutResponse): void;
   txn(reply: rpc.TxnResponse): void;

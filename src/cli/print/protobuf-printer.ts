@@ -1,6 +1,6 @@
 /**
- * `-w protobuf`: messages as bytes. Lease results are the header alone: clientv3's structs embed it and nothing else of
- * the message.
+ * `-w protobuf`: prints the encoded messages. Lease results print only the response header, as in etcdctl, because
+ * clientv3's lease structs embed the header and no other part of the message.
  */
 
 import * as rpc from "../../proto/generated/rpc.ts";

@@ -1,4 +1,4 @@
-/** What printers print that is no message of the protocol. */
+/** Result types that printers handle besides the protobuf messages. */
 
 import type { Event } from "../../proto/generated/kv.ts";
 import type { HashKVResponse, ResponseHeader, StatusResponse } from "../../proto/generated/rpc.ts";
@@ -6,9 +6,9 @@ import type { HashKVResponse, ResponseHeader, StatusResponse } from "../../proto
 export interface EndpointHealth {
   readonly endpoint: string;
   readonly health: boolean;
-  /** As Go prints a duration; empty when no request was made. */
+  /** The request's duration in Go's format; empty if no request was made. */
   readonly took: string;
-  /** Empty when healthy. */
+  /** The error message; empty if the endpoint is healthy. */
   readonly error: string;
 }
 
@@ -22,7 +22,7 @@ export interface EndpointHashKV {
   readonly hashKV: HashKVResponse;
 }
 
-/** One message of a watch, as clientv3 hands it out. */
+/** One watch response, with the fields of clientv3's WatchResponse. */
 export interface WatchResult {
   readonly header: ResponseHeader;
   readonly events: readonly Event[];

@@ -1,5 +1,5 @@
 /**
- * `-w simple`, the default: what people read. Keys and values go out as the bytes they are.
+ * `-w simple`, the default, human-readable format. Keys and values are written as raw bytes.
  * Source of behaviour: etcdctl/ctlv3/command/printer_simple.go.
  */
 
@@ -242,7 +242,7 @@ export class SimplePrinter implements Printer {
   }
 }
 
-/** %16x. */
+/** Formats an ID like Go's `%16x`. */
 function id16(id: bigint | undefined): string {
   return idHex(id ?? 0n).padStart(16);
 }
@@ -256,7 +256,7 @@ function permissionLine(perm: Permission): string {
   return `\t[${key}, ${isOpen ? "<open ended>" : `${rawText(end)})`}${isPrefix ? ` (prefix ${key})` : ""}\n`;
 }
 
-/** Gathers lines so that a long list leaves in few writes. */
+/** `Lines` buffers output up to this size, so that a long list takes few writes. */
 const FLUSH_BYTES = 1 << 16;
 const NEWLINE = Uint8Array.of(10);
 
@@ -281,7 +281,7 @@ class Lines {
     this.part(NEWLINE);
   }
 
-  /** Of a line that goes on. */
+  /** Appends bytes without ending the line. */
   part(bytes: Uint8Array): void {
     this.#parts.push(bytes);
     this.#bytes += bytes.length;

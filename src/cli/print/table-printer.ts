@@ -1,4 +1,4 @@
-/** `-w table`: members and endpoints in boxes; everything else is refused. */
+/** `-w table`: prints member and endpoint lists as tables. Other results are not supported. */
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import type { Write } from "./output.ts";

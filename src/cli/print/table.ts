@@ -1,9 +1,9 @@
 /**
- * Tables in a box of lines: headers in capitals and centred, cells to the right. Source of behaviour:
- * olekukonko/tablewriter 1.x as etcd's tools set it up.
+ * Renders tables with box-drawing borders. Headers are upper-case and centred, and cells are right-aligned.
+ * Source of behaviour: olekukonko/tablewriter 1.x as etcd's tools configure it.
  */
 
-/** The whole table, ending in a newline. Underscores in headers become blanks. */
+/** Returns the whole table, ending in a newline. Underscores in headers become spaces. */
 export function renderTable(headers: readonly string[], rows: readonly (readonly string[])[]): string {
   const titles = headers.map((header) => header.replaceAll("_", " ").toUpperCase());
   const widths = titles.map((title, i) => Math.max(width(title), ...rows.map((row) => width(row[i]!))));

@@ -53,7 +53,7 @@ export function endpointStatusTable(list: readonly EndpointStatus[]): Table {
     ],
     rows: list.map(({ endpoint, status }) => {
       const member = status.header?.memberId ?? 0n;
-      // A server without a size would make etcdctl divide by zero; all of nothing is in use.
+      // etcd's etcdctl divides by zero if the server reports a size of 0. Count that as 100% in use.
       const usedPercent = status.dbSize === 0 ? 100 : Math.trunc((status.dbSizeInUse * 100) / status.dbSize);
       return [
         endpoint,

@@ -1,13 +1,13 @@
 /**
- * What a program says when something in it broke that nobody caught. Left to itself Node prints the line of source
- * first, and in a bundle that is a hundred kilobytes, while log lines that were not written yet are lost.
+ * Reports uncaught exceptions. Node's default handler first prints the offending source line, which is a hundred
+ * kilobytes long in a bundle, and loses buffered log lines.
  */
 import { writeError } from "./output.ts";
 
 const BROKEN_STATUS = 1;
 
 /**
- * Ends the process with status 1 after `say` was given the first uncaught error; without `say` its stack goes to
+ * On an uncaught exception, calls the given reporter and exits with status 1. The default reporter writes the stack to
  * stderr.
  */
 export function endWhenUncaught(say: (error: unknown) => void = writeStack): void {
@@ -18,7 +18,7 @@ export function endWhenUncaught(say: (error: unknown) => void = writeStack): voi
   });
 }
 
-/** The stack where there is one: it begins with the error's name and message. */
+/** Returns the error's stack, which starts with its name and message, or the error as a string if it has none. */
 export function stackOf(error: unknown): string {
   return error instanceof Error ? (error.stack ?? String(error)) : String(error);
 }

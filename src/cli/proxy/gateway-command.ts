@@ -1,6 +1,7 @@
 /**
- * `etcd gateway start`: its flags, what it refuses, and the gateway it starts. Source of behaviour: etcd
- * server/etcdmain/gateway.go. It runs until the process is ended; refusals go to stdout as there, with exit status 1.
+ * `etcd gateway start`: validates its flags and starts the TCP gateway, which runs until the process is terminated. As
+ * in etcd, validation errors go to stdout, with exit status 1.
+ * Source of behaviour: etcd server/etcdmain/gateway.go.
  */
 
 import { splitHostPort } from "../../base/go/go-address.ts";
@@ -71,7 +72,7 @@ export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
 
 const refusal = (text: string): StartRefusal => new StartRefusal("stdout", text);
 
-/** Resolves once it serves. */
+/** Resolves once the gateway is listening. */
 async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, logger: ServerLogger): Promise<void> {
   logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: [...surroundings.commandLine] });
   const discovery = {
@@ -113,13 +114,15 @@ async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, log
   gateway.monitor();
 }
 
-/** `host:port` of a URL; other text as it is. */
+/** Returns the `host:port` of a URL. Other text is returned unchanged. */
 function withoutScheme(endpoint: string): string {
   const parsed = parseGoUrl(endpoint);
   return parsed.ok && parsed.url.host !== "" ? parsed.url.host : endpoint;
 }
 
-/** As Sscanf reads it: 0 for a name, the number before a letter. */
+/**
+ * Parses a port as Go's Sscanf does: the leading digits count, and a service name or an out-of-range number yields 0.
+ */
 function leadingNumber(text: string): number {
   const value = Number(/^\d+/.exec(text)?.[0] ?? "0");
   return value > 65535 ? 0 : value;
@@ -142,7 +145,9 @@ async function ownAddresses(address: string, { lookupHost }: ProxySurroundings):
   return { addresses: new Set(found), port: parts.port };
 }
 
-/** A gateway that forwards to itself would never end. */
+/**
+ * Rejects an endpoint that resolves to the gateway's own address, which would forward connections in an endless loop.
+ */
 async function checkNoLoop(
   { target, port }: SrvRecord,
   own: OwnAddresses,

@@ -1,6 +1,7 @@
 /**
- * `etcd grpc-proxy start`: from its flags to a running proxy, with etcd's log lines and refusals on the way
- * (server/etcdmain/grpc_proxy.go). Refusals end with exit status 1.
+ * `etcd grpc-proxy start`: validates its flags and starts the proxy, with etcd's log lines and error messages. Errors
+ * exit with status 1.
+ * Source of behaviour: etcd server/etcdmain/grpc_proxy.go.
  */
 
 import { once } from "node:events";
@@ -62,7 +63,7 @@ async function startGrpcProxy(flags: FlagSet, surroundings: ProxySurroundings): 
   return startOrExit(serve(flags, surroundings, logger), logger, surroundings);
 }
 
-/** Resolves once it serves. */
+/** Resolves once the proxy is serving. */
 async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: ServerLogger): Promise<void> {
   const logger = root.with({ caller: "etcdmain/grpc_proxy.go" });
   const secondOpinions = new SecondOpinionPolicy(flags.bool(SECOND_OPINION.name), logger);
@@ -195,7 +196,7 @@ async function metricsOptions(
   return { listen, tls, text: parsed.url.text };
 }
 
-/** Opens and closes the address: one that is taken is told before anything else is. */
+/** Binds the address and releases it again, so that an address in use is reported before later errors. */
 async function probe(address: string): Promise<ListenAddress> {
   const parts = splitHostPort(address);
   if (!parts.ok) throw refusal(`listen tcp: ${parts.reason}\n`);
@@ -215,7 +216,7 @@ async function probe(address: string): Promise<ListenAddress> {
   return listen;
 }
 
-/** Another error in the place of the one that `make` throws. */
+/** Calls `make`. If it throws, throws the error that `errorFor` builds from its message. */
 function orThrow<T>(make: () => T, errorFor: (reason: string) => Error): T {
   try {
     return make();
@@ -224,7 +225,7 @@ function orThrow<T>(make: () => T, errorFor: (reason: string) => Error): T {
   }
 }
 
-/** The time as Go's log package writes it. */
+/** Formats a time as Go's log package does. */
 function goLogTime(wallMs: number): string {
   const at = new Date(wallMs);
   const two = (value: number): string => String(value).padStart(2, "0");
@@ -232,7 +233,10 @@ function goLogTime(wallMs: number): string {
   return `${date} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
-/** The reason, or undefined when the flags can be used. */
+/**
+ * Validates the flags before anything is opened (checkArgs in etcd's grpc_proxy.go). Returns an error message, or
+ * undefined if they are valid.
+ */
 function grpcProxyRefusal(flags: FlagSet): string | undefined {
   const prefix = flags.text("resolver-prefix");
   const ttl = flags.number("resolver-ttl");

@@ -1,6 +1,6 @@
 /**
- * TLS of the gRPC proxy: towards its clients (--cert-file, --key-file, --trusted-ca-file, --auto-tls), and towards the
- * cluster (--cert, --key, --cacert). Refusals carry etcd's texts (client/pkg/transport).
+ * TLS settings of the gRPC proxy: towards its clients (--cert-file, --key-file, --trusted-ca-file, --auto-tls), and
+ * towards the cluster (--cert, --key, --cacert). Errors use etcd's messages (client/pkg/transport).
  */
 
 import { X509Certificate } from "node:crypto";
@@ -22,11 +22,14 @@ import type { FlagSet } from "../cobra/flag-set.ts";
 
 export interface OwnTls {
   readonly settings: TlsSettings;
-  /** For the log. */
+  /** A description of the TLS settings, for the log. */
   readonly text: string;
 }
 
-/** Undefined without TLS for clients. Makes the certificate of --auto-tls. Throws TlsSettingsError or TlsFileError. */
+/**
+ * Returns the TLS settings for the proxy's clients, or undefined if TLS is off. Generates the certificate for
+ * --auto-tls. Throws TlsSettingsError or TlsFileError.
+ */
 export function ownTlsSettings(flags: FlagSet, outside: TlsOutside): OwnTls | undefined {
   let files = tlsFiles({
     certFile: flags.text("cert-file"),
@@ -59,7 +62,10 @@ export function ownTlsSettings(flags: FlagSet, outside: TlsOutside): OwnTls | un
   return { settings, text: tlsText(files) };
 }
 
-/** Throws TlsSettingsError or TlsFileError. `checksAddress`: clients must connect from where their certificate says. */
+/**
+ * Creates the TLS configuration of a listener. With `checksAddress`, a client must connect from an address that its
+ * certificate names. Throws TlsSettingsError or TlsFileError.
+ */
 export function ownListenerTls(
   { settings }: OwnTls,
   address: string,
@@ -73,20 +79,20 @@ export function ownListenerTls(
   return listenerTls(settings, outside, checksAddress)!;
 }
 
-/** For the proxy as a client of its own address. */
+/** The TLS options with which the proxy dials its own address. */
 export function ownDialTls({ settings }: OwnTls, outside: TlsOutside): ConnectionOptions {
   return followed(dialTls(settings, outside));
 }
 
 export interface ClusterTls {
   readonly options: ConnectionOptions;
-  /** For the log; undefined when no flag asked for TLS. */
+  /** A description of the TLS settings, for the log; undefined if no flag enabled TLS. */
   readonly text: string | undefined;
 }
 
 /**
- * Undefined unless a flag asks for TLS or, as in etcd, the first endpoint does. Throws TlsSettingsError or
- * TlsFileError.
+ * Returns the TLS options for dialing the cluster. Undefined unless a flag enables TLS or, as in etcd, the first
+ * endpoint's scheme does. Throws TlsSettingsError or TlsFileError.
  */
 export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside: TlsOutside): ClusterTls | undefined {
   const certFile = flags.text("cert");
@@ -104,8 +110,8 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
 }
 
 /**
- * For an address whose scheme asks for TLS when nothing else does: the machine's authorities, which are read when they
- * are first needed.
+ * The TLS options for an endpoint whose scheme requires TLS when no flag configures it. They trust the system's CAs,
+ * which are loaded on first use.
  */
 export function schemeTls(outside: TlsOutside): () => ConnectionOptions {
   return dialTls(clusterSettings(NO_TLS, false), outside);
@@ -123,7 +129,7 @@ function clusterSettings(files: TlsConfig, skipsVerification: boolean): TlsSetti
   };
 }
 
-/** The cluster would take the name for a user, and every client of the proxy for that one. */
+/** etcd would treat the certificate's common name as a user, so every client of the proxy would act as that user. */
 function requireNoCommonName(certFile: string): void {
   const name = commonName(new X509Certificate(readPemFile(certFile)).raw);
   if (name !== "") throw new TlsSettingsError(`cert has non empty Common Name (${name}): ${certFile}`);
@@ -133,7 +139,7 @@ function requireReadable(paths: readonly string[]): void {
   for (const path of paths) if (path !== "") readTlsFile(path);
 }
 
-/** Options whose certificates are those of the moment at which they are used. */
+/** Returns TLS options whose `secureContext` is looked up at each use, so that reloaded certificates take effect. */
 function followed(current: () => ConnectionOptions): ConnectionOptions {
   const { secureContext: _now, ...rest } = current();
   return Object.defineProperty(rest, "secureContext", { enumerable: true, get: () => current().secureContext });

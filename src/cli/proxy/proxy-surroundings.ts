@@ -1,4 +1,4 @@
-/** What the sub-commands `gateway` and `grpc-proxy` take from the process; tests give their own. */
+/** The process dependencies of `gateway` and `grpc-proxy`: clock, logger, output and DNS. Tests supply their own. */
 
 import type { ResolveSrv } from "../../client/connection/srv-clients.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -16,12 +16,12 @@ export interface ProxySurroundings {
   readonly openLogger: (level: LogLevel) => ServerLogger;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;
-  /** Every address of a host; rejects when there is none. */
+  /** Resolves to all addresses of a host. Rejects if it has none. */
   readonly lookupHost: (host: string) => Promise<readonly string[]>;
   readonly resolveSrv: ResolveSrv;
 }
 
-/** The resolver of the machine. */
+/** DNS lookups through the machine's resolver. */
 export const MACHINE_NAMES: Pick<ProxySurroundings, "lookupHost" | "resolveSrv"> = {
   lookupHost: async (host) => {
     if (host === "") throw new Error("no such host");
@@ -30,7 +30,7 @@ export const MACHINE_NAMES: Pick<ProxySurroundings, "lookupHost" | "resolveSrv">
   resolveSrv: srvRecords,
 };
 
-/** Whoever started the proxy may wait for this. */
+/** Notifies systemd that the proxy is ready. */
 export function announceReady(logger: ServerLogger): void {
   notifySystemd(process.env, logger.with({ caller: "etcdmain/main.go" }));
 }

@@ -1,6 +1,5 @@
 /**
- * The sub-commands of the program etcd that are no server: `etcd gateway` and `etcd grpc-proxy`. Loaded only when one
- * of them is asked for.
+ * Runs the `etcd` subcommands `gateway` and `grpc-proxy`. This module is loaded only for those two.
  * Source of behaviour: etcd server/etcdmain/main.go.
  */
 import type { ProgramSpec } from "../cobra/command.ts";
@@ -9,7 +8,10 @@ import { gatewayCommand } from "./gateway-command.ts";
 import { grpcProxyCommand } from "./grpc-proxy-command.ts";
 import type { ProxySurroundings } from "./proxy-surroundings.ts";
 
-/** Resolves to the exit status; 0 also once something was started, which keeps the process alive. */
+/**
+ * Resolves to the exit status. The status is also 0 once a proxy has started; its listener then keeps the process
+ * alive.
+ */
 export function runProxy(args: readonly string[], surroundings: ProxySurroundings): Promise<number> {
   const { stdout, stderr } = surroundings;
   return runProgram(proxyProgram(surroundings), args, { stdout, stderr });

@@ -1,10 +1,13 @@
-/** How the start of a proxy ends that cannot go on: its reason behind what the log has to say, and status 1. */
+/** Handles a failed start of a proxy: flushes the log, prints the error and exits with status 1. */
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import type { ProxySurroundings } from "./proxy-surroundings.ts";
 
-/** The message is written as it is: some of etcd's have no end of line. */
+/**
+ * A startup error whose message is written verbatim to `output`. No newline is added, because some of etcd's messages
+ * have none.
+ */
 export class StartRefusal extends Error {
   override readonly name = "StartRefusal";
   readonly output: "stdout" | "stderr";
@@ -15,7 +18,10 @@ export class StartRefusal extends Error {
   }
 }
 
-/** Any other error is a line of stderr. Rejects with {@link CommandExit} only. */
+/**
+ * Awaits `start`. Prints a {@link StartRefusal} verbatim, and any other error as a line on stderr. Rejects only with
+ * {@link CommandExit}.
+ */
 export async function startOrExit(
   start: Promise<void>,
   logger: ServerLogger,

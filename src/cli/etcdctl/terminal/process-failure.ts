@@ -1,10 +1,10 @@
-/** Runs a program, and says why it did not end well in the words of Go's os/exec. */
+/** Runs a child process, and describes its failure with the messages of Go's os/exec. */
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go/go-quote.ts";
 import { fileErrorText } from "../../../io/node/file-error.ts";
 import { endProcessTree, type Marks } from "./process-tree.ts";
 
-/** Of signals that end programs, and stand in Go's messages. */
+/** Go's names for the signals that terminate a process. */
 const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
   SIGHUP: "hangup",
   SIGINT: "interrupt",
@@ -30,8 +30,8 @@ export interface ProcessEnd {
 }
 
 /**
- * Resolves when the program has ended. It writes where we write, and has nothing to read. `stop` ends it and its
- * descendants.
+ * Runs a program and resolves when it has exited. It inherits stdout and stderr, and has no stdin. When `stop.when`
+ * resolves, the program and its descendants are terminated.
  */
 export async function runToEnd(
   command: readonly string[],
@@ -51,13 +51,16 @@ export async function runToEnd(
       child.once("close", (status, signal) => resolve({ status, signal }));
     }).finally(() => ending);
   } catch (error) {
-    // Node tells of some failures to start by an event and throws others: "" (a variable that was not set), ENOTDIR,
-    // E2BIG.
+    // Node reports some spawn failures with an `error` event and throws others, such as an empty program name (an unset
+    // shell variable), ENOTDIR and E2BIG.
     return { error: error as Error, status: null, signal: null };
   }
 }
 
-/** Of a program that could not be started, was ended by a signal, or ended with a code other than 0. */
+/**
+ * Returns the error message for a program that could not be started, was killed by a signal, or exited with a non-zero
+ * code.
+ */
 export function processFailure(program: string, { error, status, signal }: ProcessEnd): string {
   if (error !== undefined) {
     if (program === "") return "exec: no command";

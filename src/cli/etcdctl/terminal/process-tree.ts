@@ -1,6 +1,7 @@
 /**
- * Ends a program with its descendants: a shell that gets SIGTERM leaves its running command behind. A process group
- * would be simpler, but Node makes one only with a new session, in which the program has no terminal and no Ctrl-C.
+ * Terminates a program together with its descendants, because a shell that gets SIGTERM leaves its running command
+ * alive. A process group would be simpler, but Node creates one only with a new session, in which the program has no
+ * terminal and gets no Ctrl-C.
  */
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,12 +10,15 @@ import { setTimeout as delay } from "node:timers/promises";
 const GRACE_MS = 2000;
 const POLL_MS = 50;
 
-/** Environment variables, at least one, whose values only the program was given. Its descendants inherit them. */
+/**
+ * One or more environment variables whose values are unique to the program. They identify its descendants, which
+ * inherit them.
+ */
 export type Marks = Readonly<Record<string, string>>;
 
 /**
- * Sends SIGTERM, and SIGKILL to those that are left after two seconds. A descendant whose parent has exited is found
- * only on Linux, by its `marks`.
+ * Sends SIGTERM to the process tree, and SIGKILL to the processes that remain after two seconds. A descendant whose
+ * parent has exited is found only on Linux, by its `marks`.
  */
 export async function endProcessTree(rootPid: number, marks: Marks): Promise<void> {
   let tree = withDescendants([rootPid], marks);
@@ -23,7 +27,7 @@ export async function endProcessTree(rootPid: number, marks: Marks): Promise<voi
     await delay(POLL_MS);
     tree = withDescendants(tree, marks);
   }
-  // Repeated, because a process may fork between the search and the signal.
+  // Repeat, because a process may fork between the search and the signal.
   for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {
     const killed = tree.filter((pid) => send(pid, "SIGKILL"));
     if (killed.length === 0) return;
@@ -32,7 +36,7 @@ export async function endProcessTree(rootPid: number, marks: Marks): Promise<voi
   }
 }
 
-/** Those of `pids` that still run, the processes with `marks`, and the descendants of both. */
+/** Returns the `pids` that still run, the processes whose environment has `marks`, and the descendants of both. */
 function withDescendants(pids: readonly number[], marks: Marks): number[] {
   const parents = runningProcesses();
   const tree = new Set(pids.filter((pid) => (parents.size > 0 ? parents.has(pid) : send(pid, 0))));
@@ -43,11 +47,11 @@ function withDescendants(pids: readonly number[], marks: Marks): number[] {
 
 function hasMarks(pid: number, marks: Marks): boolean {
   const variables = orElse(() => readFileSync(`/proc/${pid}/environ`, "utf8"), "").split("\0");
-  // Through UTF-8, as `spawn` has passed them: a lock's name may hold other bytes.
+  // Round-trip the value through UTF-8, as `spawn` did: a lock's name may contain bytes that are not UTF-8.
   return Object.entries(marks).every(([name, value]) => variables.includes(Buffer.from(`${name}=${value}`).toString()));
 }
 
-/** The parent of each process, zombies excepted. Empty where the system does not tell. */
+/** Maps the ID of each process, except zombies, to its parent's ID. Empty if processes cannot be listed. */
 function runningProcesses(): Map<number, number> {
   const rows = process.platform === "linux" ? procRows() : psRows();
   return new Map(
@@ -58,10 +62,10 @@ function runningProcesses(): Map<number, number> {
   );
 }
 
-/** "PID STATE PARENT …". Small images have no `ps`. */
+/** Returns one row "PID STATE PARENT …" per process. Reads /proc, because small container images have no `ps`. */
 function procRows(): string[] {
   const pids = orElse(() => readdirSync("/proc"), []).filter((name) => /^\d+$/.test(name));
-  // The program's name, in parentheses, may hold any character.
+  // Remove the program name, which is in parentheses and may contain any character.
   return pids.map((pid) => orElse(() => readFileSync(`/proc/${pid}/stat`, "latin1"), "").replace(/\(.*\)/s, ""));
 }
 
@@ -69,7 +73,7 @@ function psRows(): string[] {
   return spawnSync("ps", ["-A", "-o", "pid=,state=,ppid="], { encoding: "utf8" }).stdout?.split("\n") ?? [];
 }
 
-/** False if the process has exited, or is not ours to end. */
+/** Sends a signal. Returns false if the process has exited or may not be signalled by this user. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   return orElse<boolean>(() => process.kill(pid, signal), false);
 }

@@ -1,4 +1,4 @@
-/** A line on a terminal's stderr that tells how far long work has come; nothing where stderr is no terminal. */
+/** A progress line on stderr for long operations. Nothing is printed if stderr is not a terminal. */
 import { isatty } from "node:tty";
 import type { Clock } from "../../../io/clock.ts";
 import { writeError } from "../../print/output.ts";
@@ -18,7 +18,7 @@ export class Progress {
     this.#width = 0;
   }
 
-  /** Replaces the line, at most a few times a second. */
+  /** Replaces the progress line, at most five times a second. */
   show(text: string): void {
     if (!this.#isShown || this.#clock.now() < this.#nextMs) return;
     this.#nextMs = this.#clock.now() + PERIOD_MS;
@@ -26,7 +26,7 @@ export class Progress {
     this.#width = text.length;
   }
 
-  /** Removes the line. */
+  /** Erases the progress line. */
   end(): void {
     if (this.#width > 0) writeError(`\r${" ".repeat(this.#width)}\r`);
     this.#width = 0;

@@ -1,4 +1,4 @@
-/** Reading the program's standard input: whole, by lines, and passwords without echo. */
+/** Reads standard input: all at once, line by line, or as a password without echo. */
 
 import { readSync } from "node:fs";
 import { markedEncoding } from "../../../base/text/byte-order-mark.ts";
@@ -6,7 +6,7 @@ import { rawText } from "../../../base/text/raw-text.ts";
 import { type Passwords, possiblePasswords, trimmedLine } from "../../../base/text/saved-password.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 
-/** Blocks until some bytes of stdin are there; 0 at its end. */
+/** Blocks until stdin has data. Returns the number of bytes read, or 0 at end of input. */
 function readSome(into: Uint8Array): number {
   for (;;) {
     try {
@@ -15,13 +15,13 @@ function readSome(into: Uint8Array): number {
       const { code } = error as NodeJS.ErrnoException;
       if (code === "EOF") return 0;
       if (code !== "EAGAIN") throw error;
-      // A stdin that another process made non-blocking: wait a little and ask again.
+      // Another process has made stdin non-blocking. Wait 10 ms and retry.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
     }
   }
 }
 
-/** All bytes until the end of stdin. */
+/** Reads stdin to its end. */
 export function readAllStdin(): Uint8Array {
   const chunks: Uint8Array[] = [];
   for (;;) {
@@ -33,7 +33,8 @@ export function readAllStdin(): Uint8Array {
 }
 
 /**
- * What a read takes at most: as Go's bufio, since a command that reads stdin after these lines sees only what is left.
+ * The size of one read, as in Go's bufio. It must match, because a later read of stdin (a `put` without a value in
+ * `txn`) sees only the bytes that were not buffered.
  */
 const BUFFER_BYTES = 4096;
 
@@ -68,8 +69,8 @@ export class StdinLines {
 }
 
 /**
- * The lines of stdin as they come, without their newlines, while the program goes on with other work. What no newline
- * ends is none.
+ * Yields the lines of stdin without their newlines, as they arrive and without blocking the event loop. A last line
+ * without a newline is dropped.
  */
 export async function* arrivingLines(): AsyncGenerator<string> {
   let begun: Uint8Array[] = [];
@@ -84,13 +85,16 @@ export async function* arrivingLines(): AsyncGenerator<string> {
   }
 }
 
-/** A line as text. UTF-16 has a second decoding, as UTF-8, which etcd's etcdctl uses. */
+/**
+ * The possible decodings of one line. UTF-16 input has two: the correct one, then the UTF-8 reading that etcd's etcdctl
+ * uses.
+ */
 export type LineDecodings = readonly [string, ...string[]];
 
-/** Known from the first line that has two bytes. */
+/** The encoding of piped stdin, detected from the byte order mark of the first line that has two bytes. */
 let pipedEncoding: ReturnType<typeof markedEncoding> | undefined;
 
-/** One line up to a newline or the end of stdin, and no byte more. The byte order mark of UTF-8 stays. */
+/** Reads one line, byte by byte so that nothing after the newline is consumed. A UTF-8 byte order mark is kept. */
 export function readPipedLine(): LineDecodings {
   const bytes: number[] = [];
   const byte = new Uint8Array(1);
@@ -113,11 +117,13 @@ export function readPipedLine(): LineDecodings {
 
 const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as const;
 
-/** One line of a terminal. Unlike the other reads here it lets signals through while it waits. */
+/**
+ * Reads one line from a terminal. Unlike the blocking reads in this file, it lets signal handlers run while it waits.
+ */
 async function readTerminalLine(): Promise<string> {
   const { ReadStream } = process.getBuiltinModule("node:tty");
   const pieces: Buffer[] = [];
-  // Leaving the loop ends the stream, not the terminal.
+  // Leaving the loop destroys the stream, but the terminal stays open.
   for await (const piece of new ReadStream(0) as AsyncIterable<Buffer>) {
     pieces.push(piece);
     if (piece.includes(10)) break;
@@ -129,17 +135,14 @@ const ENDING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
 let writePrompt: (text: string) => void = writeOut;
 
-/** For a command whose stdout carries binary data. */
+/** Sends password prompts to stderr, for a command that writes binary data to stdout. */
 export function promptOnStderr(): void {
   writePrompt = writeError;
 }
 
-/**
- * Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the
- * echo on again.
- */
+/** Turns the terminal's echo off, shows the prompt and reads one line. On a signal, restores the echo and exits. */
 export async function askPassword(prompt: string): Promise<Passwords> {
-  // Loaded where they are needed, as few calls ask for a password.
+  // Loaded lazily, because few commands prompt for a password.
   const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { isatty } = process.getBuiltinModule("node:tty");
   const setTerminal = (setting: string): void => {

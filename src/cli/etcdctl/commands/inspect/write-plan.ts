@@ -1,4 +1,4 @@
-/** How `revert` and `import` print their plans and results. */
+/** Prints the plans and results of `revert` and `import`. */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { WriteResult } from "../../../../inspect/guarded-writes.ts";
@@ -18,7 +18,7 @@ const COUNT_LABELS = {
 } as const;
 
 export interface PlanSummary {
-  /** Of the values, if they come from a source. */
+  /** The source revision that the values come from. Absent if they come from an import file. */
   readonly revision?: number;
   readonly clusterRevision: number;
   readonly counts: Partial<Record<keyof typeof COUNT_LABELS, number>>;
@@ -60,7 +60,7 @@ export class PlanPrinter {
     for (const warning of warnings) this.#inspection.warn(warning);
   }
 
-  /** Writes the plan with `--yes`, and otherwise names the next step. */
+  /** With `--yes`, writes the plan to the cluster. Otherwise prints how to do that. */
   async conclude({ counts, clusterRevision }: PlanSummary, write: () => Promise<WriteResult>): Promise<void> {
     if (this.#flags.bool("yes")) {
       const result = await write();

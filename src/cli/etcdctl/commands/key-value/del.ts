@@ -1,4 +1,7 @@
-/** `etcdctl del`. A range that was not asked for by --range waits two seconds for a change of mind. */
+/**
+ * `etcdctl del`. Deleting a range without --range first prints a warning and waits two seconds, so that the user can
+ * cancel.
+ */
 import { goQuote } from "../../../../base/go/go-quote.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { KVDeleteRangeMethod } from "../../../../proto/generated/rpc.ts";
@@ -17,7 +20,7 @@ export async function runDel(invocation: Invocation): Promise<void> {
   });
 }
 
-/** Names the range and waits. */
+/** Prints which range will be deleted, and waits two seconds. */
 export async function warnOfRange(args: readonly string[]): Promise<void> {
   writeError(
     `Warning: Keys between ${goQuote(args[0]!)} and ${goQuote(args[1]!)} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,

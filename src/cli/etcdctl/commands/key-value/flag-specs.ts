@@ -1,4 +1,4 @@
-/** Flags of the key-value commands, and those of `watch`, whose lines in interactive mode have the same. */
+/** Constructors for flag specs, and the flags of `watch`, which the input lines of interactive mode accept too. */
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
 
 export function bool(name: string, usage: string): FlagSpec {

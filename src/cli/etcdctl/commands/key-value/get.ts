@@ -36,7 +36,10 @@ export function printRange(printer: Printer, flags: FlagSet, reply: RangeRespons
   printer.get(reply, valueOnly);
 }
 
-/** The parts of a RangeStream put together: keys of all, header, count and more of those that carry them. */
+/**
+ * Calls RangeStream and merges its chunks into one RangeResponse. The keys are concatenated; `header`, `count` and
+ * `more` come from the chunks that carry them.
+ */
 function rangeByStream({ connection, deadline }: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
   return new Promise((resolve, reject) => {
     const whole = RangeResponse.create();

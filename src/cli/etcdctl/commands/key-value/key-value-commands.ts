@@ -1,6 +1,6 @@
 /**
- * The key-value commands as data. Source of behaviour: etcdctl/ctlv3/command (get, put, del, txn, compaction, watch,
- * lease).
+ * Command specs of the key-value commands. Source of behaviour: etcdctl/ctlv3/command (get, put, del, txn, compaction,
+ * watch, lease).
  */
 import type { CommandSpec } from "../../../cobra/command.ts";
 import { bool, WATCH_FLAGS } from "./flag-specs.ts";

@@ -48,7 +48,7 @@ export async function runLeaseTimeToLive(invocation: Invocation): Promise<void> 
   if (invocation.args.length !== 1) throw badArgs("lease timetolive command needs lease ID as argument");
   const keys = invocation.flags.bool("keys");
   await withoutDeadline(invocation, async ({ connection, printer }) => {
-    // The ID is looked at after the connection is made.
+    // As in etcdctl, the lease ID is parsed only after connecting.
     const id = leaseId(invocation);
     printer.leaseTimeToLive(await connection.call(LeaseService.leaseTimeToLive, { id, keys }, undefined), keys);
   });
@@ -84,12 +84,15 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
   });
 }
 
-/** For commands that wait as long as it takes: what ends them counts as a bad connection. */
+/** Runs a command that has no deadline. Any failure exits with the "bad connection" code. */
 function withoutDeadline(invocation: Invocation, work: (session: Session) => Promise<void>): Promise<void> {
   return withSession(invocation, work, (error) => failed(error, ExitCode.BadConnection));
 }
 
-/** Asks again while the connection breaks or there is no leader: a lease that is not renewed for that would end. */
+/**
+ * Renews the lease once. Retries after a broken connection or a missing leader, because giving up would let the lease
+ * expire.
+ */
 async function keepAliveOnce(connection: Connection, id: bigint): Promise<LeaseKeepAliveResponse> {
   for (;;) {
     try {

@@ -1,4 +1,4 @@
-/** get, put and del as data: commands of their own, and the requests of a transaction. */
+/** Command specs of `get`, `put` and `del`. `txn` also uses them to parse its requests. */
 import type { CommandSpec } from "../../../cobra/command.ts";
 import { bool, int64 } from "./flag-specs.ts";
 

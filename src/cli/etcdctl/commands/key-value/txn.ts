@@ -1,5 +1,6 @@
 /**
- * `etcdctl txn`: comparisons, then requests for success, then for failure, each block ended by an empty line of stdin.
+ * `etcdctl txn`. Reads three blocks from stdin, each terminated by an empty line: the comparisons, the requests for
+ * success and the requests for failure.
  * Source of behaviour: etcdctl/ctlv3/command/txn_command.go.
  */
 
@@ -53,7 +54,10 @@ const EOF_HINT =
   "the input ended early, and nothing was sent. txn reads comparisons, an empty line, the requests for success, " +
   "an empty line, and the requests for failure. Lines end in LF or CRLF, not in CR alone.";
 
-/** After `linesMin` lines the end of a file or pipe closes the block too. On a terminal, Ctrl-D cancels. */
+/**
+ * Yields the lines up to the next empty line. After `linesMin` lines, the end of a file or pipe also closes the block.
+ * On a terminal, Ctrl-D cancels the transaction.
+ */
 function* block(lines: StdinLines, linesMin: number): Generator<string> {
   for (let count = 0; ; count++) {
     const line = lines.next();
@@ -72,7 +76,7 @@ function readComparisons(lines: StdinLines): Init<Compare>[] {
   return comparisons;
 }
 
-/** Refusals come line by line, before the rest is read. */
+/** Reads one block of requests. An invalid line fails at once, before the next line is read. */
 async function readOperations(lines: StdinLines, linesMin: number): Promise<Init<RequestOp>[]> {
   const operations: Init<RequestOp>[] = [];
   for (const line of block(lines, linesMin)) operations.push(await parseOperation(line));
@@ -84,7 +88,7 @@ function lineCommand(spec: CommandSpec): CommandSpec {
   return rest;
 }
 
-/** `put`, `get` or `del` with their flags, as on the command line. */
+/** Parses one request line: `put`, `get` or `del`, with the same flags as on the command line. */
 async function parseOperation(line: string): Promise<Init<RequestOp>> {
   const words = splitArguments(line);
   if (words === undefined) throw invalid("invalid syntax");
@@ -125,7 +129,10 @@ const RESULTS: Readonly<Record<string, CompareResult>> = {
   "<": CompareResult.LESS,
 };
 
-/** `mod("key") > "0"`; targets are ver, c, m, val (or in full) and lease. Exported for tests. */
+/**
+ * Parses a comparison such as `mod("key") > "0"`. The targets are `version` (`ver`), `create` (`c`), `mod` (`m`),
+ * `value` (`val`) and `lease`. Exported for tests.
+ */
 export function parseCompare(line: string): Init<Compare> {
   const paren = line.indexOf("(");
   if (paren < 0) throw invalid(`malformed comparison: ${line}`);
@@ -158,7 +165,8 @@ export function parseCompare(line: string): Init<Compare> {
       case "value":
         return { ...base, target: CompareTarget.VALUE, value: rawBytes(value) };
       case "lease":
-        // etcdctl crashes here; lease IDs are hexadecimal everywhere else in it.
+        // etcd's etcdctl crashes on a lease comparison. The ID is parsed as hexadecimal, like lease IDs in all other
+        // commands.
         return { ...base, target: CompareTarget.LEASE, lease: number(16) };
       default:
         throw invalid(`malformed comparison: ${line} (unknown target ${target})`);
@@ -176,7 +184,7 @@ interface Scanned {
 
 const QUOTED = /^(?:"(?:[^"\\]|\\.)*"|`[^`]*`)/;
 
-/** As fmt.Sscanf reads `%q) %s %q`, as far as it gets. */
+/** Parses `%q) %s %q` as Go's fmt.Sscanf does. Fields after the first mismatch are undefined. */
 function scanComparison(text: string): Scanned {
   const keyMatch = QUOTED.exec(text.trimStart());
   const key = keyMatch === null ? undefined : unquote(keyMatch[0]);

@@ -1,6 +1,6 @@
 /**
- * What to watch and what to run, out of arguments, the environment and `--`. Keeps etcdctl's rules to the letter, odd
- * ones included.
+ * Determines the keys to watch and the command to run per event, from the arguments, the environment and the `--`
+ * separator. Follows etcdctl's rules exactly, including their quirks.
  * Source of behaviour: etcdctl/ctlv3/command/watch_command.go (parseWatchArgs).
  */
 import { Flag, FlagSet } from "../../../cobra/flag-set.ts";
@@ -14,9 +14,9 @@ const NOT_WATCH = "args[0] must be 'watch' for interactive calls";
 export interface WatchInput {
   /** The whole command line, program first. */
   readonly processArgs: readonly string[];
-  /** Arguments behind the flags; in interactive mode the words of a line. */
+  /** The positional arguments. In interactive mode, all words of one input line. */
   readonly args: readonly string[];
-  /** ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END, or "". */
+  /** The values of ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END; "" if unset. */
   readonly envKey: string;
   readonly envRangeEnd: string;
   readonly interactive: boolean;
@@ -26,9 +26,9 @@ export type WatchArguments =
   | {
       readonly ok: true;
       readonly keys: readonly string[];
-      /** The program to run for each event; empty for none. */
+      /** The program to run for each event, with its arguments. Empty if there is none. */
       readonly command: readonly string[];
-      /** Flags of an interactive line. */
+      /** The flags of an input line in interactive mode; otherwise undefined. */
       readonly flags: FlagSet | undefined;
     }
   | { readonly ok: false; readonly reason: string };
@@ -53,7 +53,7 @@ function commandArguments({ processArgs, args, envKey, envRangeEnd }: WatchInput
   return assemble(args, raw, { envKey, envRangeEnd }, undefined);
 }
 
-/** True when keys stand before the separator although the environment names one. */
+/** True if a key argument precedes the `--` separator, which conflicts with a key from the environment. */
 function reachesSeparator(args: readonly string[], raw: readonly string[], separator: number): boolean {
   let rawAt = raw.length - 1;
   for (let at = args.length - 1; at >= 0; at--) {
@@ -88,7 +88,7 @@ function assemble(
   const separator = withSeparator.indexOf("--");
   if (separator < 0) return { ok: true, keys, command: [], flags };
   const command = withSeparator.slice(separator + 1);
-  // The words behind the separator stand among the arguments too: they are cut off from the last that equals the first
-  // of them.
+  // The command's words after `--` are also in the positional arguments. Cut them off at the last argument that equals
+  // the command's name.
   return { ok: true, keys: keys.slice(0, Math.max(0, keys.lastIndexOf(command[0]!))), command, flags };
 }

@@ -1,6 +1,6 @@
 /**
- * `etcdctl watch`, once or interactive, with a program run for every event. Source of behaviour:
- * etcdctl/ctlv3/command/watch_command.go.
+ * `etcdctl watch`: one watch, or several in interactive mode. It can run a program for every event.
+ * Source of behaviour: etcdctl/ctlv3/command/watch_command.go.
  */
 import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
 import { settlement } from "../../../../base/settlement.ts";
@@ -25,7 +25,7 @@ import { type WatchArguments, watchArguments } from "./watch-arguments.ts";
 
 type WatchPrinter = Pick<Printer, "watch">;
 
-/** `ownPrinter` replaces the printer of `--write-out`. */
+/** If `ownPrinter` is given, it replaces the printer that `--write-out` selects. */
 export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter): Promise<void> {
   const envKey = environmentVariable("ETCDCTL_WATCH_KEY") ?? "";
   const envRangeEnd = environmentVariable("ETCDCTL_WATCH_RANGE_END") ?? "";
@@ -88,14 +88,17 @@ async function runInteractive(
   );
 }
 
-/** Ends the program as the refusal says: nobody waits for a single watch of many. */
+/**
+ * Exits the process if a watch failed with a CommandExit. In interactive mode no caller awaits an individual watch, so
+ * the error cannot be thrown.
+ */
 function endBy(error: Error | undefined): void {
   if (!(error instanceof CommandExit)) return;
   if (error.reason !== undefined) writeError(`Error: ${error.reason}\n`);
   process.exit(error.code);
 }
 
-/** A refusal as text. */
+/** Builds the watch request. Returns an error message instead if the arguments are invalid. */
 function watchRequest(flags: FlagSet, keys: readonly string[]): Init<WatchCreateRequest> | string {
   if (keys.length < 1) return "bad number of arguments";
   const isPrefix = flags.bool("prefix");
@@ -109,13 +112,13 @@ function watchRequest(flags: FlagSet, keys: readonly string[]): Init<WatchCreate
   };
 }
 
-/** Prints what comes; the end is told before the watch's last result, as etcdctl does. */
+/** Prints the results of one watch. As in etcdctl, "watch was canceled" is printed before the final result. */
 class PrintingListener {
   readonly #printer: WatchPrinter;
   readonly #command: readonly string[];
   readonly #onOver: (error: Error | undefined) => void;
   #last: WatchResult | undefined;
-  /** Settles when the program has run for all that came so far. */
+  /** Settles when the per-event program has run for all events received so far. */
   #runs: Promise<void>;
 
   constructor(printer: WatchPrinter, command: readonly string[], onOver: (error: Error | undefined) => void) {
@@ -134,7 +137,7 @@ class PrintingListener {
     this.#inTurn(() => this.#end(reason));
   }
 
-  /** What comes while the program runs waits for it; other watches go on. */
+  /** Queues work behind this watch's running per-event program, if any. Other watches are not delayed. */
   #inTurn(work: () => void | Promise<void>): void {
     if (this.#command.length === 0) void work();
     else this.#runs = this.#runs.then(work);
@@ -162,7 +165,7 @@ class PrintingListener {
       this.#onOver(undefined);
   }
 
-  /** False when the format refuses, which ends the command. */
+  /** Prints a result. Returns false if the output format does not support watch results, which fails the command. */
   #print(result: WatchResult): boolean {
     try {
       this.#printer.watch(result);

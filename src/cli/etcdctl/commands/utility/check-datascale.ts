@@ -1,6 +1,6 @@
 /**
- * `etcdctl check datascale`: how much memory do so many keys cost the server? Source of behaviour:
- * etcdctl/ctlv3/command/check.go.
+ * `etcdctl check datascale`: measures how much server memory a given number of keys takes.
+ * Source of behaviour: etcdctl/ctlv3/command/check.go.
  */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";

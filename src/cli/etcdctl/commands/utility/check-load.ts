@@ -1,4 +1,4 @@
-/** What the checks share: clients that put in parallel, statistics of their latencies, and the cleaning up. */
+/** Code shared by `check perf` and `check datascale`: parallel puts, latency statistics and cleanup. */
 
 import { utf8 } from "../../../../base/bytes.ts";
 import { goQuote } from "../../../../base/go/go-quote.ts";
@@ -32,7 +32,7 @@ export function loadModel(name: string): "s" | "m" | "l" | "xl" {
   return model;
 }
 
-/** A check writes under a prefix that must be empty. */
+/** Throws if `prefix` has keys, because a check writes under it and then deletes the whole prefix. */
 export async function requireEmpty(connection: Connection, prefix: string, quote: string): Promise<void> {
   let isEmpty: boolean;
   try {
@@ -42,14 +42,14 @@ export async function requireEmpty(connection: Connection, prefix: string, quote
     throw failed(error);
   }
   if (isEmpty) return;
-  // DIVERGES: etcd advises deleting under any prefix, although the keys may be an application's.
+  // DIVERGES: etcd advises deleting the keys under any prefix, although they may belong to an application.
   if (!/^\/etcdctl-check-[\w/-]+$/.test(prefix))
     throw new CommandExit(ExitCode.InvalidInput, `prefix ${goQuote(prefix)} has keys. Choose an unused --prefix`);
   const hint = quote + shellCommand(changing`etcdctl del --prefix ${prefix}`) + quote;
   throw new CommandExit(ExitCode.InvalidInput, `prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`);
 }
 
-/** Latencies in seconds and what went wrong. */
+/** The latency statistics, in seconds, and the error counts of one check. */
 export class LoadReport {
   readonly #startMs: number;
   readonly errors: Map<string, number>;
@@ -93,7 +93,9 @@ export class LoadReport {
   }
 }
 
-/** Each connection puts random keys, one after the other, while `next` gives leave. */
+/**
+ * Puts random keys on all connections in parallel, one put at a time per connection, until `next` resolves to false.
+ */
 export async function putInParallel(
   connections: readonly Connection[],
   shape: { readonly prefix: string; readonly keyBytes: number; readonly valueBytes: number },
@@ -103,7 +105,8 @@ export async function putInParallel(
   const random = new NodeRandom();
   const value = new Uint8Array(shape.valueBytes);
   const prefix = utf8(shape.prefix);
-  // A follower refuses every put, and a report would blame its speed.
+  // A read-only standby (`etcd --follow`) rejects every put. Fail with that error, because the report would blame its
+  // speed.
   let refusal: ClientError | undefined;
   await Promise.all(
     connections.map(async (connection) => {
@@ -126,7 +129,7 @@ export async function putInParallel(
   if (refusal !== undefined) throw failed(refusal);
 }
 
-/** Deletes the check's keys; gives the revision of that. Throws {@link ClientError}. */
+/** Deletes the check's keys and returns the revision of the deletion. Throws {@link ClientError}. */
 export async function deleteKeys(connection: Connection, prefix: string): Promise<number> {
   const reply = await connection.call(KVService.deleteRange, prefixRange(prefix), clock.now() + MAINTENANCE_MS);
   return reply.header?.revision ?? 0;
@@ -152,7 +155,7 @@ export async function defragAfterCheck(connection: Connection, endpoint: string)
   writeOut(`Defragmented ${goQuote(endpoint)}\n`);
 }
 
-/** Lines for the errors of a report. True when there were some. */
+/** Prints the report's errors. Returns true if there were any. */
 export function printErrors(report: LoadReport): boolean {
   if (report.errors.size === 0) return false;
   writeOut("FAIL: too many errors\n");

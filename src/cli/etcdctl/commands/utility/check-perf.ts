@@ -1,6 +1,6 @@
 /**
- * `etcdctl check perf`: does the cluster keep up with a given rate of writes for a minute? Source of behaviour:
- * etcdctl/ctlv3/command/check.go.
+ * `etcdctl check perf`: tests whether the cluster sustains a given write rate for a minute.
+ * Source of behaviour: etcdctl/ctlv3/command/check.go.
  */
 import { sleep } from "../../../../io/clock.ts";
 import type { Invocation } from "../../../cobra/command.ts";

@@ -20,11 +20,14 @@ import type { Connection } from "../../connection/connection.ts";
 import { badArgs, clientSettings, clock, connect, failed, userAndPassword, usesTls } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
 
-/** Asked for the revision only; where there is a prefix, permissions may not reach beyond it. */
+/**
+ * An arbitrary key, read only to get the current revision. With --prefix the prefix is read instead, because the user
+ * may have no permission outside it.
+ */
 const ANY_KEY = "foo";
 const PAGE_KEYS = 1000;
 const REPORT_MS = 30_000;
-/** Answers of the watch that may wait for the destination. */
+/** The number of watch responses that may queue for the destination before the watch is paused. */
 const WAITING_MAX = 4;
 
 export async function runMakeMirror(invocation: Invocation): Promise<void> {
@@ -50,8 +53,8 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const prefix = flags.text("prefix");
   const mirror = new Mirror(from, to, {
     prefix,
-    // DIVERGES: with --rev, etcdctl strips the prefix unasked: a mirror that is resumed overwrites and deletes other
-    // keys.
+    // DIVERGES: with --rev, etcdctl strips the prefix without being asked to, so a resumed mirror overwrites and
+    // deletes unrelated keys.
     destPrefix: noDestPrefix ? "" : flags.text("dest-prefix") || prefix,
     startRevision: Math.max(0, flags.number("rev") - 1),
     txnOpsMax: flags.number("max-txn-ops"),
@@ -70,15 +73,15 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     from.close();
     to.close();
   }
-  // DIVERGES: etcdctl says "<nil>" whatever the reason.
+  // DIVERGES: etcdctl prints "<nil>" whatever the reason.
   throw new CommandExit(ExitCode.Error, reason ?? "<nil>");
 }
 
 interface MirrorOptions {
   readonly prefix: string;
-  /** Takes the place of `prefix`. */
+  /** Replaces `prefix` in the keys written to the destination. */
   readonly destPrefix: string;
-  /** 0: begin with a copy of everything. */
+  /** Changes after this revision are mirrored. 0 means that all current keys are copied first. */
   readonly startRevision: number;
   readonly txnOpsMax: number;
 }
@@ -87,7 +90,7 @@ class Mirror {
   readonly #from: Connection;
   readonly #to: Connection;
   readonly #options: MirrorOptions;
-  /** Keys mirrored so far. */
+  /** The number of keys mirrored so far. */
   total: number;
 
   constructor(from: Connection, to: Connection, options: MirrorOptions) {
@@ -97,14 +100,14 @@ class Mirror {
     this.total = 0;
   }
 
-  /** Ends only by an error or with the watch, whose reason it gives. */
+  /** Mirrors until an error occurs or the watch is canceled. Resolves to the watch's cancel reason. */
   async run(): Promise<string | undefined> {
     let revision = this.#options.startRevision;
     if (revision === 0) revision = await this.#copyAll();
     return await this.#follow(revision + 1);
   }
 
-  /** Copies a consistent state page by page; gives its revision. */
+  /** Copies all keys at one revision, page by page, and returns that revision. */
   async #copyAll(): Promise<number> {
     const { prefix } = this.#options;
     const { header } = await this.#from.call(
@@ -140,7 +143,8 @@ class Mirror {
       { ...prefixRange(this.#options.prefix), startRevision },
       {
         onResult: (result) => {
-          // DIVERGES: etcdctl reads on, and runs out of memory when the destination is away for long.
+          // Apply back-pressure. DIVERGES: etcdctl keeps reading, and runs out of memory if the destination is
+          // unavailable for long.
           if (++waiting === WAITING_MAX) stream.pause();
           applied = applied.then(() => apply(result));
           applied.catch(reject);

@@ -1,4 +1,4 @@
-/** `etcdctl options`: the global flags. */
+/** `etcdctl options`: prints the global flags. */
 
 import type { Invocation } from "../../../cobra/command.ts";
 import { Flag } from "../../../cobra/flag-set.ts";

@@ -1,4 +1,4 @@
-/** The utility commands as data. Source of behaviour: etcdctl/ctlv3/command. */
+/** Command specs of the utility commands. Source of behaviour: etcdctl/ctlv3/command. */
 import type { CommandSpec } from "../../../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../../../cobra/completion-command.ts";
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
