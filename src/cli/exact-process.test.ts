@@ -4,7 +4,7 @@ import { rawBytes } from "../base/text/raw-text.ts";
 import { exactArguments } from "./exact-process.ts";
 
 describe("exactArguments()", () => {
-  it("takes bytes that are not UTF-8 from the command line as it was given", () => {
+  it("recovers bytes that are not UTF-8 from the raw command line", () => {
     const bytes = [...Buffer.from("node\0etcdctl\0put\0k\u00e9"), 0xff, 0xe2, 0x82, 0, 0x80, 0];
     const args = exactArguments(["put", "k\u00e9\ufffd\ufffd", "\ufffd"], () => Uint8Array.from(bytes));
     assert.deepEqual(args, ["put", "k\u00e9\udcff\udce2\udc82", "\udc80"]);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { beginWithLargerHeap } from "./larger-heap.ts";
 
-test("a database that cannot be examined is left to the start, which has advice for it", (t) => {
+test("a database that cannot be examined causes no restart with a larger heap", (t) => {
   const { execve } = process as { execve?: unknown };
   const restart = t.mock.fn();
   Object.assign(process, { execve: restart });

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { type LogFields, SILENT_LOGGER } from "../io/logger.ts";
 import { notifyByProgram, passesOnSysAdmin } from "./systemd.ts";
 
-/** Resolves with the last line that is logged. */
+/** Calls notifyByProgram() and resolves to the last line that it logs. */
 function notify(environment: Record<string, string>, hasSysAdmin = true): Promise<[string, LogFields | undefined]> {
   return new Promise((resolve) => {
     const info = (text: string): void => {
@@ -17,13 +17,13 @@ function notify(environment: Record<string, string>, hasSysAdmin = true): Promis
   });
 }
 
-test("notifyByProgram() says that the member is ready where systemd waits for it, and says when it cannot", async () => {
+test("notifyByProgram() runs systemd-notify --ready, and logs when that cannot work", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-systemd-"));
   const environment = { PATH: `${folder}:/bin:/usr/bin`, NOTIFY_SOCKET: "/nowhere/notify", TOLD: join(folder, "told") };
   writeFileSync(join(folder, "systemd-notify"), '#!/bin/sh\necho "$NOTIFY_SOCKET $*" > "$TOLD"\n', { mode: 0o755 });
   assert.deepEqual(await notify(environment), ["successfully notified init daemon", undefined]);
   assert.equal(readFileSync(environment.TOLD, "utf8"), "/nowhere/notify --ready\n");
-  // systemd drops what another process than the unit's says, without a word to either.
+  // systemd silently drops a notification that does not come from the unit's main process.
   assert.match((await notify(environment, false))[0], /only with NotifyAccess=all/);
   const [text, fields] = await notify({ ...environment, PATH: "/nowhere" });
   assert.equal(text, "failed to notify systemd for readiness");
@@ -33,7 +33,7 @@ test("notifyByProgram() says that the member is ready where systemd waits for it
   rmSync(folder, { recursive: true });
 });
 
-test("passesOnSysAdmin() goes by capabilities, which root may lack and other users may have", () => {
+test("passesOnSysAdmin() checks capabilities, which root may lack and other users may have", () => {
   const passes = (uid: number, effective: string, ambient: string): boolean =>
     passesOnSysAdmin(`Uid:\t${uid}\t${uid}\t${uid}\t${uid}\nCapEff:\t${effective}\nCapAmb:\t${ambient}\n`);
   assert.equal(passes(0, "000001ffffffffff", "0"), true);

@@ -8,7 +8,7 @@ function semiSpaceMiB(): number {
   return Math.round((young.space_used_size + young.space_available_size) / 2 ** 20);
 }
 
-/** Allocates objects of which the last `survivors` are alive. Returns the largest size of a semi-space. */
+/** Allocates objects, keeping the last `survivors` alive. Returns the largest semi-space size observed. */
 function churn(survivors: number): number {
   const alive: object[] = [];
   let largestMiB = 0;
@@ -21,10 +21,10 @@ function churn(survivors: number): number {
   return largestMiB;
 }
 
-test("a semi-space stops at 16 MiB beside a small heap, and grows further beside a large one", () => {
+test("the semi-space stops growing at 16 MiB with a small heap, and grows further with a large heap", () => {
   const smallMiB = churn(50_000);
   assert.ok(smallMiB <= 16, `${smallMiB} MiB`);
-  // Before Node 24, and on small machines, V8 itself stops there.
+  // Before Node 24, and on small machines, V8's own limit is 16 MiB.
   const allowsMore = Number.parseInt(process.versions.node, 10) >= 24 && getHeapStatistics().heap_size_limit > 4e9;
   const expectedMiB = allowsMore ? 32 : smallMiB;
   const largeMiB = churn(2_000_000);

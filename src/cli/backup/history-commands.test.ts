@@ -18,7 +18,7 @@ const SAMPLES: Record<FlagKind, readonly string[]> = {
   stringSlice: ["", '""', 'a,"b,c","d""e",'],
 };
 
-test("a repeated flag of each kind is parsed to the value that the user gave", () => {
+test("flagWord() formats a flag of each kind so that it parses back to the user's value", () => {
   for (const [kind, texts] of Object.entries(SAMPLES) as [FlagKind, string[]][]) {
     const parsed = (word: string): Flag => {
       const flag = new Flag({ name: "x", kind, default: "", usage: "" });

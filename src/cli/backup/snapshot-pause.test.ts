@@ -7,7 +7,7 @@ import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 type Outcome = "saved" | "failed" | "killed" | "refused early";
 
-/** `attempt` resolves to the seconds that it has waited. */
+/** The returned `attempt` runs one snapshot attempt, and resolves to the seconds that it waited beforehand. */
 function setUp(t: TestContext) {
   const folder = scratchFolder(t);
   const { env } = process;
@@ -34,7 +34,7 @@ function setUp(t: TestContext) {
   return { clock, folder, attempt };
 }
 
-test("the pause grows with each snapshot in vain, also if the command was killed, and ends with a success", async (t) => {
+test("the backoff grows with each failed snapshot, even if the command was killed, and resets after a success", async (t) => {
   const { folder, attempt } = setUp(t);
   const waits: number[] = [];
   for (const outcome of ["failed", "killed", "killed", "failed", "failed", "saved", "saved"] as const)
@@ -42,14 +42,14 @@ test("the pause grows with each snapshot in vain, also if the command was killed
   assert.deepEqual([waits, readdirSync(folder)], [[0, 2, 8, 30, 60, 60, 0], []]);
 });
 
-test("nobody waits for another cluster, for a failure that cost nothing, or for time that has passed", async (t) => {
+test("there is no backoff for another cluster, after a failure before the snapshot request, or once the pause has elapsed", async (t) => {
   const { clock, attempt } = setUp(t);
   assert.deepEqual([await attempt("refused early"), await attempt("failed"), await attempt("saved", "b")], [0, 0, 0]);
   await clock.run(2000);
   assert.equal(await attempt("saved"), 0);
 });
 
-test("a damaged or unwritable count prevents no backup", async (t) => {
+test("a corrupt or unwritable failure count does not prevent a backup", async (t) => {
   const { folder, attempt } = setUp(t);
   await attempt("failed");
   writeFileSync(`${folder}/${readdirSync(folder)[0]}`, "null");

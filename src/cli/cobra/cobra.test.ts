@@ -14,7 +14,7 @@ function flagSet(): FlagSet {
 }
 
 describe("FlagSet.parse()", () => {
-  it("takes flags between words, joined shorthands and values in every form", () => {
+  it("accepts flags between arguments, combined shorthands and every value syntax", () => {
     const flags = flagSet();
     const parsed = flags.parse(["w1", "-an5", "--wait=1m", "w2", "--", "--all=false"]);
     assert.deepEqual(parsed, { ok: true, args: ["w1", "w2", "--all=false"] });
@@ -23,14 +23,14 @@ describe("FlagSet.parse()", () => {
     assert.equal(flags.durationMs("wait"), 60_000);
   });
 
-  it("replaces the default of a list first and adds to it afterwards", () => {
+  it("replaces a list's default with the first value and appends later values", () => {
     const flags = flagSet();
     assert.deepEqual(flags.list("list"), ["x", "y"]);
     flags.parse(["--list=a,b", '--list="c,d",e']);
     assert.deepEqual(flags.list("list"), ["a", "b", "c,d", "e"]);
   });
 
-  it("takes the first line of a list that is not empty, without its line end", () => {
+  it("parses only the first non-empty line of a list value, without its line ending", () => {
     for (const text of ["a,b\nc", "a,b\r\nc\r\n", "\n\r\na,b", '"a","b"\r']) {
       const flags = flagSet();
       flags.parse([`--list=${text}`]);
@@ -38,7 +38,7 @@ describe("FlagSet.parse()", () => {
     }
   });
 
-  it("refuses in pflag's words", () => {
+  it("reports errors with pflag's messages", () => {
     const refusals: [string[], string][] = [
       [["--nope"], "unknown flag: --nope"],
       [["-an"], "flag needs an argument: 'n' in -n"],
@@ -96,13 +96,13 @@ describe("runProgram()", () => {
     return { code, out, err };
   };
 
-  it("finds a command by unique prefixes, past flags with values", async () => {
+  it("finds a command by unique prefixes, skipping flags and their values", async () => {
     ran.length = 0;
     assert.equal((await run("--where", "lock", "lea", "gr", "60")).code, 0);
     assert.deepEqual(ran, ["grant 60 at lock"]);
   });
 
-  it("suggests names for an ambiguous or misspelled one", async () => {
+  it("suggests names for an ambiguous or misspelled command", async () => {
     const { code, err } = await run("l");
     assert.equal(code, 1);
     assert.equal(
@@ -111,11 +111,11 @@ describe("runProgram()", () => {
     );
   });
 
-  it("ends with the exit code and reason that a command throws", async () => {
+  it("exits with the code and reason that a command throws", async () => {
     assert.deepEqual(await run("lock"), { code: 9, out: "", err: "Error: no\n" });
   });
 
-  it("shows the help of a command without a body, and usage after a refused flag", async () => {
+  it("shows help for a command without run(), and usage after an invalid flag", async () => {
     assert.match(
       (await run("lease")).out,
       /^Leases\n\nUsage:\n {2}prog lease \[command\]\n\nAvailable Commands:\n {2}grant {7}Grants\n/,
@@ -124,17 +124,17 @@ describe("runProgram()", () => {
     assert.match(refused.err, /^Error: unknown flag: --nope\nUsage:\n {2}prog lease grant <ttl> \[flags\]\n/);
   });
 
-  it("takes the word behind --help for its value while it looks for the command", async () => {
+  it("treats the word after --help as its value while looking for the command", async () => {
     assert.match((await run("lease", "-h", "grant")).out, /^Leases\n/);
     assert.match((await run("--help", "lease", "grant")).err, /^Error: unknown command "grant" for "prog"/);
   });
 
-  it("measures a misspelling in bytes, and quotes an unknown topic as Go does", async () => {
+  it("measures edit distance in bytes, and quotes an unknown help topic as Go does", async () => {
     assert.doesNotMatch((await run("lea😀")).err, /Did you mean/);
     assert.match((await run("help", "a`b", "c")).err, /^Unknown help topic \["a`b" `c`\]\n/);
   });
 
-  it("completes by what the line holds already", async () => {
+  it("completes according to the flags and arguments already typed", async () => {
     const cases: [line: string, out: string][] = [
       ["--where=there __completeNoDesc le", "lease :4"],
       ["__completeNoDesc mend ", "--dir :0"],

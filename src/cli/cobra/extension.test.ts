@@ -29,7 +29,7 @@ function runLine(line: string): ReturnType<typeof run> {
   return program === "etcdutl" ? etcdutl(...args) : run(FULL, args);
 }
 
-test("extensions change no abbreviation and no line of etcd's help", async () => {
+test("extensions change neither the abbreviations nor the help lines of etcd's commands", async () => {
   const core = new Command(ETCDCTL, ETCDCTL, undefined);
   const visit = async (command: Command, path: readonly string[]): Promise<void> => {
     const help = [...path, "--help"];
@@ -88,7 +88,7 @@ for (const [line, suggestion] of Object.entries({
     assert.ok(/^Hint: .*/m.exec(stderr)?.[0].includes(suggestion), stderr);
   });
 
-test("asking for help succeeds, also for every command that is suggested across programs", async () => {
+test("--help succeeds, including for every command that one program suggests from the other", async () => {
   const related = [...RELATED_TO_ETCDCTL.relatedCommands, ...RELATED_TO_ETCDUTL.relatedCommands];
   for (const line of ["etcdctl member", "etcdctl member help", ...related.map((path) => `${path} --help`)])
     assert.equal((await runLine(line)).code, 0, line);

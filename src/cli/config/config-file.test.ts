@@ -1,16 +1,16 @@
-/** What the recorded texts of etcd (test/cli/flag-golden.test.ts) do not hold. */
+/** Configuration file cases that etcd's recorded output (test/cli/flag-golden.test.ts) does not cover. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { draftFromFile } from "./config-file.ts";
 import { yamlText } from "./yaml-document.ts";
 
-test("draftFromFile() takes the first of several documents", () => {
+test("draftFromFile() reads only the first of several YAML documents", () => {
   const read = draftFromFile("---\nname: first\n---\nname: second\n");
   assert.equal(read.kind, "ok");
   if (read.kind === "ok") assert.equal(read.draft.name, "first");
 });
 
-test("draftFromFile() takes whole numbers in any spelling, dates and times as texts", () => {
+test("draftFromFile() accepts integers in any notation, and reads dates and times as strings", () => {
   const read = draftFromFile(
     "quota-backend-bytes: 8e9\nelection-timeout: 1500.0\nname: 12:30\ninitial-cluster-token: 2026-12-21\n",
   );
@@ -23,14 +23,14 @@ test("draftFromFile() takes whole numbers in any spelling, dates and times as te
   );
 });
 
-test("draftFromFile() takes for a text what has no digit before its exponent", () => {
+test("draftFromFile() reads a value with no digit before its exponent as a string", () => {
   for (const name of ["e1", "E02", "e-1", ".", ".e1"]) {
     const read = draftFromFile(`name: ${name}\nelection-timeout: .15e4\n`);
     assert.deepEqual(read.kind === "ok" ? [read.draft.name, read.draft.electionTimeoutMs] : read, [name, 1500]);
   }
 });
 
-test("draftFromFile() names the line of a tab, and of whatever else is no YAML", () => {
+test("draftFromFile() reports the line of a tab or of other invalid YAML", () => {
   const reasons = {
     "name: x\n\tdata-dir: d\n": "line 2: found a tab character that violates indentation",
     "name: x\nlog-outputs:\n\t- stderr\n": "line 3: found character that cannot start any token",
@@ -46,7 +46,7 @@ test("draftFromFile() names the line of a tab, and of whatever else is no YAML",
     });
 });
 
-test("a file is read as Windows and old Macs save it", () => {
+test("configuration files saved by Windows or classic Mac OS are read correctly", () => {
   const nameOf = (source: string): unknown => {
     const read = draftFromFile(source);
     return read.kind === "ok" ? [read.draft.name, read.draft.electionTimeoutMs] : read;
@@ -65,7 +65,7 @@ test("a file is read as Windows and old Macs save it", () => {
   });
 });
 
-test("draftFromFile() takes revocation lists and allowed names by the names of Go's fields", () => {
+test("draftFromFile() accepts revocation lists and allowed names under their Go field names", () => {
   const peer = "PeerTLSInfo: {CRLFile: p.crl, AllowedCN: member}\n";
   const read = draftFromFile(`ClientTLSInfo: {CRLFile: c.crl, AllowedHostname: app}\n${peer}`);
   assert.ok(read.kind === "ok");
@@ -78,7 +78,7 @@ test("draftFromFile() takes revocation lists and allowed names by the names of G
   });
 });
 
-test("draftFromFile() refuses control characters, such as zeros in place of the end of a file", () => {
+test("draftFromFile() rejects control characters, such as NUL bytes at the end of a file", () => {
   for (const end of ["# TLS\0\0\0\0", "data-dir: /var/lib\0\0\0\0", "data-dir: d\x1a", "data-dir: d\x7f\n"])
     assert.deepEqual(draftFromFile(`name:\tx\r\n${end}`), {
       kind: "refused",
@@ -86,7 +86,7 @@ test("draftFromFile() refuses control characters, such as zeros in place of the 
     });
 });
 
-test("draftFromFile() refuses a merge of what is no map", () => {
+test("draftFromFile() rejects a YAML merge of a value that is not a map", () => {
   for (const source of ["<<: *misspelt\n", "<<: defaults\n", "<<:\n", "<<: [1]\n"])
     assert.deepEqual(draftFromFile(source), {
       kind: "refused",
@@ -94,14 +94,14 @@ test("draftFromFile() refuses a merge of what is no map", () => {
     });
 });
 
-test("draftFromFile() takes for a text what is too large for a number", () => {
+test("draftFromFile() reads a number that overflows a double as a string", () => {
   for (const token of ["12e3456", "-12e3456", "12e+3456", "1.5E3456"]) {
     const read = draftFromFile(`initial-cluster-token: ${token}\n`);
     assert.deepEqual(read.kind === "ok" ? read.draft.initialClusterToken : read, token);
   }
 });
 
-test("draftFromFile() adds no line break to a block of text that ends the file without one", () => {
+test("draftFromFile() adds no line break to a block scalar that ends the file without one", () => {
   const dataDirs = {
     "data-dir: >\n  /var/lib/etcd": "/var/lib/etcd",
     "data-dir: |\r\n  a\r\n  b ": "a\nb ",
@@ -124,7 +124,7 @@ test("draftFromFile() reads Go's octal and hexadecimal numbers, though YAML 1.1 
   }
 });
 
-test("draftFromFile() refuses an escaped apostrophe and a comment without a space, which etcd accepts", () => {
+test("draftFromFile() rejects an escaped apostrophe and a comment without a space, which etcd accepts", () => {
   const reasons = { 'name: "\\\'"\n': /Invalid escape sequence/, 'name: "a"#comment\n': /Comments must be separated/ };
   for (const [source, reason] of Object.entries(reasons)) {
     const read = draftFromFile(source);

@@ -17,13 +17,13 @@ const INTERFACES = {
   eth2: [{ family: "IPv6", address: "2001:db8::7" }],
 };
 
-test("the host is the address of the default route's interface, IPv4 before IPv6", () => {
+test("the default host is the address of the default route's interface, preferring IPv4", () => {
   const both = { routes4: ROUTES4, routes6: ROUTES6, interfaces: INTERFACES };
   assert.deepEqual(defaultHost(both), { ok: true, host: "192.0.2.7" });
   assert.deepEqual(defaultHost({ ...both, routes4: "" }), { ok: true, host: "2001:db8::7" });
 });
 
-test("without a route or an address there is no host", () => {
+test("there is no default host without a default route or an address", () => {
   assert.deepEqual(defaultHost({ routes4: "", routes6: "", interfaces: INTERFACES }), {
     ok: false,
     reason: "could not find default route",
@@ -34,7 +34,7 @@ test("without a route or an address there is no host", () => {
   });
 });
 
-test("a machine that does not tell its interfaces has no host", () => {
+test("there is no default host if the interfaces cannot be listed", () => {
   const forbidden = (): never => {
     throw new Error("no netlink");
   };

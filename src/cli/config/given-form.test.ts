@@ -13,7 +13,7 @@ const wording = (form: Partial<SettingsForm>): Wording => ({
 });
 const FILE = wording({ usual: "file" });
 
-test("advice names a file's keys", () => {
+test("advice names configuration keys if the member uses a configuration file", () => {
   for (const [text, expected] of [
     [
       "check --cert-file, --key-file: x",
@@ -36,7 +36,7 @@ test("advice names a file's keys", () => {
     assert.equal(reworded(text, FILE), expected);
 });
 
-test("commands of the tools, quotations, paths and other programs' flags stay", () => {
+test("rewording leaves tool commands, quoted text, paths and other programs' flags unchanged", () => {
   for (const text of [
     "To restore: etcdutl backup restore 'file:///a, b' --member=a --data-dir=/var/lib/etcd --wal-dir=/w",
     "run: etcdutl recover /d --data-dir=/d.recovered --name=a --initial-advertise-peer-urls=http://a:1",
@@ -49,7 +49,7 @@ test("commands of the tools, quotations, paths and other programs' flags stay", 
     assert.equal(reworded(text, FILE), text);
 });
 
-test("among variables and flags, each option keeps the form that it was given in", () => {
+test("with mixed variables and flags, advice names each option in the form that the user gave it", () => {
   const text = "change --data-dir and --name, or add --join=URL";
   assert.equal(reworded(text, wording({})), text);
   assert.equal(
@@ -68,7 +68,7 @@ test("among variables and flags, each option keeps the form that it was given in
 
 const inFile = (file: string, ...args: string[]): FlagCase => ({ args: ["--config-file=FILE", ...args], file });
 
-test("the lines that advice prints for a file mean what their flags mean, for each own option", () => {
+test("for each etcd-ts option, the configuration line in advice means the same as its flag", () => {
   const texts: Readonly<Record<string, string>> = {
     join: "http://[::1]:1,http://b:2",
     "backup-interval": "2s",
@@ -97,7 +97,7 @@ test("the lines that advice prints for a file mean what their flags mean, for ea
   }
 });
 
-test("the log of a member names its keys and its file, and keeps etcd's texts and users' data", () => {
+test("a member's log names configuration keys and the file, and leaves etcd's messages and user data unchanged", () => {
   const { command, lines } = runServerCommand(inFile("name: a", "--data-dir=d"));
   assert.ok(command.kind === "start");
   assert.match(JSON.stringify(lines), /--data-dir has no effect: with a configuration file, flags and/);
@@ -109,7 +109,7 @@ test("the log of a member names its keys and its file, and keeps etcd's texts an
     assert.ok(line.includes(part), `${part} in ${line}`);
 });
 
-test("refusals and warnings of the configuration name keys and variables", () => {
+test("configuration errors and warnings name keys and variables", () => {
   const check = (given: FlagCase): string =>
     runServerCommand({ ...given, args: ["--check-config", ...given.args] }).stderr;
   assert.match(check(inFile("join-user: root")), /^error: `?join-user`? requires `join-password-file`\n/);

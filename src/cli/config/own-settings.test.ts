@@ -1,4 +1,4 @@
-/** Settings and files of a member that cannot work, or have no effect. */
+/** Warnings about a member's settings and files that cannot work or have no effect. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,7 +44,7 @@ function peers(options: TestCertificateOptions = {}, issuer = authority): string
   ];
 }
 
-test("a setting that cannot work is named by the start and by --check-config, and does not stop the start", () => {
+test("a setting that cannot work is reported at startup and by --check-config, and does not prevent startup", () => {
   const local = "http://127.0.0.1:2379";
   const cases: [string[], RegExp][] = [
     [clients(`http://0.0.0.0:2379,${local}`, local), /overlaps .*remove http:\/\/127.0.0.1:2379/],
@@ -106,7 +106,7 @@ test("NAT, port mappings, names and intermediate CAs get no warning", () => {
   assert.ok(!readdirSync(folder).includes("data"));
 });
 
-test("--check-config loads the files that a start would refuse", () => {
+test("--check-config reports the files that startup would fail to load", () => {
   const cases: [string[], RegExp][] = [
     [[...peers(), `--peer-key-file=${write(authority.issue().key)}`], /error: tls: private key does not match/],
     [[...peers(), `--peer-trusted-ca-file=${write("text")}`], /error: .*holds no PEM certificate/],
@@ -120,7 +120,7 @@ test("--check-config loads the files that a start would refuse", () => {
   for (const [args, error] of cases) assert.match(check(args), error);
 });
 
-test("a port that the member's own URLs have taken is not blamed on another process", () => {
+test("a port conflict between the member's own URLs is not blamed on another process", () => {
   const { command } = run(clients("http://0.0.0.0:2379,http://127.0.0.1:2379", "http://127.0.0.1:2379"));
   assert.ok(command.kind === "start");
   const cause = Object.assign(new Error("in use"), { code: "EADDRINUSE" });

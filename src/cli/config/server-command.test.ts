@@ -1,4 +1,4 @@
-/** Where the server's command line and configuration file do more than etcd's. */
+/** Features of the server's command line and configuration file that etcd lacks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagCase } from "../../../test/cli/flag-cases.ts";
@@ -19,7 +19,7 @@ function configOf(given: FlagCase): ServerConfig {
   return command.config;
 }
 
-test("one entry gives flag, variable, key, help and validation", () => {
+test("one option table entry provides the flag, the variable, the configuration key, the help and the validation", () => {
   for (const given of [
     flags("--audit-log-max-size=1MiB"),
     variables({ ETCD_AUDIT_LOG_MAX_SIZE: "1Mi" }),
@@ -31,14 +31,14 @@ test("one entry gives flag, variable, key, help and validation", () => {
   assert.throws(() => givenSettings({ config: { auditLogMaxBytes: 100 } }), /config.auditLogMaxBytes must be 0 or/);
 });
 
-test("names and fields are unique, and every option that another needs exists", () => {
+test("option names and fields are unique, and every option that another one depends on exists", () => {
   const names = new Set(OPTIONS.map(({ name }) => name));
   assert.equal(names.size, OPTIONS.length);
   assert.equal(new Set(OPTIONS.map(({ field }) => field)).size, OPTIONS.length);
   for (const { needs } of OPTIONS) assert.ok(needs === undefined || names.has(needs), needs);
 });
 
-test("natural values mean the same as etcd's forms, in flags and in files", () => {
+test("values such as sizes with units mean the same as etcd's forms, in flags and in files", () => {
   const [a, b] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
   for (const [name, natural, strict] of [
     ["quota-backend-bytes", "8GiB", "8589934592"],
@@ -67,7 +67,7 @@ test("natural values mean the same as etcd's forms, in flags and in files", () =
   assert.deepEqual(configOf(file(`listen-peer-urls:\n- ${a}\n- ${b}`)), configOf(file(`listen-peer-urls: ${a},${b}`)));
 });
 
-test("a setting without effect is named, fails --check-config, and does not stop a start", () => {
+test("a setting without effect is reported, fails --check-config, and does not prevent startup", () => {
   const cases: [FlagCase, RegExp][] = [
     [file("snapshot-cuont: 5"), /snapshot-cuont has no effect.*did you mean snapshot-count/],
     [file("client-cert-auth: true"), /write client-cert-auth under client-transport-security/],
@@ -146,7 +146,7 @@ test("secrets reach neither the log nor the output of --check-config", () => {
       assert.doesNotMatch(stdout + stderr + JSON.stringify(lines), /hunter2/);
 });
 
-test("the closing lines of npm start give a reachable address, the data directory and a command", () => {
+test("the welcome message of npm start shows a reachable address, the data directory and a command", () => {
   const text = welcomeText(configOf(file("listen-client-urls: http://0.0.0.0:0\ndata-dir: /d")), 7);
   assert.match(text, /Address: +http:\/\/127.0.0.1:7\n.*: +\/d\n.*etcdctl.js --endpoints=http:\/\/127.0.0.1:7 put/);
 });

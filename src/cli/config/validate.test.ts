@@ -1,4 +1,4 @@
-/** What the recorded texts of etcd (test/cli/flag-golden.test.ts) do not hold. */
+/** Validation cases that etcd's recorded output (test/cli/flag-golden.test.ts) does not cover. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FlagSet } from "../flags/flag-set.ts";
@@ -18,7 +18,7 @@ function refusal(arg: string): string | undefined {
   return result.ok ? undefined : result.reason;
 }
 
-test("a directory whose name Node could not decode is refused: the member would start empty in another one", () => {
+test("a directory name that is not UTF-8 is rejected, because the member would start empty in another directory", () => {
   for (const flag of ["--data-dir", "--wal-dir"]) {
     assert.equal(refusal(`${flag}=/srv/Müller und Söhne`), undefined);
     assert.match(refusal(`${flag}=/srv/M\ufffdller`)!, new RegExp(`^${flag} .* is not UTF-8`));

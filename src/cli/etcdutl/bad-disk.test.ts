@@ -1,4 +1,4 @@
-/** Each command of etcdutl, with a disk that is full or fails at each of its operations in turn. */
+/** Runs each etcdutl command on a disk that is full, or that fails at each of the command's operations in turn. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { SimulatedDisk } from "../../../test/sim/disk.ts";
@@ -22,7 +22,9 @@ import { runEtcdutl } from "./run-etcdutl.ts";
 const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
 const DATABASE = "data/member/snap/db";
 
-/** With "restore", a start is refused. */
+/**
+ * Returns the unfinished operation that startup would find in `root`. If it is "restore", the member refuses to start.
+ */
 async function pendingAtStart(fileSystem: SimulatedDisk, root: string): Promise<string> {
   const location = { fileSystem, clock: new NodeClock(), dirs: dataDir(root, "") };
   return assess(await surveyDataDir(location, { isThorough: false }), DEFAULT_SETTINGS).pending;
@@ -34,7 +36,7 @@ const COMMANDS = [
   ["defrag", "--data-dir", "data"],
   ["migrate", "--data-dir", "data", "--target-version", "3.6", "--force"],
 ];
-/** As on NFS, whose files do not close either once it has failed. */
+/** Simulates NFS, where closing a file also fails after an earlier error. */
 const followedBy: DiskFault = { code: "ESTALE", operations: ["close"], times: Number.POSITIVE_INFINITY };
 const FAULTS: readonly DiskFault[] = [
   { code: "ENOSPC", operations: ["write", "datasync", "preallocate"], times: Number.POSITIVE_INFINITY },
@@ -53,7 +55,7 @@ before(async () => {
   snapshot = concatBytes(pieces);
 });
 
-/** The commands import their parts when they need them, which a simulated clock would not wait for. */
+/** A timer that fires immediately. The commands use dynamic imports, which a simulated clock would not wait for. */
 function atOnce(_ms: number, callback: () => void): Timer {
   const immediate = setImmediate(callback);
   return { cancel: () => clearImmediate(immediate) };
@@ -72,7 +74,7 @@ function etcdutlOn(disk: SimulatedDisk) {
   };
 }
 
-/** A disk with the snapshot, and a data directory that was restored from it. */
+/** Creates a simulated disk with the snapshot, and a data directory restored from it. */
 async function machine(seed = 1) {
   const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
   const etcdutl = etcdutlOn(disk);
@@ -85,7 +87,7 @@ async function machine(seed = 1) {
 }
 
 for (const command of COMMANDS) {
-  test(`${command.slice(0, 2).join(" ")} on a bad disk ends with one line that tells why, and the keys stay`, async () => {
+  test(`${command.slice(0, 2).join(" ")} on a bad disk fails with a one-line error, and loses no keys`, async () => {
     const sound = await machine();
     const hash = await sound.etcdutl("hashkv", DATABASE);
     const operationsBefore = sound.disk.operations;
@@ -147,7 +149,7 @@ test("a restore that is killed, or loses power, leaves no empty cluster behind, 
   assert.ok(repeats > 20, `${repeats} repeats`);
 });
 
-test("a restore has marked its directory durably before it copies anything, also one that was made just before", async () => {
+test("a restore durably marks its directory before copying anything, even if the directory was just created", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
     await disk.makeDirectory("data");
@@ -156,7 +158,7 @@ test("a restore has marked its directory durably before it copies anything, also
   }
 });
 
-test("of two restores into one directory, one is refused, whenever the second begins", async () => {
+test("of two restores into one directory, exactly one fails, whenever the second starts", async () => {
   for (let turns = 0, overlaps = true; overlaps; turns++) {
     const { etcdutl } = await machine();
     let hasEnded = false;
@@ -172,7 +174,7 @@ test("of two restores into one directory, one is refused, whenever the second be
   }
 });
 
-test("a restore that is refused leaves the directory as it is; an empty one is taken", async () => {
+test("a rejected restore leaves the directory unchanged, and an empty directory is accepted", async () => {
   const { disk, etcdutl } = await machine();
   for (const directory of ["empty", "own"]) await disk.makeDirectory(directory);
   await disk.rename(DATABASE, "own/restore.db");
@@ -188,7 +190,7 @@ test("a restore that is refused leaves the directory as it is; an empty one is t
   assert.equal((await etcdutl(...RESTORE, "empty")).code, 0);
 });
 
-test("a restore writes over the copy that a killed one has left, but not over a member", async () => {
+test("a restore overwrites the leftovers of a killed restore, but not a member", async () => {
   const { disk, etcdutl } = await machine();
   await disk.makeDirectory("other");
   for (const path of ["other/restore.unfinished", "other/restore.db", "data/restore.unfinished"])
@@ -197,7 +199,7 @@ test("a restore writes over the copy that a killed one has left, but not over a 
   assert.match((await etcdutl(...RESTORE, "data")).text, /not empty/);
 });
 
-test("a restore begins its log only when the database is durably in its place, and is unfinished until the log is whole", async () => {
+test("a restore creates the WAL only after the database is durable, and stays marked unfinished until the WAL is complete", async () => {
   const { disk, etcdutl } = await machine();
   disk.inject({ code: "EIO", operations: ["syncDirectory"], path: "other/member/snap" });
   assert.equal((await etcdutl(...RESTORE, "other")).code, 1);
@@ -207,7 +209,7 @@ test("a restore begins its log only when the database is durably in its place, a
   assert.deepEqual((await disk.list("third")).sort(), ["member", "restore.unfinished"]);
 });
 
-test("a migration is refused when the log cannot tell what it holds", async () => {
+test("a migration fails if the WAL files are missing", async () => {
   const { disk, etcdutl } = await machine();
   for (const name of await disk.list("data/member/wal")) await disk.remove(`data/member/wal/${name}`);
   const { code, text } = await etcdutl("migrate", "--data-dir", "data", "--target-version", "3.6");
@@ -215,7 +217,7 @@ test("a migration is refused when the log cannot tell what it holds", async () =
   assert.match(text, /^Error: failed to get the lastest snapshot/);
 });
 
-test("a migration is refused, also by force, when the entries behind the snapshot cannot be read", async () => {
+test("a migration fails, even with --force, if the WAL entries after the snapshot cannot be read", async () => {
   const { disk, etcdutl } = await machine();
   const { wal } = await opened({
     fileSystem: disk,
@@ -231,7 +233,7 @@ test("a migration is refused, also by force, when the entries behind the snapsho
   assert.match(text, /^Error: failed to read wal: .*entry 3 where 2 is next/);
 });
 
-test("a database with neither a storage version nor a term is not migrated, also not by force", async () => {
+test("a database with neither a storage version nor a term is not migrated, even with --force", async () => {
   const { disk, etcdutl } = await machine();
   const outside = { fileSystem: disk, clock: new NodeClock(), logger: SILENT_LOGGER };
   const backend = await BoltBackend.open({ ...outside, path: DATABASE, cacheBytes: 1 << 20 });

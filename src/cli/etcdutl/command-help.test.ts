@@ -5,7 +5,7 @@ import { parsedPath, wordsOf } from "../../../test/support/printed-commands.ts";
 
 const RESTORES = ["etcdutl backup restore", "etcdutl snapshot restore", "etcdutl recover"];
 
-/** The help of a command and of all those that it lists. */
+/** Returns the help text of a command and, recursively, of its subcommands. */
 async function* helps(words: readonly string[]): AsyncGenerator<{ readonly path: string; readonly help: string }> {
   const { stdout: help } = await etcdutl(...words, "--help");
   yield { path: ["etcdutl", ...words].join(" "), help };
@@ -13,7 +13,7 @@ async function* helps(words: readonly string[]): AsyncGenerator<{ readonly path:
     for (const name of list!.match(/(?<=\n {2})\S+/g)!) if (name !== "help") yield* helps([...words, name]);
 }
 
-test("every command's help says what it does, and has examples that the parser takes for that command", async () => {
+test("every command's help has a description, and examples that parse as that command", async () => {
   const paths: string[] = [];
   for await (const { path, help } of helps([])) {
     paths.push(path);

@@ -1,6 +1,6 @@
 /**
- * etcdutl on snapshots of our own server: restored members serve what was saved, damage is refused. The original is
- * compared in test/real.
+ * etcdutl on snapshots of an etcd-ts server: restored members serve the saved data, and damaged files are rejected. The
+ * comparison with etcd's etcdutl is in test/real.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -50,7 +50,7 @@ before(async () => {
 });
 after(() => rm(folder, { recursive: true, force: true }));
 
-test("a database that stays locked is refused after --timeout", async () => {
+test("a command fails after --timeout if the database stays locked", async () => {
   const path = at("member/snap/db");
   await mkdir(at("member/snap"), { recursive: true });
   await copyFile(at("snapshot.db"), path);
@@ -68,13 +68,13 @@ test("a database that stays locked is refused after --timeout", async () => {
 
 test("paths that are not UTF-8 keep their bytes", { skip: process.platform !== "linux" && "needs /proc" }, async () => {
   const main = join(repository, "src/cli/etcdutl.ts");
-  // Node cannot pass such arguments on.
+  // Use a shell, because Node cannot pass arguments that are not UTF-8 to a child process.
   const script = `name="$1/$(printf '\\377')"; shift; cp "\${name%/*}/snapshot.db" "$name.db" &&
     "$@" snapshot restore "$name.db" --data-dir "$name" && "$@" defrag --data-dir "$name" && test -f "$name/member/snap/db"`;
   await promisify(execFile)("sh", ["-c", script, "sh", folder, process.execPath, "--import", "tsx", main]);
 });
 
-test("status and hashkv tell what the server told, and leave the file as it is", async () => {
+test("status and hashkv match the server's revision and hash, and leave the file unchanged", async () => {
   const original = await readFile(at("snapshot.db"));
   const status = await etcdutl("snapshot", "status", at("snapshot.db"), "-w", "json");
   assert.equal(status.code, 0, status.stderr);
@@ -113,7 +113,7 @@ for (const bump of [0, 1000]) {
   });
 }
 
-test("a restore with another token is another cluster", async () => {
+test("restores with different tokens get different cluster IDs", async () => {
   const ids = new Set<bigint>();
   for (const token of ["one", "another"]) {
     const dataDir = at(`token-${token}`);
@@ -125,14 +125,14 @@ test("a restore with another token is another cluster", async () => {
   assert.equal(ids.size, 2);
 });
 
-test("a revision is not bumped beyond what a member can count", async () => {
+test("--bump-revision is rejected if the revision would exceed the largest safe integer", async () => {
   const bump = Number.MAX_SAFE_INTEGER - revision + 1;
   const args = ["--data-dir", at("too-far"), `--bump-revision=${bump}`, "--mark-compacted"];
   const { code, stderr } = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
   assert.deepEqual([code, stderr], [1, `Error: revision ${revision} cannot grow by ${bump}\n`]);
 });
 
-test("a status finds keys that are out of order, and a value that is no KeyValue", async () => {
+test("snapshot status detects keys that are out of order, and a value that is not a KeyValue", async () => {
   const whole = withoutChecksums(await readFile(at("snapshot.db"))).toString("latin1");
   const key = Buffer.from(revisionKey(revision, 0)).toString("latin1");
   for (const [good, bad, reason] of [
@@ -146,7 +146,7 @@ test("a status finds keys that are out of order, and a value that is no KeyValue
   }
 });
 
-test("an entry that the older release cannot read holds a migration back until a snapshot is behind it", async (t) => {
+test("a WAL entry that the older release cannot read blocks a migration until a snapshot covers it", async (t) => {
   const cluster = await LocalCluster.start(1, {});
   t.after(() => cluster.close());
   const [member] = cluster.members;
@@ -159,7 +159,7 @@ test("an entry that the older release cannot read holds a migration back until a
   await cluster.startMember(0, { snapshotCount: 1 });
   await until(async () => (await readdir(join(member!.dataDir, "member/snap"))).some((name) => name.endsWith(".snap")));
   await cluster.stopMember(0);
-  // The second time, the storage version is up to date.
+  // Run twice: the second time, the storage version is already up to date.
   for (let i = 0; i < 2; i++) {
     const { code, stderr } = await etcdutl(...migrate);
     assert.equal(code, 1);
@@ -168,14 +168,14 @@ test("an entry that the older release cannot read holds a migration back until a
   assert.equal((await etcdutl(...migrate, "--force")).code, 0);
 });
 
-test("a log is not restored into a folder that holds the database", async () => {
+test("a restore rejects a --wal-dir that contains the database", async () => {
   const dataDir = at("one-for-both");
   const args = ["--data-dir", dataDir, "--wal-dir", dataDir];
   const { code, stderr } = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
   assert.deepEqual([code, stderr], [1, `Error: expected "${dataDir}" to be empty, got ["member"]\n`]);
 });
 
-test("a snapshot that was changed or cut is refused, unless the check is skipped", async () => {
+test("a modified or truncated snapshot is rejected, unless the hash check is skipped", async () => {
   const whole = await readFile(at("snapshot.db"));
   await writeFile(at("changed.db"), whole);
   const file = await open(at("changed.db"), "r+");
@@ -208,11 +208,11 @@ test("a snapshot that was changed or cut is refused, unless the check is skipped
   }
 });
 
-test("a backup of zeros is no empty cluster, and one with a damaged entry ends no command with a stack", async () => {
+test("an all-zero snapshot and one with a damaged entry fail every command with an error, not a stack trace", async () => {
   const whole = await readFile(at("snapshot.db"));
   await writeFile(at("zeros.db"), new Uint8Array(65536));
-  // The flag of the first revision: a bucket below the bucket of the keys. Free pages may hold older copies, in front
-  // of the one in use.
+  // Set the bucket flag on the first entry of every leaf page of revisions, so that it looks like a nested bucket.
+  // Patch all such pages, because free pages may hold older copies before the one in use.
   for (let page = 0; page < whole.length; page += 4096)
     if (whole.readUInt16LE(page + 8) === 2 && whole.readUInt32LE(page + 24) === 17) whole[page + 16] = 1;
   await writeFile(at("nested.db"), withoutChecksums(whole));
@@ -229,7 +229,7 @@ test("a backup of zeros is no empty cluster, and one with a damaged entry ends n
   }
 });
 
-test("a database in use is not touched: defrag gives up when its time is over", async () => {
+test("defrag does not touch a database in use, and fails after --timeout", async () => {
   const dataDir = at("used");
   await using etcd = await startEtcd({ dataDir });
   assert.ok(etcd.port > 0);

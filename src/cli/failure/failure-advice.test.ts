@@ -5,7 +5,7 @@ import { NoInodesError } from "../../io/node/file-error.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../server/config/default-config.ts";
 import { failureAdvice } from "./failure-advice.ts";
 
-test("a file system's limit is not called a disk failure, a full disk or a missing permission", () => {
+test("a file system limit is not reported as a disk failure, a full disk or a missing permission", () => {
   const db = "data/member/snap/db";
   for (const [error, cause] of [
     [new NoInodesError("open", db, undefined), /no free inodes/],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { permissionStep } from "./system-advice.ts";
 
-test("chown is recursive only on what belongs to a member", () => {
+test("the advised chown is recursive only for a member's own files", () => {
   const commands = (entries: string[] | undefined): string[] =>
     permissionStep({ flag: "--data-dir", path: "/srv", owner: "7", entries }).match(/(?<=`)\w[^`]*(?=`)/g) ?? [];
   for (const entries of [[], ["member", "member.removed", "lost+found"], ["0.tmp"]])

@@ -60,13 +60,13 @@ test("with() adds fields, and sets caller and logger name before the message", (
   );
 });
 
-test("fatal() writes through before it returns", () => {
+test("fatal() flushes before it returns", () => {
   const { sink, logger } = collecting();
   logger.fatal("end");
   assert.equal(sink.flushes, 1);
 });
 
-test("of equal messages the first hundred in a second pass, then every hundredth", () => {
+test("sampling logs the first 100 identical messages in a second, then every 100th", () => {
   const { sink, time, logger } = collecting();
   for (let i = 0; i < 500; i++) logger.info("same");
   assert.equal(sink.lines.length, 104);
@@ -78,7 +78,7 @@ test("of equal messages the first hundred in a second pass, then every hundredth
   assert.equal(sink.lines.length, 206);
 });
 
-test("a wall clock that was set back does not make one second of all the time that it repeats", () => {
+test("sampling keeps resetting every second after the wall clock is set back", () => {
   const { sink, time, logger } = collecting();
   time.nowMs = 3_600_000;
   logger.info("same");
@@ -86,7 +86,7 @@ test("a wall clock that was set back does not make one second of all the time th
   assert.equal(sink.lines.length, 501);
 });
 
-test("lines reach all outputs in order, and those of earlier runs stay", async () => {
+test("lines reach all outputs in order, and are appended to existing files", async () => {
   await inFolder(async (folder) => {
     const paths = [join(folder, "a.log"), join(folder, "b.log")];
     writeFileSync(paths[0]!, "old\n");
@@ -121,7 +121,7 @@ test("flushSync() writes what is pending at once", async () => {
   });
 });
 
-test("an output that cannot be opened is refused with Go's text", () => {
+test("an output that cannot be opened fails with Go's error message", () => {
   const opened = openLogger({ level: "info", format: "json", outputs: ["/nonexistent/x.log"], rotation: undefined });
   assert.deepEqual(opened, {
     ok: false,
@@ -129,7 +129,7 @@ test("an output that cannot be opened is refused with Go's text", () => {
   });
 });
 
-test("an output that is a URL is read as Go reads it", async () => {
+test("an output that is a URL is parsed as in Go", async () => {
   await inFolder(async (folder) => {
     const open = (...outputs: string[]) => openLogger({ level: "info", format: "json", outputs, rotation: undefined });
     const opened = open(
@@ -162,7 +162,7 @@ function rotating(folder: string, config: Partial<typeof ROTATION>): { logger: S
   return { logger: createLogger({ level: "info", format: "json", sinks: [sink], wallNow: () => 0 }), time };
 }
 
-test("a full file is set aside under lumberjack's name and no line is lost or split", async () => {
+test("a full log file is rotated under lumberjack's file name, and no line is lost or split", async () => {
   await inFolder(async (folder) => {
     const { logger } = rotating(folder, {});
     for (let i = 0; i < 30; i++) logger.info(`${i}`, { filler: "x".repeat(100_000) });
@@ -183,7 +183,7 @@ test("a full file is set aside under lumberjack's name and no line is lost or sp
   });
 });
 
-test("old files beyond the number to keep are removed, the others packed", async () => {
+test("rotated files beyond the backup limit are removed, and the others are compressed", async () => {
   await inFolder(async (folder) => {
     writeFileSync(join(folder, "etcd-2020-01-01T00-00-00.000.log"), "old");
     writeFileSync(join(folder, "etcd-notes.log"), "not ours");
@@ -201,7 +201,7 @@ test("old files beyond the number to keep are removed, the others packed", async
   });
 });
 
-test("files older than the age to keep are removed", async () => {
+test("rotated files older than the age limit are removed", async () => {
   await inFolder(async (folder) => {
     writeFileSync(join(folder, "etcd-2025-12-31T00-00-00.000.log"), "two days");
     writeFileSync(join(folder, "etcd-2026-01-02T00-00-00.000.log"), "today");
@@ -212,7 +212,7 @@ test("files older than the age to keep are removed", async () => {
   });
 });
 
-test("a program ends although nobody reads its log any more", async () => {
+test("a program can exit even if its log pipe is no longer read", async () => {
   const script = `import { openLogger } from ${JSON.stringify(import.meta.resolve("./zap-logger.js"))};
     const { logger } = openLogger({ level: "info", format: "json", outputs: ["stdout"], rotation: undefined });
     logger.info("x".repeat(1 << 20));

@@ -8,7 +8,7 @@ function moduleAt(path: string): string {
 
 test("-w fields prints RaftTerm once, and a huge quota with all its digits, and as an int64", () => {
   const quotas = [2n ** 62n, 2n ** 63n - 1n];
-  // In a process of its own: printers write to descriptor 1.
+  // Run in a child process, because printers write to descriptor 1.
   const source = `
     import { createPrinter } from ${moduleAt("create-printer")};
     import { StatusResponse } from ${moduleAt("../../proto/generated/rpc")};

@@ -1,4 +1,4 @@
-/** Results whose text is longer than a string can be, or than the heap holds. */
+/** Printing results whose text exceeds V8's string limit or the heap size. */
 import assert from "node:assert/strict";
 import { constants } from "node:buffer";
 import { spawnSync } from "node:child_process";
@@ -10,7 +10,7 @@ function sibling(name: string): string {
   return JSON.stringify(new URL(import.meta.url.replace(/large-results\.test(?=\.\w+$)/, name)).href);
 }
 
-/** How many bytes a format prints by `program`, which has it as `printer`. */
+/** Runs `program` with the format's printer in its variable `printer`, and returns the number of bytes printed. */
 function bytesPrintedBy(format: string, program: string, nodeOptions: readonly string[] = []): number {
   const source = `
     import { createPrinter } from ${sibling("create-printer")};
@@ -23,7 +23,7 @@ function bytesPrintedBy(format: string, program: string, nodeOptions: readonly s
   return Number(stdout);
 }
 
-/** How many bytes a format prints of so many keys. */
+/** Returns the number of bytes that a format prints for a response with `keys` keys. */
 function printedBytes(format: string, keys: number): number {
   const program = `
     const value = new Uint8Array(${VALUE_BYTES}).fill(97);

@@ -11,12 +11,12 @@ function writer(program: string): string[] {
   return [process.execPath, ...process.execArgv, "--input-type=module", "--eval", source];
 }
 
-/** Runs a line of the shell in which "$@" is the writer. */
+/** Runs a shell command in which "$@" stands for a Node process that runs `program`. */
 function shell(line: string, program: string): string {
   return spawnSync("sh", ["-c", line, "sh", ...writer(program)], { encoding: "utf8" }).stdout;
 }
 
-test("writeOut() loses nothing in a pipe whose reader is slow, though the program exits at once", () => {
+test("writeOut() loses nothing with a slow pipe reader, even if the program exits at once", () => {
   const program = `
     writeOut("line\\n".repeat(${LINES}));
     writeOut(new Uint8Array(${LINES}));
@@ -31,14 +31,14 @@ test("writeOut() loses nothing in a pipe whose reader is slow, though the progra
   assert.deepEqual(sizes.trim().split(/\s+/).map(Number), [LINES * 6, LINES]);
 });
 
-test("writeOut() ends the program quietly when nobody reads any more", () => {
+test("writeOut() exits quietly when the reader closes the pipe", () => {
   const program = `for (;;) writeOut("line\\n".repeat(${LINES}));`;
-  // head stops reading before it prints: either line may be the first.
+  // `head` closes the pipe before it prints, so the two lines may come in either order.
   const seen = shell('{ { "$@"; echo "status $?" >&2; } | head -c 5; } 2>&1 | sort', program);
   assert.equal(seen, "line\nstatus 141\n");
 });
 
-test("writeOut() ends the program with one line when stdout cannot be written; writeError() goes on", {
+test("writeOut() exits with a one-line error if stdout cannot be written, while writeError() ignores failures", {
   skip: !existsSync("/dev/full"),
 }, () => {
   const seen = shell('"$@" 2>&1 >/dev/full; echo "status $?"', 'writeOut("line"); writeError("not reached")');

@@ -11,7 +11,7 @@ describe("splitArguments()", () => {
     assert.equal(splitArguments('put "\\q"'), undefined);
   });
 
-  it("refuses halves of a surrogate pair, which are no characters", () => {
+  it("rejects escapes for surrogate code points", () => {
     for (const half of ["\\ud83d", "\\ud83d\\ude00", "\\udc80", "\\U0000dfff"])
       assert.equal(splitArguments(`put k "${half}"`), undefined);
   });

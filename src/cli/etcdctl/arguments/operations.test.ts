@@ -1,4 +1,4 @@
-/** What the printed answers of `test/real/etcdctl-golden.test.ts` cannot show of the requests. */
+/** Request fields that the printed output in `test/real/etcdctl-golden.test.ts` cannot show. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, latin1 } from "../../../base/bytes.ts";
@@ -13,7 +13,7 @@ function flagsOf(command: CommandSpec, words: readonly string[]): FlagSet {
   return flags;
 }
 
-test("del takes the keys that were named and no others, and warns of a range without --range", () => {
+test("del requests exactly the named keys, and warns about a range without --range", () => {
   for (const [args, flags, expected] of [
     [[""], [], ["", "", false]],
     [[""], ["--prefix"], ["\0", "\0", false]],
@@ -27,7 +27,7 @@ test("del takes the keys that were named and no others, and warns of a range wit
   }
 });
 
-test("get is linearizable unless it is told otherwise", () => {
+test("get is linearizable by default", () => {
   const isSerializable = (...flags: string[]) => rangeRequest(flagsOf(GET, flags), ["a"]).serializable;
   assert.deepEqual([isSerializable(), isSerializable("--consistency=s")], [false, true]);
 });

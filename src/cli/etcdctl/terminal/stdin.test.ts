@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 
-test("a password keeps the byte order mark of its file and loses what Go takes for spaces, so that both programs log in with it", () => {
-  // The source, or what was compiled from it.
+test("a piped password keeps its byte order mark and loses Go's white space, as in etcd's etcdctl", () => {
+  // The module under test: its TypeScript source or its compiled form.
   const module = import.meta.url.replace(/\.test(\.[jt]s)$/, "$1");
   const rules = module.replace("cli/etcdctl/terminal/stdin", "base/text/saved-password");
   const script = `import { askPassword, readPipedLine } from ${JSON.stringify(module)};

@@ -1,4 +1,4 @@
-/** The line of `etcdctl lock` and `elect`: one has its turn at a time. */
+/** The wait queue of `etcdctl lock` and `elect`: only one contender holds a name at a time. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection.ts";
@@ -25,7 +25,7 @@ async function world(t: TestContext) {
   return { connection, contender };
 }
 
-test("only the first of a name has its turn at once, and keeps its place when it joins again", async (t) => {
+test("only the first contender for a name acquires it at once, and joining again keeps the queue order", async (t) => {
   const { contender } = await world(t);
   const [other, first, second] = [await contender("doors"), await contender("door"), await contender("door")];
   const turns: boolean[] = [];
@@ -33,13 +33,13 @@ test("only the first of a name has its turn at once, and keeps its place when it
   assert.deepEqual(turns, [true, true, false, true, false]);
 });
 
-test("who waits goes on waiting when the one before it gives up, and misses no end that comes before its watch", async (t) => {
+test("a waiter keeps waiting when its predecessor leaves, and does not miss a deletion that precedes its watch", async (t) => {
   const { connection, contender } = await world(t);
   const line = [await contender("door"), await contender("door"), await contender("door")];
   for (const each of line) await each.join("");
   const last = line.pop()!;
   const call = connection.call.bind(connection);
-  // Each leaves as soon as it was seen to be the one to wait for.
+  // Each predecessor leaves right after the waiter has read its key, before the waiter's watch starts.
   connection.call = async (method, ...rest) => {
     const reply = await call(method, ...rest);
     if (method.path === KVService.range.path) await line.pop()?.leave();

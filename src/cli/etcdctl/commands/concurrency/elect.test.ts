@@ -1,4 +1,4 @@
-/** What `etcdctl elect -l` prints when a leader came and went before it looked. */
+/** Tests what `etcdctl elect -l` prints when a leader is elected and resigns before the observer handles the events. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -15,8 +15,8 @@ import { observe } from "./elect.ts";
 type Open = Connection["open"];
 
 /**
- * Observes an office whose second leader comes once the first was told of; `opened` stands in for the opening of the
- * first watch.
+ * Observes an election and returns the printed leaders. A second leader is elected once the first is printed. `opened`
+ * replaces the call that opens the first watch.
  */
 async function leadersTold(
   opened: (open: Open, args: Parameters<Open>, reign: () => Promise<void>) => ReturnType<Open>,
@@ -60,7 +60,7 @@ async function leadersTold(
   }
 }
 
-test("elect -l goes on to the next leader when one message tells of the first one's rise and fall", async () => {
+test("elect -l moves on to the next leader when one response has both the election and the resignation of the first", async () => {
   const told = await leadersTold(async (open, args, reign) => {
     await reign();
     return open(...args);
@@ -68,13 +68,13 @@ test("elect -l goes on to the next leader when one message tells of the first on
   assert.deepEqual(told, ["brief", "next"]);
 });
 
-test("elect -l goes on to the next leader when two messages that came together tell of them", async () => {
+test("elect -l moves on to the next leader when the first one's election and resignation arrive together in two responses", async () => {
   const told = await leadersTold(async (open, [path, listener, ...rest], reign) => {
     const held: Uint8Array[] = [];
     let count = 0;
     const onMessage = (bytes: Uint8Array): void => {
       held.push(bytes.slice());
-      // The first one says that the watch is there.
+      // The first response confirms that the watch was created.
       if (++count === 1) void reign();
       if (count >= 3) for (const each of held.splice(0)) listener.onMessage(each);
     };

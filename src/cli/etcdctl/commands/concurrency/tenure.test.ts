@@ -16,7 +16,10 @@ import { Tenure } from "./tenure.ts";
 
 const options = { timeout: 20_000 };
 
-/** A holder at revision 12, whose member is then replaced by one that has only `restored` keys, from revision 2 on. */
+/**
+ * Creates a lock holder at revision 12, then simulates a restore: its member is replaced by one that has only the
+ * `restored` keys, from revision 2 on.
+ */
 async function afterRestore(t: TestContext, restored: (key: string) => readonly string[]) {
   let etcd = await startEtcd({ port: await freePort() });
   const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints: [etcd.clientUrl] }, new NodeClock());
@@ -57,17 +60,17 @@ async function afterRestore(t: TestContext, restored: (key: string) => readonly 
   return { tenure, client, key: contender.key };
 }
 
-test("a tenure is lost when the restored data lacks its key", options, async (t) => {
+test("a lock is lost when the restored data lacks its key", options, async (t) => {
   const { tenure } = await afterRestore(t, () => []);
   assert.equal(await tenure.lost, "deleted");
 });
 
-test("a tenure is lost when its key has another create revision", options, async (t) => {
+test("a lock is lost when its restored key has another create revision", options, async (t) => {
   const { tenure } = await afterRestore(t, (key) => ["other", key]);
   assert.equal(await tenure.lost, "deleted");
 });
 
-test("a tenure whose key was restored lasts until a deletion below the former revision", options, async (t) => {
+test("a lock whose key was restored is held until the key is deleted, even at a lower revision than before", options, async (t) => {
   const { tenure, client, key } = await afterRestore(t, (own) => [own]);
   assert.equal(await Promise.race([tenure.lost, client.get(key).then(() => "held")]), "held");
   await client.delete(key);

@@ -12,7 +12,7 @@ describe("parseCompare()", () => {
     assert.throws(() => parseCompare('mod("k") != 12'), /malformed comparison: mod\("k"\) != 12; got mod\("k"\) != ""/);
   });
 
-  it("knows each target and each operator, and reads leases as hexadecimal", () => {
+  it("supports every target and operator, and reads lease IDs as hexadecimal", () => {
     const key = Uint8Array.of(107);
     for (const [line, expected] of [
       ['ver("k") < "12"', { target: CompareTarget.VERSION, result: CompareResult.LESS, version: 12 }],
@@ -23,7 +23,7 @@ describe("parseCompare()", () => {
       assert.deepEqual(Compare.encode(parseCompare(line)), Compare.encode({ key, ...expected }), line);
   });
 
-  it("refuses an unknown operator, which a member would take for =", () => {
+  it("rejects an unknown operator, which the server would treat as =", () => {
     assert.throws(() => parseCompare('mod("k") >= "12"'), /unknown operator >=/);
   });
 });

@@ -8,7 +8,7 @@ describe("watchArguments()", () => {
     const outcome = watchArguments({ processArgs, args: args.split(" "), envKey, envRangeEnd: "", interactive: false });
     return outcome.ok ? [outcome.keys, outcome.command] : outcome.reason;
   };
-  it("cuts the program's words off the keys", () => {
+  it("separates the per-event command from the keys", () => {
     assert.deepEqual(parse("watch foo -- echo hi", "foo echo hi"), [["foo"], ["echo", "hi"]]);
     assert.deepEqual(parse("watch foo --rev 1 bar -- echo hi", "foo bar echo hi"), [
       ["foo", "bar"],

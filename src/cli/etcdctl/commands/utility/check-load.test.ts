@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requireEmpty } from "./check-load.ts";
 
-test("a check advises deleting only under its own prefix", async () => {
+test("etcdctl check advises deleting keys only under its own prefix", async () => {
   const occupied = { call: () => Promise.resolve({ kvs: [{}] }) } as never;
   await assert.rejects(
     requireEmpty(occupied, "/etcdctl-check-perf/", "'"),
