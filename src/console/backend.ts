@@ -1,4 +1,4 @@
-/** What one console is connected to: a live cluster or an offline source, and perhaps a backup archive. */
+/** The console's data sources: a live cluster or an offline source, and optionally a backup archive. */
 
 import { type History, listArchive } from "../backup/archive/catalog.ts";
 import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
@@ -23,7 +23,7 @@ import type { Backups, Health, MemberProcess, Moment, Overview, Session } from "
 export const MEMBER_ACTIONS = ["stop", "start", "wipe"] as const;
 export type MemberAction = (typeof MEMBER_ACTIONS)[number];
 
-/** The member processes of `etcd dev`. */
+/** Controls the member processes of `etcd dev`. */
 export interface MemberControl {
   processes(): readonly MemberProcess[];
   control(name: string, action: MemberAction): Promise<void>;
@@ -31,7 +31,7 @@ export interface MemberControl {
 
 export interface BackendOptions {
   readonly environment: ToolEnvironment;
-  /** The caller closes an offline source. */
+  /** The live cluster to connect to, or an offline source. The caller must close an offline source. */
   readonly target: MonitorOptions | { readonly source: Source; readonly label: string };
   readonly backup?: { readonly url: string; readonly identityFiles: readonly string[] } | undefined;
   readonly allowWrites: boolean;
@@ -85,13 +85,18 @@ export class Backend {
     return { name: options && userOf(options), usesPassword: options?.auth !== undefined };
   }
 
-  /** Without a quorum, reads come from one member's own data. */
+  /**
+   * Returns the live cluster as a source. Without a quorum it uses serializable reads, which one member serves locally.
+   */
   cluster(): ClusterSource {
     const { client, options, monitor } = this.#live();
     return new ClusterSource(client, { ...options, serializable: monitor.lacksQuorum });
   }
 
-  /** Every write takes its client from here. */
+  /**
+   * Returns the client for a write, or throws if writes are not allowed or there is no quorum. Every write must get its
+   * client here.
+   */
   writer(): EtcdClient {
     if (!this.#options.allowWrites)
       throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
@@ -113,7 +118,7 @@ export class Backend {
     return { ...(await this.#live().monitor.status()), processes: this.#options.members?.processes() };
   }
 
-  /** Undefined for an offline source. */
+  /** Returns the breakdown of a member's database file. Undefined for an offline source. */
   async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
     const connection = this.#connection;
     return connection && (await fileSpace(connection.client, { ...connection.options, scannedBytes }));
@@ -140,7 +145,7 @@ export class Backend {
     const restoreCommand = changing`etcdutl backup restore ${url} ${identities}`;
     const described = histories.map(({ outages = [], ...history }) => ({
       ...history,
-      // The page picks by time, so an outage is a gap to it.
+      // The page selects backups by time, so it shows an outage (a time span that the backup did not record) as a gap.
       gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
       origin: originTexts(lineage, history.id).join("; "),
@@ -173,7 +178,10 @@ export class Backend {
   }
 }
 
-/** A timeline needs times in order. A period that began by a clock that was ahead is shown from its correction on. */
+/**
+ * The timeline needs increasing times. If a period started while the clock was ahead, only its part after the clock
+ * correction is shown.
+ */
 function shownPeriod(period: Period, { clockSteps }: History): Period {
   return period.from.timeMs <= period.to.timeMs ? period : monotonicSpans(period, clockSteps).at(-1)!;
 }

@@ -1,4 +1,4 @@
-/** Rules about keys on which the page and the server must agree. */
+/** Key matching and folder rules, shared by the console's page and its server. */
 import type { Child } from "./protocol.ts";
 
 export function keyMatcher(query: string): (key: string) => boolean {
@@ -6,13 +6,16 @@ export function keyMatcher(query: string): (key: string) => boolean {
   return (key) => key.toLowerCase().includes(wanted);
 }
 
-/** The folder directly below `prefix` that holds the key, if any. A leading slash makes no folder of its own. */
+/**
+ * Returns the folder directly below `prefix` that contains the key, if any. A key's leading slash does not form a
+ * folder of its own.
+ */
 export function folderOf({ key, prefix }: { readonly key: string; readonly prefix: string }): string | undefined {
   const slash = key.indexOf("/", Math.max(1, prefix.length));
   return slash < 0 ? undefined : key.slice(0, slash + 1);
 }
 
-/** The folders that hold a key, outermost first. */
+/** Returns the folders that contain a key, outermost first. */
 export function foldersOf(key: string): string[] {
   const folders: string[] = [];
   for (let prefix = folderOf({ key, prefix: "" }); prefix !== undefined; prefix = folderOf({ key, prefix }))
@@ -20,7 +23,10 @@ export function foldersOf(key: string): string[] {
   return folders;
 }
 
-/** The deepest folder that holds most of the names, and at least two; empty if there is none. */
+/**
+ * Returns the deepest folder that contains more than half of the names, and at least two. Returns an empty string if
+ * there is none.
+ */
 export function sharedFolder(names: readonly string[]): string {
   const folders = foldersOf(names.toSorted()[names.length >> 1] ?? "");
   const needed = Math.max(1, names.length / 2);
@@ -28,8 +34,9 @@ export function sharedFolder(names: readonly string[]): string {
 }
 
 /**
- * How many keys to read after these children. Stock etcd counts the rest of the range on every read, so reads of one
- * size would cost it quadratic time. A large folder weighs less than its keys, because skipping it is cheaper.
+ * Returns how many keys to request in the next read, given the children listed so far. Stock etcd counts the rest of
+ * the range on every read, so fixed-size reads would take quadratic time. A large folder counts for less than its
+ * number of keys, because skipping it is cheaper than reading it.
  */
 export function listWeight(children: readonly Child[]): number {
   return children.reduce((sum, { count = 1 }) => sum + Math.max(Math.min(count, 500), count >> 6), 0);

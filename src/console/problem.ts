@@ -1,4 +1,4 @@
-/** Sorts failures into the states that the page shows. */
+/** Classifies errors into the problem kinds that the page displays. */
 
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
@@ -6,7 +6,7 @@ import { type ErrorKind, EtcdError } from "../client/errors.ts";
 import { ConflictError } from "../inspect/guarded-writes.ts";
 import type { Problem } from "./protocol.ts";
 
-/** A request that the console itself refuses. */
+/** Thrown for a request that the console itself rejects, as opposed to the cluster. */
 export class Refusal extends Error {
   readonly kind: Problem["kind"];
 

@@ -1,6 +1,6 @@
 /**
- * The contract between the console's page and its server. A call is `POST /api/NAME` with a JSON object, and its
- * response is one {@link Line} of JSON per line. Keys are text as `rawText()` makes it, so binary keys lose no byte.
+ * The contract between the console's page and its server. A call is `POST /api/NAME` with a JSON object. The response
+ * is newline-delimited JSON, one {@link Line} per line. Keys are encoded with `rawText()`, which preserves binary keys.
  */
 
 /** All request parameters. A name has the same type and meaning in every call. */
@@ -8,30 +8,33 @@ export interface Params {
   key: string;
   prefix: string;
   namespace: string;
-  /** The `next` of the previous page. */
+  /** The pagination cursor: the `next` field of the previous page. */
   cursor: string;
-  /** A substring of keys; case is ignored. */
+  /** A case-insensitive substring to search for in keys. */
   query: string;
   value: string;
   by: string;
   id: string;
   action: string;
   revision: number;
-  /** Separated by commas. */
+  /** A comma-separated list of revisions. */
   revisions: string;
-  /** Selects the archive's state at this time instead of the main source. */
+  /** Reads the backup archive's state at this time instead of the main source. */
   timeMs: number;
   history: string;
-  /** How many keys the user confirmed. */
+  /** The number of keys that the user confirmed. The write fails if the actual number differs. */
   count: number;
-  /** The `listWeight()` of the previous pages. */
+  /** The `listWeight()` of the pages loaded so far. It determines the size of the next page. */
   loaded: number;
   ttlSeconds: number;
   user: string;
   role: string;
   password: string;
   access: string;
-  /** An old and a new name, or a permission's range: there `to` is empty for one key, and a zero byte for no end. */
+  /**
+   * `from` and `to` are the old and new name in a copy or import, or the key range of a permission. In a permission,
+   * `to` is empty for a single key, and a zero byte for no upper bound.
+   */
   from: string;
   to: string;
   allowLockOut: boolean;
@@ -53,7 +56,10 @@ type At = "revision" | "timeMs" | "history";
 type Shown = "reveal" | "managedFields" | "raw";
 type Selected = "key" | "prefix" | "namespace";
 
-/** Which state to read. Empty: the newest state of the main source. */
+/**
+ * Selects which state to read: a revision, or a time in the backup archive. If empty, the newest state of the main
+ * source is read.
+ */
 export type Moment = Optional<At>;
 export type Display = Optional<Shown>;
 export type Selection = Optional<Selected>;
@@ -68,11 +74,14 @@ export interface Calls {
   deleted: Call<"query", At, Capped<{ key: string; revision: number }>>;
   value: Call<"key", At | Shown, KeyDetail | null>;
   versions: Call<"key", At, Versions>;
-  /** From the archive, by revision. A call of its own, so that a slow archive does not hold up the history. */
+  /**
+   * Looks up the times of revisions in the backup archive. This is a separate call so that a slow archive does not
+   * delay a key's history.
+   */
   versionTimes: Call<"revisions", never, Record<number, number>>;
-  /** What `revision` did to a key. */
+  /** Returns the diff that `revision` made to a key. */
   change: Call<"key" | "revision", At | Shown, ValueDiff>;
-  /** From a moment to the newest state. */
+  /** Compares the keys at an earlier moment with the newest state. */
   compare: Call<"prefix", At, Comparison>;
   compareKey: Call<"key", At | Shown, ValueDiff>;
   space: Call<"prefix" | "by", never, Space>;
@@ -82,13 +91,16 @@ export interface Calls {
   access: Call<never, never, Access>;
   undeletePlan: Call<never, At | Selected, UndeletePreview>;
   undelete: Call<"revision" | "count", At | Selected, { restored: number }>;
-  /** `revision` is the key's modification revision, or 0 for a new key, which may take a TTL or a lease's `id`. */
+  /**
+   * Writes a key. `revision` is the key's expected modification revision, or 0 for a new key. A new key may be given a
+   * TTL or the `id` of a lease.
+   */
   put: Call<"key" | "value" | "revision", "ttlSeconds" | "id", null>;
-  /** `revision` is that of the count. */
+  /** Deletes a key or a prefix. `revision` is the revision that the `count` call returned. */
   delete: Call<"revision", "key" | "prefix", null>;
-  /** The events are the file. It is not masked. */
+  /** Streams the export file's text as events. Secrets are not masked. */
   export: Call<"prefix" | "format", At, { revision: number; isPartial: boolean }, { text: string }>;
-  /** The request's body is a file to import. */
+  /** Uploads a file to import. The request body is the file. */
   upload: Call<never, never, { id: string; count: number; prefix: string | undefined }>;
   importPlan: Call<"id", "from" | "to" | "detachesLeases", Preview>;
   revertPlan: Call<never, At | "key" | "prefix" | "deletesNew", Preview>;
@@ -96,9 +108,9 @@ export interface Calls {
   planDiff: Call<"id" | "key", Shown, ValueDiff>;
   applyPlan: Call<"id", never, { written: number }>;
   changeAccess: Call<"action", "user" | "role" | "password" | "access" | "from" | "to" | "allowLockOut", null>;
-  /** Returns the ID. */
+  /** Returns the new lease's ID. */
   grantLease: Call<"ttlSeconds", never, string>;
-  /** Returns the seconds left. */
+  /** Returns the lease's remaining TTL in seconds. */
   renewLease: Call<"id", never, number>;
   revokeLease: Call<"id" | "count", never, null>;
   controlMember: Call<"id" | "action", never, null>;
@@ -115,7 +127,10 @@ export interface Progress {
 }
 
 export interface Problem {
-  /** `unreachable` is about the cluster; `disconnected` is about the console's own process. */
+  /**
+   * `unreachable` means that the cluster does not respond. `disconnected` means that the console's own server does not
+   * respond.
+   */
   kind:
     | "token"
     | "forbidden"
@@ -131,7 +146,7 @@ export interface Problem {
   message: string;
 }
 
-/** The first items of a list that may be longer. */
+/** The first items of a possibly longer list, and the list's total length. */
 export interface Capped<Item> {
   items: readonly Item[];
   total: number;
@@ -139,15 +154,15 @@ export interface Capped<Item> {
 
 export interface Session {
   kind: "cluster" | "snapshot" | "data-dir" | "archive";
-  /** The endpoints, path or URL. */
+  /** Describes the source: its endpoints, path or URL. */
   label: string;
   warnings: readonly string[];
   backupUrl: string | undefined;
-  /** False for a follower, whatever the flag says. */
+  /** True with --allow-writes, except on a standby, which never accepts writes. */
   allowWrites: boolean;
-  /** The member has --follow, as of the last overview. */
+  /** True if the member is a standby (--follow), according to the last overview. */
   isFollower: boolean;
-  /** The console's own etcd user. */
+  /** The etcd user that the console logs in as. */
   user: string | undefined;
   isDemo: boolean;
 }
@@ -159,7 +174,7 @@ export interface Health {
   leaderId?: string | undefined;
   quorum: { voters: number; needed: number; available: number; tolerance: number } | undefined;
   members: readonly Member[];
-  /** Members that are starting, and that no member list has. */
+  /** Starting members that are not in the member list. */
   unlisted?: readonly UnlistedMember[];
   findings: readonly Finding[];
   checks: readonly {
@@ -174,7 +189,7 @@ export interface Member {
   id: string;
   name: string;
   role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
-  /** It takes part in Raft, even if it is not reachable from here. Undefined if nothing shows that. */
+  /** Whether the member takes part in Raft, even if the console cannot reach it. Undefined if unknown. */
   isAvailable?: boolean | undefined;
   endpoint: string | undefined;
   lagEntries: number | undefined;
@@ -185,7 +200,7 @@ export interface Member {
   release?: string;
   activity?: MemberActivity;
   catchUp?: { problem?: string | undefined };
-  /** Only with --follow. */
+  /** The replication status. Present only for a standby (a member started with --follow). */
   follow?: Follow;
 }
 
@@ -205,11 +220,11 @@ export interface UnlistedMember {
 export interface Follow {
   state: "copying" | "following" | "connecting" | "stopped";
   source: readonly string[];
-  /** The URL in use; empty without a connection. */
+  /** The source URL that the standby is connected to. Empty if it is not connected. */
   endpoint: string;
   sourceClusterId: string;
   revision: number;
-  /** While one is received. */
+  /** The transfer progress. Present only while the standby is receiving a snapshot. */
   snapshot?: { receivedBytes: number; totalBytes: number };
   sourceRevision: number;
   lagSeconds: number;
@@ -226,24 +241,27 @@ export interface Finding {
   remedy: readonly { text: string; command?: readonly string[]; settings?: readonly string[] }[];
 }
 
-/** Null where a member did not respond, lacks the metric, or had nothing to measure. Times are 99th percentiles. */
+/**
+ * One member's chart values. A value is null if the member did not respond, lacks the metric, or had nothing to
+ * measure. Latencies are 99th percentiles.
+ */
 export type Readings = Record<"requestsPerSecond" | "latencyMs" | "applyMs" | "syncMs" | "sizeBytes", number | null>;
 
 export interface Sample {
   timeMs: number;
-  /** By member ID. */
+  /** The readings, by member ID. */
   members: Record<string, Readings>;
 }
 
 export interface MemberProcess {
   name: string;
   state: "running" | "stopped" | "wiped";
-  /** Why the process exited by itself. */
+  /** Why the process exited, if it exited unexpectedly. */
   failure: string | undefined;
 }
 
 export interface ClusterEvent {
-  /** When the console saw it. */
+  /** When the console observed the event. */
   timeMs: number;
   type: "election" | "alarm" | "repair";
   tone: "good" | "info" | "warn" | "bad";
@@ -254,15 +272,15 @@ export interface Overview {
   health: Health;
   availability: "available" | "no-quorum" | "starting" | "unreachable";
   samples: readonly Sample[];
-  /** Newest first. */
+  /** The observed cluster events, newest first. */
   events: readonly ClusterEvent[];
-  /** Only under `etcd dev`. */
+  /** The member processes. Defined only under `etcd dev`. */
   processes: readonly MemberProcess[] | undefined;
 }
 
 export interface Child {
   key: string;
-  /** Only a folder has it: the number of keys with this prefix. */
+  /** The number of keys with this prefix. Present only for a folder. */
   count?: number;
 }
 
@@ -270,7 +288,7 @@ export interface Listing {
   children: readonly Child[];
   next: string | undefined;
   revision: number;
-  /** Permissions hide some keys. */
+  /** True if permissions hide some keys. */
   isPartial: boolean;
 }
 
@@ -288,12 +306,12 @@ export interface KeyDetail extends ShownValue {
   createRevision: number;
   modRevision: number;
   lease: string | undefined;
-  /** The exact stored text. Absent if the value is masked, or cannot be edited. */
+  /** The exact stored text, for the editor. Absent if the value is masked or cannot be edited. */
   editable: string | undefined;
 }
 
 export interface Versions {
-  /** Newest first. */
+  /** The key's versions, newest first. */
   items: readonly { revision: number; type: ChangeType; timeMs: number | undefined }[];
   hasMore: boolean;
   compactRevision: number;
@@ -304,7 +322,7 @@ export type ChangeType = "created" | "changed" | "deleted";
 export interface ValueDiff {
   before: ShownValue | undefined;
   after: ShownValue | undefined;
-  /** There was an earlier value, but the source no longer has it. */
+  /** True if there was an earlier value, but it has been compacted. */
   isBeforeCompacted: boolean;
   isIdentical: boolean;
 }
@@ -327,11 +345,11 @@ export interface Space {
   groups: readonly Usage[];
   others: Usage;
   largestKeys: readonly Usage[];
-  /** Only for all keys of a live cluster. */
+  /** The breakdown of the database file. Present only when all keys of a live cluster were measured. */
   file?: DatabaseFile | undefined;
 }
 
-/** As `FileSpace` of doctor. */
+/** Mirrors doctor's `FileSpace`. */
 export interface DatabaseFile {
   endpoint: string;
   sizeBytes: number;
@@ -363,45 +381,51 @@ export interface Rate {
 }
 
 export interface ActivityBatch {
-  /** Oldest first, without values. */
+  /** The changes since the previous batch, oldest first and without values. */
   changes: readonly Change[];
   isPartial: boolean;
-  /** Only when an interval has ended. */
+  /** The write rates. Defined only in a batch that completes a measuring interval. */
   rates: { total: Rate; groups: readonly Rate[]; hottestKeys: readonly Rate[] } | undefined;
 }
 
-/** The page keeps so many changes, so the server never sends more at once. */
+/** The number of changes that the page keeps. The server never sends more in one batch. */
 export const CHANGES_MAX = 1000;
 
 export type Period = Record<"from" | "to", { timeMs: number; revision: number }>;
 
 export interface BackupHistory {
   id: string;
-  /** Scheduled snapshots have no log: each period is a single moment. */
+  /**
+   * `log` is a continuous backup. `snapshots` are scheduled snapshots without a log, so each period is a single point
+   * in time.
+   */
   kind: "log" | "snapshots";
   bytes: number;
   bases: readonly { timeMs: number }[];
   periods: readonly Period[];
   gaps: readonly Period[];
-  /** How it began, and what became of it. May be empty. */
+  /** Describes where this backup history came from, and what happened to it. May be empty. */
   origin: string;
   problems: readonly string[];
 }
 
 export interface Backups {
   histories: readonly BackupHistory[];
-  /** The ends of the lines of descent. With more than one, the user has to pick. */
+  /**
+   * The IDs of the backup histories at the ends of the archive's lineages. If there are several, the user has to pick
+   * one.
+   */
   heads: readonly string[];
   problems: readonly string[];
-  /** Unquoted words, without the moment and the destination. */
+  /** The unquoted words of the restore command. The page appends the point in time and the destination. */
   restoreCommand: readonly string[];
-  /** Unquoted words, without the history. */
+  /** The unquoted words of the `backup choose` command. The page appends the backup history's ID. */
   chooseCommand: readonly string[];
 }
 
 export interface Lease {
   id: string;
-  /** Absent if the user may not read the lease's keys. */
+  /** The lease's TTLs and keys. Absent if the lease has expired or the user may not read its keys. */
   detail: { grantedTtlSeconds: number; ttlSeconds: number | undefined; keys: Capped<string> } | undefined;
 }
 

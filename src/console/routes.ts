@@ -1,4 +1,7 @@
-/** The console's calls. Each picks its source from the backend, which also decides whether writes are allowed. */
+/**
+ * The handlers of the console's API calls. Each gets its data source from the backend, which also decides whether
+ * writes are allowed.
+ */
 
 import { rawBytes } from "../base/text/raw-text.ts";
 import { GROUP_BY } from "../inspect/grouping.ts";
@@ -25,7 +28,7 @@ type Read<P, R> = (source: Source, params: P, options: ScanOptions) => Promise<R
 const PROGRESS_KEYS = 10_000;
 
 export function routesOf(backend: Backend): Routes {
-  /** Runs a read on the state that its parameters select. */
+  /** Wraps a read so that it runs on the source and revision that the call's parameters select. */
   const reading =
     <P extends object, R>(read: Read<P, R>) =>
     (params: P, context: CallContext<Progress>): Promise<R> =>

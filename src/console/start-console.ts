@@ -6,11 +6,11 @@ import { routesOf } from "./routes.ts";
 
 export interface ConsoleOptions extends BackendOptions {
   readonly port: number;
-  /** Default: the bundle next to the running program's. */
+  /** The page's static files. Default: those in `console-assets.cjs`, next to the running program's bundle. */
   readonly assets?: Assets;
 }
 
-/** Throws ToolError if the port is unavailable. */
+/** Starts the console. Throws ToolError if the port is unavailable. */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
   const { port, assets = loadBundle(new URL("console-assets.cjs", import.meta.url)).run() as Assets } = options;
   const backend = new Backend(options);

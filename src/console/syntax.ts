@@ -1,15 +1,18 @@
-/** Checks and formats JSON and YAML. Formatting changes only the layout: no scalar is converted, so none is rounded. */
+/**
+ * Validates and formats JSON and YAML. Formatting changes only the layout: scalars keep their text, so numbers are
+ * never rounded.
+ */
 import { type Document, isAlias, isNode, isScalar, isSeq, parseAllDocuments, visit } from "yaml";
 
 export type Syntax = "json" | "yaml";
 
-/** The parser's search for duplicate keys is quadratic, and would freeze the page. */
+/** Longer YAML is not checked. The parser's search for duplicate keys is quadratic, and would freeze the page. */
 const YAML_CHARACTERS_MAX = 200_000;
-/** Indentation grows with the square of the depth. */
+/** Limits the formatted output, whose indentation grows with the square of the nesting depth. */
 const FORMATTED_CHARACTERS_MAX = 16_000_000;
 const BOM = "\ufeff";
 
-/** A sentence about the first error; undefined for valid text. */
+/** Returns a message about the first syntax error, or undefined for valid text. */
 export function syntaxProblem(text: string, syntax: Syntax): string | undefined {
   if (syntax === "yaml" && text.length > YAML_CHARACTERS_MAX) return "Not checked: YAML of over 200,000 characters.";
   try {
@@ -21,7 +24,7 @@ export function syntaxProblem(text: string, syntax: Syntax): string | undefined 
   }
 }
 
-/** Keeps a byte order mark and CRLF line ends. */
+/** Formats the text, preserving a byte order mark and CRLF line endings. */
 export function formatted(text: string, syntax: Syntax): { text: string } | { problem: string } {
   const problem = syntaxProblem(text, syntax);
   if (problem !== undefined) return { problem };
@@ -47,7 +50,7 @@ function formatJson(text: string): string | undefined {
   return text.endsWith("\n") ? `${result}\n` : result;
 }
 
-/** In the failsafe schema every scalar is a string. */
+/** Parses with YAML's failsafe schema, in which every scalar is a string. */
 function parseYaml(text: string): Document[] {
   const documents = parseAllDocuments(text, { schema: "failsafe", resolveKnownTags: false });
   const [error] = "empty" in documents ? documents.errors : documents.flatMap(({ errors }) => errors);
@@ -72,7 +75,10 @@ function formatYaml(text: string): string | undefined {
   return isSame ? result : undefined;
 }
 
-/** Everything from which any schema derives a value. Quotes count, because `1` and `"1"` differ. */
+/**
+ * Serializes everything in the documents that can affect their values under any YAML schema, to verify that formatting
+ * changed nothing. Quoting is included, because `1` and `"1"` differ.
+ */
 function dataOf(documents: readonly Document[]): string {
   const nodes: unknown[] = [];
   for (const document of documents) {

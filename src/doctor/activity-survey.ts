@@ -1,6 +1,7 @@
 /**
- * Finds what the members are doing that start or repair themselves. Their client ports may be closed, so the members
- * that serve report on them. Stock etcd does not, and then the peer ports are asked from here.
+ * Collects the activity reports of members that are starting or repairing themselves. The client port of such a member
+ * may be closed, so the serving members relay its report. Stock etcd relays nothing; in that case doctor queries the
+ * peer ports directly.
  */
 import { ACTIVITY_PATH, type ActivityReport, parseActivityPage } from "../base/member-activity.ts";
 import type { Page } from "./socket-probes.ts";
@@ -8,23 +9,31 @@ import { type EndpointSurvey, isResponding, type MemberSurvey, type Probe, type 
 
 export type PageReader = (url: string, path: string) => Promise<Probe<Page>>;
 
-/** Empty for stock etcd, and for etcd-ts before it had the page. */
+/**
+ * Fetches the activity page at `url`. Returns no reports for stock etcd, or for an etcd-ts release without that page.
+ */
 export async function readActivities(url: string, read: PageReader): Promise<ActivityReport[]> {
   const page = await read(url, ACTIVITY_PATH);
   return page.ok && page.value.status === 200 ? parseActivityPage(page.value.text) : [];
 }
 
-/** The reports of the cluster's members, and of endpoints that do not serve. Those of another cluster do not count. */
+/**
+ * Returns the activity reports received from this cluster's members and from endpoints that are not serving. Reports
+ * from another cluster are ignored.
+ */
 export function relayedReports(members: readonly MemberSurvey[], visited: readonly EndpointSurvey[]): ActivityReport[] {
   const own = visited.filter((each) => each.state === undefined || members.some(({ endpoint }) => endpoint === each));
-  // A member's word on itself comes first.
+  // A member's report about itself takes precedence over a relayed report.
   return [
     ...own.flatMap(({ activities = [] }) => activities.slice(0, 1)),
     ...own.flatMap(({ activities = [] }) => activities.slice(1)),
   ];
 }
 
-/** The peer URLs to ask from here. A TLS port logs a warning if it does not accept the client certificate. */
+/**
+ * Returns the peer URLs that doctor must query directly because no member relays activity reports. HTTPS URLs are
+ * included only with `mayUseTls`: a member logs a warning when its peer port rejects a client certificate.
+ */
 export function unreportedPeerUrls(members: readonly MemberSurvey[], mayUseTls: boolean): string[] {
   if (members.some((member) => isResponding(member) && (member.endpoint.activities ?? []).length > 0)) return [];
   return members
@@ -34,11 +43,13 @@ export function unreportedPeerUrls(members: readonly MemberSurvey[], mayUseTls: 
 }
 
 export interface Activities extends Pick<Survey, "members" | "unlisted" | "busyEndpoints"> {
-  /** The shortest time for which a member that did not respond has been serving. */
+  /** The shortest serving time among the members that did not respond but have an activity report. */
   readonly servingSeconds: number;
 }
 
-/** `addressOf` gives the same text for URLs of one address. */
+/**
+ * Matches activity reports to members and endpoints. `addressOf` must map all URLs of one address to the same string.
+ */
 export function withActivities(
   { members, endpoints }: Pick<Survey, "members" | "endpoints">,
   reports: readonly ActivityReport[],
@@ -61,7 +72,7 @@ export function withActivities(
     members: members.map((member) => {
       const report = reportOf(member);
       if (report === undefined) return member;
-      // A member that serves may have reported its start a moment before.
+      // A serving member's report may date from just before it finished starting. Ignore that stale activity.
       const activity = isResponding(member) && report.servingSeconds === undefined ? undefined : report.activity;
       const name = member.name || (isResponding(member) ? "" : report.name);
       return { ...member, name, release: report.release, activity };

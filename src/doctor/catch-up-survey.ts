@@ -1,6 +1,6 @@
 /**
- * Finds the members that are catching up. Such a member may not serve clients yet, so the leader is asked first.
- * etcd-ts reports them in its metrics. Of stock etcd, two samples of the members' positions are taken.
+ * Finds the members that are catching up. Such a member may not serve clients yet, so the leader is consulted first.
+ * etcd-ts reports catch-up progress in its metrics. For stock etcd, doctor samples the members' log positions twice.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import {
@@ -28,7 +28,10 @@ export interface PositionProber {
 
 type Position = LogPosition & { readonly awaitsSnapshot: boolean };
 
-/** Marks the members that are behind, and sets `catchUp` for those that move or are known not to gain. */
+/**
+ * Sets `isBehind` on lagging members. Also sets `catchUp` if the member is making progress or has a known catch-up
+ * problem.
+ */
 export function withCatchUp(
   members: readonly MemberSurvey[],
   prober: PositionProber,
@@ -91,7 +94,7 @@ async function sampled(
   return estimate.secondsLeft === undefined && to.index > from.index ? { ...estimate, problem: "slow" } : estimate;
 }
 
-/** The applied index of a member that responds, or else the end of its log as the leader knows it. */
+/** Returns the member's applied index if the member responds, and otherwise the leader's match index for it. */
 async function positionOf(
   member: MemberSurvey,
   { endpoint }: RespondingMember,

@@ -1,4 +1,4 @@
-/** Conclusions from a survey that several checks share. */
+/** Facts derived from a survey, and remedy steps, that several checks share. */
 
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { changing, reading } from "../base/text/printed-command.ts";
@@ -26,20 +26,29 @@ export function responding(survey: Survey): RespondingMember[] {
   return survey.members.filter(isResponding);
 }
 
-/** A member publishes its client URLs at its first start. A founding member has a name before that. */
+/**
+ * True if the member has never started. A member publishes its client URLs at its first start. The name is no
+ * indicator, because founding members have one before that.
+ */
 export function isUnstarted(member: MemberSurvey): boolean {
   return member.clientUrls.length === 0 && !isResponding(member);
 }
 
-/** Its leader is bringing it up to date. That explains why it does not serve, and a restart would only set it back. */
+/**
+ * True if the leader is bringing the member up to date. That explains why the member is not serving, and a restart
+ * would only delay it.
+ */
 export function isCatchingUp({ catchUp }: MemberSurvey): boolean {
   return catchUp !== undefined && catchUp.problem !== "stalled";
 }
 
-/** A join or a repair that is held up for this long needs an operator. */
+/** A join or repair that has been blocked for this long needs an operator. */
 const STUCK_SECONDS = 30;
 
-/** It joins or repairs itself, and has been held up for long. A member that waits for others is not stuck. */
+/**
+ * True if the member's join or repair has been blocked for too long. A member that waits for other members is not
+ * stuck.
+ */
 export function isStuck({
   activity,
   isBehind,
@@ -50,7 +59,10 @@ export function isStuck({
   return (isBehind === true ? activity.stepSeconds : (activity.blockedSeconds ?? 0)) >= STUCK_SECONDS;
 }
 
-/** Undefined if nothing shows it: etcd-ts reports the version of the etcd that it follows. */
+/**
+ * Returns whether the member runs etcd or etcd-ts, or undefined if unknown. The version is no indicator, because
+ * etcd-ts reports the etcd version that it is compatible with.
+ */
 export function productOf(member: MemberSurvey): { name: "etcd" | "etcd-ts"; release: string | undefined } | undefined {
   const metrics = isResponding(member) ? metricsOf(member) : undefined;
   const release = member.release ?? (metrics && activeLabels(metrics, "etcd_ts_build_info")[0]?.version);
@@ -67,12 +79,15 @@ export function isStockEtcd(member: RespondingMember): boolean {
   return metricsOf(member)?.has("go_info") === true;
 }
 
-/** A member with --follow. It is a cluster of one, and takes no writes. */
+/**
+ * True for a standby (a member started with --follow), not for a Raft follower. A standby is a single-member cluster
+ * that accepts no writes.
+ */
 export function isFollower({ endpoint }: MemberSurvey): boolean {
   return endpoint?.follow !== undefined;
 }
 
-/** The damage that a member has found on its disk, from its status or else from its metrics. */
+/** Returns the damage that a member has detected on its disk, from its Status response or else from its metrics. */
 export function damageOf(member: RespondingMember): string[] {
   const reported = member.state.errors.filter((text) => text.startsWith(DAMAGED_PREFIX));
   if (reported.length > 0) return reported.map((text) => text.slice(DAMAGED_PREFIX.length));
@@ -80,14 +95,14 @@ export function damageOf(member: RespondingMember): string[] {
   return parts.map(({ part }) => `etcd_ts_disk_damaged is set for its ${part}`);
 }
 
-/** Whether `from` reports a peer connection to `to`; undefined without its metrics. */
+/** Returns whether `from` reports a peer connection to `to`, or undefined if the metrics of `from` are unavailable. */
 export function isConnected(from: RespondingMember, to: MemberSurvey): boolean | undefined {
   if (to.isHeardByLeader === false) return false;
   const metrics = metricsOf(from);
   return metrics && (metricValue(metrics, "etcd_network_active_peers", { Remote: to.id }) ?? 0) > 0;
 }
 
-/** The port accepts connections, but nothing responds. */
+/** True if the port accepts connections, but the Status request timed out. */
 export function isHung({ port, statusFailure }: EndpointSurvey): boolean {
   return port.isOpen && statusFailure?.kind === "timeout";
 }
@@ -98,41 +113,47 @@ export function isServing({ state, endpoint }: RespondingMember): boolean {
   return state.hasLeader && (endpoint.readFailure === undefined || isFenced);
 }
 
-/** The leader according to the members that serve. It may itself be unreachable from here. */
+/** Returns the leader's ID according to the serving members. The leader itself may be unreachable from this machine. */
 export function leaderIdOf(survey: Survey): string | undefined {
   const serving = responding(survey).filter(isServing);
   return serving.find(({ state }) => state.isLeader)?.id ?? serving.find(({ state }) => state.leaderId)?.state.leaderId;
 }
 
-/** Whether the member takes part in Raft. One that this machine cannot reach does, if its peers say so. */
+/** True if the member takes part in Raft. For a member that this machine cannot reach, its peers' metrics decide. */
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member)) return isServing(member);
   if (member.endpoint === undefined || isHung(member.endpoint)) return false;
-  // Its peer connections prove nothing: it cannot confirm a new entry before it has the older ones.
+  // A lagging member is unavailable even if connected: it cannot acknowledge a new entry until it has the older ones.
   if (member.isBehind === true || member.catchUp !== undefined) return false;
   const serving = responding(survey).filter(isServing);
-  // A stock follower keeps its connection to a frozen member after the leader has lost it.
+  // A stock etcd follower stays connected to a frozen member after the leader has lost contact with that member.
   const isLost = serving.some((peer) => peer.state.isLeader && isConnected(peer, member) === false);
   return serving.some(
     (peer) => !(isLost && isStockEtcd(peer)) && (isConnected(peer, member) ?? peer.state.leaderId === member.id),
   );
 }
 
-/** Through a port-forward a failed connection proves nothing, and only the peers' metrics show who is up. */
+/**
+ * True if doctor cannot tell whether the member is up. With a port-forward, a failed connection proves nothing, and
+ * only the peers' metrics show which members are up.
+ */
 export function isAvailabilityUnknown(survey: Survey, member: MemberSurvey): boolean {
   if (member.activity !== undefined) return false;
   if (!survey.isForwarded || isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
   return responding(survey).every((peer) => metricsOf(peer) === undefined);
 }
 
-/** It counts as available only because stock etcd has a connection to it, which also holds for a frozen member. */
+/**
+ * True if the member counts as available only because stock etcd is connected to it. Stock etcd also stays connected to
+ * a frozen member.
+ */
 export function mayBeFrozen(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member) || member.isHeardByLeader || member.id === leaderIdOf(survey)) return false;
   const witnesses = responding(survey).filter((peer) => isConnected(peer, member));
   return isAvailable(survey, member) && witnesses.every(isStockEtcd);
 }
 
-/** Why a member that did not respond was not checked. */
+/** Explains why a member that did not respond was not checked. */
 export function silenceOf(survey: Survey, member: MemberSurvey): string {
   if (isCatchingUp(member)) return `${nameOf(member)} is catching up`;
   if (member.activity !== undefined) return `${nameOf(member)} is ${member.activity.kind}`;
@@ -148,14 +169,14 @@ export function quorumOf(survey: Survey): Quorum | undefined {
   return { voters: voters.length, needed, available, tolerance: Math.max(0, available - needed) };
 }
 
-/** An endpoint for commands that concern the whole cluster. */
+/** Picks an endpoint for cluster-wide commands, preferring an undamaged voter that is serving. */
 export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
   const voters = responding(survey).filter((member) => !member.isLearner && member !== except);
   const intact = voters.filter((member) => damageOf(member).length === 0);
   return ((intact.find(isServing) ?? voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
 }
 
-/** The flags of a one-step restore in the member's own directory. */
+/** Returns the flags for a one-step restore into the member's own data directory. */
 export function restoreFlags({ name }: Pick<MemberSurvey, "name">): string[] {
   return [`--member=${name || "NAME"}`, "--data-dir=DATA_DIR"];
 }
@@ -167,13 +188,16 @@ export function identityFlags(member: MemberSurvey): string[] {
   ];
 }
 
-/** The IDs for which an alarm of this type is raised. */
+/** Returns the IDs of the members for which an alarm of this type is raised. */
 export function alarmedIds(survey: Survey, type: "NOSPACE" | "CORRUPT"): string[] {
   const alarms = responding(survey).flatMap(({ state }) => state.alarms);
   return [...new Set(alarms.filter((alarm) => alarm.type === type).map(({ memberId }) => memberId))];
 }
 
-/** For NOSPACE. `alarm disarm` clears every alarm, and without its CORRUPT alarm a member would serve wrong data. */
+/**
+ * Returns the step that clears NOSPACE, or a warning not to if CORRUPT is also raised. `alarm disarm` clears every
+ * alarm, and a member would serve wrong data without its CORRUPT alarm.
+ */
 export function clearNoSpaceStep(survey: Survey, etcdctl: Etcdctl, text: string): Step {
   if (alarmedIds(survey, "CORRUPT").length > 0)
     return {
@@ -182,22 +206,32 @@ export function clearNoSpaceStep(survey: Survey, etcdctl: Etcdctl, text: string)
   return { text, command: changing`${etcdctl(workingEndpoint(survey))} alarm disarm` };
 }
 
-/** `snapshot save` overwrites, so each report names a new file: an earlier one may be the only good copy. */
+/**
+ * Returns a timestamped snapshot file name. `snapshot save` overwrites existing files, and an earlier snapshot may be
+ * the only good copy.
+ */
 export function snapshotName({ atMs }: Survey, subject: string): string {
   return `${subject}-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
 }
 
-/** A replacement removes the stopped member and adds a new one. The other voters must commit both by themselves. */
+/**
+ * True if the member can be replaced. A replacement removes the stopped member and adds a new one, and the other voters
+ * must be able to commit both changes without it.
+ */
 export function isReplaceable(survey: Survey, member: MemberSurvey): boolean {
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const others = voters.filter((other) => other !== member && isAvailable(survey, other));
   const isDown = !isResponding(member) && !isAvailable(survey, member) && !isAvailabilityUnknown(survey, member);
-  // A cluster that serves while the member is down has such a quorum, whichever voters were seen.
+  // If the cluster is serving while the member is down, the other voters have a quorum, even if doctor did not see them
+  // all.
   const servesWithout = isDown && responding(survey).some(isServing);
   return survey.hasMemberList && (servesWithout || others.length > voters.length / 2);
 }
 
-/** `lead` begins the sentence, such as "If its data is lost,". Advises against a replacement that cannot work. */
+/**
+ * Returns the step that replaces a member, or advises against a replacement that cannot work. `lead` starts the
+ * sentence, for example "If its data is lost,".
+ */
 export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
   if (!isReplaceable(survey, member))
     return {
@@ -214,7 +248,7 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
         'If it does not, read its log, and see "One member is lost" in the runbook.',
     };
   const given = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
-  // The new member cannot use this machine's port-forward.
+  // The new member cannot use this machine's port-forward, so it needs the advertised URL.
   const advertised = responding(survey).find(({ endpoint }) => endpoint.url === url)?.clientUrls[0];
   const join = survey.isForwarded ? (advertised ?? given) : given;
   return {
@@ -223,7 +257,10 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
   };
 }
 
-/** A member that is down is taken to be configured like the others. */
+/**
+ * True if the member rejoins automatically from an empty data directory. A member that is down is assumed to be
+ * configured like the responding members.
+ */
 function rejoinsByItself(survey: Survey, member: MemberSurvey): boolean {
   return (isResponding(member) ? [member] : responding(survey)).every(
     (each) =>
@@ -233,19 +270,28 @@ function rejoinsByItself(survey: Survey, member: MemberSurvey): boolean {
   );
 }
 
-/** Undefined if the member does not report it: it is stock etcd, or does not join by itself. */
+/**
+ * Returns whether `reason` would prevent the member from rejoining. Undefined if the member does not report this,
+ * because it is stock etcd or does not join automatically.
+ */
 export function rejoinRisk(member: RespondingMember, reason: string): boolean | undefined {
   const metrics = metricsOf(member);
   const value = metrics && metricValue(metrics, "etcd_ts_maintenance_rejoin_risk", { reason });
   return value === undefined ? undefined : value > 0;
 }
 
-/** How the member can get the root role. Empty without authentication, and for stock etcd. */
+/**
+ * Returns metric labels that say how the member can log in with the root role. Empty if authentication is off, and for
+ * stock etcd.
+ */
 export function rootLoginOf(member: RespondingMember): Partial<Labels> {
   return activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_maintenance_root_login")[0] ?? {};
 }
 
-/** The flags that a join needs beyond the usual ones. The survivors' flags stand in for those of the lost member. */
+/**
+ * Returns the extra credential flags that a join needs. The lost member is assumed to have the same flags as the
+ * surviving members.
+ */
 function joinCredentials(survey: Survey, isTls: boolean): string[] {
   const members = responding(survey);
   const canJoin = (member: RespondingMember): boolean =>
@@ -260,13 +306,16 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
   if (!(reported.length > 0 ? reported.includes(1) : hasLogin || isDenied)) return tls;
   const method = members.map((member) => rootLoginOf(member).method).find(Boolean);
   if (method === "other-user") return [...tls, "--join-user=USER", "--join-password-file=PASSWORD_FILE"];
-  // A survey that got in without a login has a certificate that names a user.
+  // If doctor got access over TLS without a login, its client certificate identifies a user.
   if (method?.startsWith("certificate") || (isTls && !hasLogin && !isDenied))
     return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
   return [...tls, "--join-user=root", "--join-password-file=PASSWORD_FILE"];
 }
 
-/** Without a member list the peer URLs are unknown. A peer port shows its certificate even without a quorum. */
+/**
+ * Returns a step that checks a peer certificate. The URL is a placeholder, because the peer URLs are unknown without a
+ * member list. A peer port presents its certificate even without a quorum.
+ */
 export function peerCertificateStep(etcdctl: Etcdctl): Step {
   return {
     text: "If the members use TLS, an expired peer certificate prevents a quorum. To check that of a member:",
@@ -274,7 +323,10 @@ export function peerCertificateStep(etcdctl: Etcdctl): Step {
   };
 }
 
-/** `member update` needs a quorum, which the stored peer URLs prevent once most members have moved. */
+/**
+ * Returns the recovery step for members with new peer URLs. `member update` needs a quorum, which the stale stored URLs
+ * prevent once most members have moved.
+ */
 export function movedMembersStep(name: string): Step {
   const identity = [`--name=${name || "NAME"}`, "--initial-advertise-peer-urls=NEW_PEER_URL"];
   return {

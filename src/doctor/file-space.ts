@@ -6,27 +6,32 @@ import { type ProbeOptions, scrapeMetrics } from "./socket-probes.ts";
 
 export interface FileSpace {
   readonly endpoint: string;
-  /** The sum of the four parts that follow. */
+  /** The file size: the sum of the live, history, overhead and free bytes. */
   readonly sizeBytes: number;
   readonly liveBytes: number;
-  /** Undefined for etcd, which does not tell it. It is then part of the overhead. */
+  /**
+   * The size of past revisions. Undefined for stock etcd, which does not report it; history then counts as overhead.
+   */
   readonly historyBytes: number | undefined;
-  /** The unused ends of pages, the tree, leases and users. */
+  /** The space taken by unused page tails, the B+ tree structure, leases and users. */
   readonly overheadBytes: number;
   readonly freeBytes: number;
-  /** Undefined if there is none, or the member does not tell it. */
+  /** The backend quota. Undefined if there is none or the member does not report it. */
   readonly quotaBytes: number | undefined;
-  /** Empty for etcd. */
+  /** The space used by each resource. Empty for stock etcd. */
   readonly resources: readonly ResourceSpace[];
 }
 
 export interface FileSpaceOptions extends Pick<ProbeOptions, "tls" | "machine"> {
   readonly dialTimeoutMs?: number | undefined;
-  /** The bytes of all live keys and values, for members without metrics of their own. */
+  /** The size of all live keys and values, from a scan. Used for members that have no per-resource metrics. */
   readonly scannedBytes: number;
 }
 
-/** Of the first endpoint that tells its status. Undefined if none does, as when the user may not ask. */
+/**
+ * Returns the breakdown for the first endpoint that responds to Status. Undefined if none does, for example because the
+ * user lacks permission.
+ */
 export async function fileSpace(client: EtcdClient, options: FileSpaceOptions): Promise<FileSpace | undefined> {
   const { dialTimeoutMs = 2000, scannedBytes } = options;
   for (const endpoint of client.endpoints) {
@@ -40,7 +45,7 @@ export async function fileSpace(client: EtcdClient, options: FileSpaceOptions): 
     const sum = (field: "liveBytes" | "historyBytes"): number | undefined =>
       resources?.reduce((all, resource) => all + resource[field], 0);
     const { dbSize: sizeBytes, dbSizeInUse: inUseBytes, dbSizeQuota } = status;
-    // The newest writes may not be in the file yet.
+    // Cap the live bytes at the size in use, because the newest writes may not be in the file yet.
     const liveBytes = Math.min(inUseBytes, sum("liveBytes") ?? scannedBytes);
     const historyBytes = resources && Math.min(inUseBytes - liveBytes, sum("historyBytes")!);
     return {

@@ -1,19 +1,22 @@
-/** The results of checks. Their texts contain names from the cluster: escape them for display. */
+/** The result types of doctor's checks. Their texts contain names from the cluster, so escape them for display. */
 import type { Survey } from "./survey.ts";
 
-/** `critical`: requests fail, data is at risk, or the next failure stops the cluster. */
+/** `critical` means that requests fail, data is at risk, or the next failure stops the cluster. */
 export type Severity = "critical" | "warning";
 
 export interface Step {
   readonly text: string;
-  /** Unquoted words, for `shellCommand()`. Words in capitals, such as DATA_DIR, are placeholders. */
+  /**
+   * The command's unquoted words, to be passed to `shellCommand()`. Words in capitals, such as DATA_DIR, are
+   * placeholders.
+   */
   readonly command?: readonly string[];
-  /** Lines for the member's configuration file or environment, in the place of an `etcd` command. */
+  /** Lines for the member's configuration file or environment. They replace the flags of an `etcd` command. */
   readonly settings?: readonly string[];
 }
 
 export interface Finding {
-  /** Stable, for scripts. docs/guide/doctor.md lists all. */
+  /** A stable identifier for scripts. docs/guide/doctor.md lists all codes. */
   readonly code: string;
   readonly severity: Severity;
   readonly memberId?: string;
@@ -27,14 +30,14 @@ export interface Skip {
   readonly skipped: string;
 }
 
-/** Worth knowing, but no problem: it changes no status and no exit code. */
+/** Information that is not a problem. A note affects neither the status nor the exit code. */
 export interface Note {
   readonly note: string;
 }
 
 /**
- * The words that start an etcdctl command for an endpoint, with the user's connection flags. `user` replaces their
- * login.
+ * Returns the first words of an etcdctl command for an endpoint, including the user's connection flags. `user`
+ * overrides the login in those flags.
  */
 export type Etcdctl = (endpoint: string, user?: string) => readonly string[];
 

@@ -11,29 +11,35 @@ export interface SampledKey {
 }
 
 export interface KeyGroup {
-  /** All keys of the group start with it. Keys of other groups may too. */
+  /** A prefix of all keys in the group. Keys of other groups may start with it too. */
   readonly prefix: string;
   readonly keys: number;
-  /** An estimate. */
+  /** The group's size, estimated from the sampled values. */
   readonly bytes: number;
-  /** Undefined if the values are not readable Kubernetes objects. */
+  /** The kind of object that the group holds. Undefined if the values are not readable Kubernetes objects. */
   readonly object: ConfirmedObject | undefined;
 }
 
 export interface ResourceContents {
-  /** Largest first. */
+  /** The key groups, largest first. */
   readonly groups: readonly KeyGroup[];
   readonly listedKeys: number;
-  /** The resource has further keys. */
+  /** True if the resource has more keys than were listed. */
   readonly isPartial: boolean;
-  /** Sampled Kubernetes values that could not be read, and what the first of them is, such as `encrypted`. */
+  /** How many sampled Kubernetes values could not be decoded, and the reason for the first one, such as `encrypted`. */
   readonly unreadable?: { readonly values: number; readonly sampled: number; readonly reason: string } | undefined;
 }
 
-/** Counters, hashes, parts of UUIDs, and the suffixes of `generateName`, which have no vowels. */
+/**
+ * Matches generated parts of a name: counters, hashes, parts of UUIDs, and `generateName` suffixes, which have no
+ * vowels.
+ */
 const GENERATED = /^(?:[0-9a-f]*\d[0-9a-f]*|[0-9a-f]{4,}|[b-df-hj-np-tv-xz2-9]{5,})$/;
 
-/** `web-5d4f8c7b9-x7k2p` gives `web-`, and `sh.helm.release.v1.app.v12` gives `sh.helm.release.v1.app.v`. */
+/**
+ * Strips the generated suffix from a name: `web-5d4f8c7b9-x7k2p` becomes `web-`, and `sh.helm.release.v1.app.v12`
+ * becomes `sh.helm.release.v1.app.v`.
+ */
 export function namePrefix(name: string): string {
   const parts = name.split(/(?<=[-._:])/);
   while (parts.length > 0 && GENERATED.test(parts.at(-1)!.replace(/[-._:]$/, ""))) parts.pop();
@@ -43,12 +49,14 @@ export function namePrefix(name: string): string {
   return rest.slice(0, end);
 }
 
-/** `keys` start with `prefix`, and include the sampled ones. A group without a sample is left out. */
+/**
+ * Groups `keys`, which must all start with `prefix` and include the sampled keys. A group without a sample is omitted.
+ */
 export function keyGroups(prefix: string, keys: readonly string[], samples: readonly SampledKey[]): KeyGroup[] {
   const folderOf = (key: string): string => key.slice(0, key.indexOf("/", prefix.length) + 1) || prefix;
   const stemOf = (key: string): string => folderOf(key) + namePrefix(key.slice(folderOf(key).length).split("/")[0]!);
   const stems = grouped(keys, stemOf);
-  // Names that share nothing count together.
+  // Keys with a unique name prefix are counted together in one group for their folder.
   const groupOf = (key: string): string => (stems.get(stemOf(key))!.length > 1 ? stemOf(key) : folderOf(key));
   const members = grouped(keys, groupOf);
   return [...grouped(samples, ({ key }) => groupOf(key))]

@@ -1,6 +1,6 @@
 /**
- * Stock etcd still reports a peer as active after it has frozen, because no connection is closed. Only its responses
- * to the leader's heartbeats show that it is up.
+ * Detects frozen peers of a stock etcd leader. Stock etcd still reports a frozen peer as active, because no connection
+ * is closed. Only the peer's responses to the leader's heartbeats show that it is up.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { isConnected, isHung, isServing, isStockEtcd, metricsOf } from "./cluster-facts.ts";
@@ -9,7 +9,7 @@ import { isResponding, type MemberSurvey, type Probe } from "./survey.ts";
 
 const SCRAPES_MAX = 8;
 
-/** Sets `isHeardByLeader` for the members that did not respond, but that a stock leader reports as connected. */
+/** Sets `isHeardByLeader` for the members that did not respond, but that a stock etcd leader reports as connected. */
 export async function withLeaderContact(
   members: readonly MemberSurvey[],
   scrape: (url: string) => Promise<Probe<Metrics>>,
@@ -24,7 +24,7 @@ export async function withLeaderContact(
   for (let i = 0; i < SCRAPES_MAX && silent.length > 0; i++) {
     await delay(waitMs / SCRAPES_MAX);
     const metrics = await scrape(leader.endpoint.url);
-    // Followers send nothing to a former leader.
+    // Give up if the leader has changed: followers send nothing to a former leader, so they would all look frozen.
     if (!metrics.ok || metricValue(metrics.value, "etcd_server_is_leader") !== 1) return members;
     silent = silent.filter((member) => bytesFrom(member, metrics.value) === bytesFrom(member, metricsOf(leader)!));
   }

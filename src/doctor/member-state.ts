@@ -1,11 +1,16 @@
-/** A member's state from its Status response or its metrics, and the member list from the endpoints' responses. */
+/**
+ * Derives a member's state from its Status response or its metrics, and the member list from the endpoints' responses.
+ */
 import { idHex } from "../base/bytes.ts";
 import { ETCD_ERRORS } from "../base/errors/etcd-error.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
 import type { EndpointSurvey, ListedMember, MemberState } from "./survey.ts";
 
-/** Status lists alarms as text. The Alarm call would write a Raft entry, and so needs a quorum. */
+/**
+ * Matches an alarm in the error texts of a Status response. The Alarm RPC is avoided because it writes a Raft entry and
+ * so needs a quorum.
+ */
 const ALARM = /^(?:memberID:(\d{1,20}) +)?alarm:(\w+) *$/;
 const QUOTA = "etcd_server_quota_backend_bytes";
 
@@ -25,14 +30,14 @@ export function stateFromStatus(status: StatusResponse, metrics: Metrics = new M
     revision,
     sizeBytes: status.dbSize,
     sizeInUseBytes: status.dbSizeInUse,
-    // Status has no quota before etcd 3.6.
+    // The Status response has no quota field before etcd 3.6.
     quotaBytes: status.dbSizeQuota || metricValue(metrics, QUOTA),
     alarms: alarms.map(([, id, type]) => ({ memberId: idHex(BigInt(id ?? 0)), type: type! })),
     errors: status.errors.filter((text) => !ALARM.test(text) && text !== ETCD_ERRORS.NoLeader.message),
   };
 }
 
-/** Undefined if these are not the metrics of a member. */
+/** Derives the state from metrics. Returns undefined if they are not the metrics of an etcd member. */
 export function stateFromMetrics(metrics: Metrics): MemberState | undefined {
   const id = activeLabels(metrics, "etcd_server_id")[0]?.server_id;
   if (id === undefined) return undefined;
@@ -61,11 +66,14 @@ export function stateFromMetrics(metrics: Metrics): MemberState | undefined {
 export interface Membership {
   readonly clusterId: string | undefined;
   readonly hasMemberList: boolean;
-  /** Each with the endpoint at which it responded. */
+  /** The members, each with the endpoint at which it responded. */
   readonly members: readonly (ListedMember & { readonly endpoint: EndpointSurvey | undefined })[];
 }
 
-/** The cluster is the one that most endpoints belong to, and its member list is that of its most advanced member. */
+/**
+ * Picks the cluster that most endpoints belong to, and takes the member list from its member with the highest applied
+ * index.
+ */
 export function membershipOf(endpoints: readonly EndpointSurvey[]): Membership {
   const ids = endpoints.flatMap(({ state }) => state?.clusterId ?? []);
   const votes = (id: string): number => ids.filter((each) => each === id).length;

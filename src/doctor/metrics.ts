@@ -1,4 +1,4 @@
-/** Prometheus' text format, as far as a member's /metrics uses it, and queries on the result. */
+/** Parses and queries the Prometheus text format, as far as a member's /metrics page uses it. */
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -7,16 +7,16 @@ export interface Sample {
   readonly value: number;
 }
 
-/** Samples by name. A histogram appears as `NAME_bucket`, `NAME_sum` and `NAME_count`. */
+/** Samples by metric name. A histogram appears as `NAME_bucket`, `NAME_sum` and `NAME_count`. */
 export type Metrics = ReadonlyMap<string, readonly Sample[]>;
 
-/** Cumulative counts by ascending upper bound. The last bound is Infinity. */
+/** Histogram buckets: cumulative counts in order of ascending upper bound. The last bound is Infinity. */
 export type Buckets = readonly { readonly bound: number; readonly count: number }[];
 
 const SAMPLE = /^([A-Za-z_:][\w:]*)(?:\{(.*)\})? (\S+)/;
 const LABEL = /(\w+)="((?:[^"\\]|\\.)*)",?/gy;
 
-/** Ignores comments and malformed lines. */
+/** Parses a /metrics page, ignoring comments and malformed lines. */
 export function parseMetrics(text: string): Metrics {
   const metrics = new Map<string, Sample[]>();
   for (const line of text.split("\n")) {

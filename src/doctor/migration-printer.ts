@@ -1,4 +1,4 @@
-/** The section of `doctor --migration` as text of 100 columns, to follow the report. */
+/** Formats the migration section of `doctor --migration` as 100-column text. It is printed after the regular report. */
 import { wrappedCommand, wrappedText } from "../base/text/wrapped-text.ts";
 import type { MigrationReport } from "./migration-report.ts";
 import { checkLines, findingLines } from "./printer.ts";

@@ -1,4 +1,4 @@
-/** The section of `doctor --migration`: runs its checks and reaches a verdict. It is plain data, as the report is. */
+/** Runs the checks of `doctor --migration` and reaches a verdict. Like the regular report, the result is plain data. */
 import {
   checkDowngrade,
   checkFlags,
@@ -21,16 +21,19 @@ import { isResponding } from "./survey.ts";
 
 export interface MigrationReport {
   /**
-   * `blocked`: a critical finding. `incomplete`: none, but something that a client can usually see was not seen.
-   * `possible`: neither. `done`: every member runs etcd-ts.
+   * The verdict:
+   * - `blocked`: there is a critical finding.
+   * - `incomplete`: there is no critical finding, but doctor could not check something that a client can normally see.
+   * - `possible`: the migration is neither blocked nor incompletely checked.
+   * - `done`: every member runs etcd-ts.
    */
   readonly status: "blocked" | "incomplete" | "possible" | "done";
   /** The IDs of the members that were seen to run etcd-ts. */
   readonly migrated: readonly string[];
-  /** Critical ones first. */
+  /** The findings, critical ones first. */
   readonly findings: readonly (Finding & { readonly check: string })[];
   readonly checks: readonly CheckReport[];
-  /** Empty if the migration is blocked or done, or a member was not seen. */
+  /** The next steps. Empty if the migration is blocked or done, or if a member could not be surveyed. */
   readonly steps: readonly Step[];
 }
 
@@ -68,20 +71,23 @@ export function assessMigration(facts: MigrationFacts, etcdctl: Etcdctl): Migrat
   return { status, migrated, findings, checks, steps };
 }
 
-/** Decides the exit code. An incomplete check counts as a warning, so that no script takes it for a pass. */
+/**
+ * Returns the status that decides the exit code. An incomplete check counts as a warning, so that no script mistakes it
+ * for a pass.
+ */
 export function overallStatus(report: Report, { status, findings }: MigrationReport): Report["status"] {
   if (report.status === "critical" || status === "blocked") return "critical";
   return status === "incomplete" || findings.length > 0 ? "warning" : report.status;
 }
 
-/** Why a member was not fully seen. No check passes then. */
+/** Returns the reasons why members could not be fully surveyed. If there are any, no check counts as passed. */
 function unseenMembers({ survey, setups }: MigrationFacts): string[] {
   if (setups.length === 0) return ["no member responded"];
   if (!survey.hasMemberList) return ["the member list is unavailable"];
   return survey.members.flatMap((member) => {
     if (!isResponding(member)) return silenceOf(survey, member);
     if (isFollower(member)) return `${nameOf(member)} is a standby; run this check at its source`;
-    // A login fails on a learner, whose metrics then stand in.
+    // Authentication always fails on a learner. Its metrics are used instead, so a denial there is ignored.
     const { statusFailure, list } = member.endpoint;
     const denial = [statusFailure, list, member.hash].find((probe) => probe?.ok === false && probe.kind === "denied");
     if (denial !== undefined && !member.isLearner) return `${nameOf(member)} denied access; log in as root`;

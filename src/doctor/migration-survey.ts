@@ -1,6 +1,6 @@
 /**
- * The further probes of `doctor --migration`: each member's Status, /version, /debug/vars and, on etcd 3.5, its keys
- * of the v2 API. All of them only read. A command line may hold secrets, so only conclusions from it are kept.
+ * The extra probes of `doctor --migration`: each member's Status, /version, /debug/vars and, on etcd 3.5, its v2 API
+ * keys. All probes are read-only. A member's command line may contain secrets, so only facts derived from it are kept.
  */
 import { parseVersion } from "../base/text/semver.ts";
 import { responding } from "./cluster-facts.ts";
@@ -9,19 +9,22 @@ import { failure, type Probe, type RespondingMember, type Survey } from "./surve
 import type { Surveyor } from "./surveyor.ts";
 
 export interface CommandLine {
-  /** One sentence for each flag that cannot be kept. */
+  /** One message for each flag that etcd-ts does not accept. */
   readonly refusals: readonly string[];
   readonly hasConfigFile: boolean;
-  /** It names a file in kubeadm's directory for etcd's certificates. */
+  /** True if the command line names a file in kubeadm's directory for etcd certificates. */
   readonly hasKubeadmPaths: boolean;
-  /** Its v2 API shows keys that are stored in v3. */
+  /** True if the member emulates the v2 API on top of v3 storage (--experimental-enable-v2v3). */
   readonly emulatesV2: boolean;
 }
 
 export interface Storage {
-  /** Empty before etcd 3.6. */
+  /** The storage version. Empty before etcd 3.6. */
   readonly version: string;
-  /** Empty without a downgrade; undefined before etcd 3.6, which does not report it. */
+  /**
+   * The target version of a downgrade in progress, or empty if there is none. Undefined before etcd 3.6, which does not
+   * report it.
+   */
   readonly downgradeTarget: string | undefined;
 }
 
@@ -30,17 +33,17 @@ export interface MemberSetup {
   readonly clusterVersion: Probe<string>;
   readonly storage: Probe<Storage>;
   readonly commandLine: Probe<CommandLine>;
-  /** The number of keys that its v2 API lists; undefined if it does not serve that API. */
+  /** The number of keys that the member's v2 API lists. Undefined if the member does not serve that API. */
   readonly v2Keys: Probe<number | undefined>;
 }
 
 type Prober = Pick<Surveyor, "page" | "status">;
-/** Takes the arguments without the program's name. */
+/** Takes etcd's arguments without the program name, and returns a message for each flag that etcd-ts rejects. */
 type FlagJudge = (args: readonly string[]) => readonly string[];
 
 export const V2_KEYS_PATH = "/v2/keys/?recursive=true";
 
-/** One for each member that responded. Never rejects. */
+/** Probes the setup of each member that responded. Never rejects. */
 export function surveySetups(survey: Survey, prober: Prober, refusedFlags: FlagJudge): Promise<MemberSetup[]> {
   return Promise.all(responding(survey).map((member) => surveySetup(member, prober, refusedFlags)));
 }
@@ -76,7 +79,7 @@ function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null;
 }
 
-/** `read` returns undefined for unexpected contents. */
+/** Parses a JSON page and extracts a value with `read`, which returns undefined for unexpected contents. */
 function fromJson<T>(path: string, page: Probe<Page>, read: (json: JsonObject) => T | undefined): Probe<T> {
   if (!page.ok) return failure(page.kind, `${path}: ${page.reason}`);
   if (page.value.status !== 200) return failure("other", `${path} returned status ${page.value.status}`);
@@ -92,10 +95,10 @@ function fromJson<T>(path: string, page: Probe<Page>, read: (json: JsonObject) =
 
 function commandLineOf(json: JsonObject, { id }: RespondingMember, refusedFlags: FlagJudge): CommandLine | undefined {
   const { cmdline, "raft.status": raft } = json;
-  // Through a load balancer or a proxy, the page can be that of another process.
+  // Check the member ID: behind a load balancer or proxy, the page may come from another process.
   if (!isObject(raft) || raft.id !== id || !Array.isArray(cmdline)) return undefined;
   const [program = "", ...args] = cmdline.map(String);
-  // A program that embeds etcd has flags of its own.
+  // Ignore a program that embeds etcd, because its flags are not etcd's.
   if (!/etcd[^/\\]*$/.test(program)) return undefined;
   const has = (name: string): boolean => args.some((arg) => /^--?([^=]+)/.exec(arg)?.[1] === name);
   return {
@@ -106,7 +109,7 @@ function commandLineOf(json: JsonObject, { id }: RespondingMember, refusedFlags:
   };
 }
 
-/** Empty directories do not count, as at a start (`core/membership/v2-keys.ts`). */
+/** Counts the v2 keys. Empty directories do not count, as in the startup check in `v2-keys.ts`. */
 function keyCount(root: JsonObject): number {
   let count = 0;
   const pending = [root];

@@ -1,5 +1,6 @@
 /**
- * For members that do not report it, such as stock etcd: whether the survey's client certificate passes as a peer's.
+ * Tests whether a member's peer port accepts doctor's client certificate. Only needed for members that do not report
+ * this themselves, such as stock etcd.
  */
 import { CLIENTS_AS_PEERS_METRIC } from "./checks/peer-access.ts";
 import { metricValue } from "./metrics.ts";
@@ -12,16 +13,17 @@ export async function withPeerAccess(
   isAuthEnabled: (url: string) => Promise<Probe<boolean>>,
 ): Promise<readonly MemberSurvey[]> {
   const own = ownCertificates(options).find(({ role }) => role === "client");
-  // A member's own certificate is meant to pass.
+  // Skip the test if doctor uses a member's own certificate, which peer ports are supposed to accept.
   const memberNames = members.flatMap(({ peerPorts }) => peerPorts.flatMap(servedName));
   if (own === undefined || memberNames.includes(own.commonName)) return members;
-  // The peer port's own certificate may be from a CA that clients do not know. Nothing secret is sent.
+  // Do not verify the peer port's certificate, which may be from a CA that clients do not trust. Nothing secret is
+  // sent.
   const unverified = { ...options, tls: { ...options.tls, rejectUnauthorized: false } };
   const admits = async (member: MemberSurvey): Promise<boolean> => {
     const port = member.peerPorts.find(({ isTls, certificates }) => isTls && certificates.ok);
     if (port === undefined || !isResponding(member) || !member.endpoint.metrics.ok) return false;
     const metrics = member.endpoint.metrics.value;
-    // A cluster that has never had a user is at revision 1.
+    // Auth revision 1 means that the cluster has never had a user, so authentication is off.
     if (metrics.has(CLIENTS_AS_PEERS_METRIC) || metricValue(metrics, "etcd_debugging_auth_revision") === 1)
       return false;
     const page = await fetchPage(port.url, "/version", unverified);

@@ -1,4 +1,4 @@
-/** A report as text of 100 columns, or as JSON. */
+/** Formats a report as 100-column text or as JSON. */
 
 import { alignedColumns } from "../base/text/aligned-columns.ts";
 import { humanBytes } from "../base/text/human-bytes.ts";
@@ -8,10 +8,10 @@ import { wrappedCommand, wrappedText } from "../base/text/wrapped-text.ts";
 import type { Finding } from "./finding.ts";
 import type { CheckReport, MemberReport, Report, ReportedActivity } from "./report.ts";
 
-/** Headings, and the greatest widths. With the gaps they add up to 100. */
+/** The member table's headings and maximum column widths. With the gaps, the widths add up to 100. */
 const COLUMNS = { MEMBER: 22, ID: 16, ROLE: 11, VERSION: 10, LAG: 9, SIZE: 6, "IN USE": 6, QUOTA: 6 };
 
-/** Each command becomes one quoted string. */
+/** Formats the report as JSON. Each command becomes a single shell-quoted string. */
 export function reportJson(report: Report): string {
   const quoted = (key: string, value: unknown): unknown =>
     key === "command" ? shellCommand(value as string[]) : value;
@@ -54,7 +54,7 @@ function memberTable(report: Report): string[] {
   return [...alignedColumns(fitted, "left"), ...note, ...productLines(report)];
 }
 
-/** One line for each product and release. */
+/** Returns one line for each product (etcd or etcd-ts) and release, listing the members that run it. */
 function productLines({ members, unlisted = [] }: Report): string[] {
   const all = [...members, ...unlisted.map((each) => ({ ...each, id: "", product: "etcd-ts" }))];
   const names = new Map<string, string[]>();

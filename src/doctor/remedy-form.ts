@@ -1,4 +1,7 @@
-/** Rewords a finding for the form in which its member was configured. Members report that in their metrics. */
+/**
+ * Rewrites the options in a finding to match how the member is configured: by flags, environment variables or a
+ * configuration file. Members report this "form" in their metrics.
+ */
 import { changing } from "../base/text/printed-command.ts";
 import {
   isAllFlags,
@@ -15,7 +18,7 @@ import type { RespondingMember, Survey } from "./survey.ts";
 
 export interface FormedFinding {
   readonly finding: Finding;
-  /** Set if the finding names an option, and its member's form is unknown. */
+  /** A hint for the user. Set if the finding names an option and doctor does not know how the member is configured. */
   readonly note?: string;
 }
 
@@ -49,7 +52,10 @@ function formOf(member: RespondingMember): SettingsForm | undefined {
   return { usual, path, exceptions: exceptions.split(",").filter(Boolean) };
 }
 
-/** Undefined if one is unknown, or they differ in more than the file's path. */
+/**
+ * Returns the configuration form that the members share. Undefined if a member's form is unknown, or the forms differ
+ * in more than the configuration file's path.
+ */
 function commonForm(members: readonly RespondingMember[]): SettingsForm | undefined {
   const forms = members.map(formOf);
   const [first] = forms;
@@ -76,7 +82,7 @@ function rewordedStep(step: Step, wording: Wording): Step {
   if (lines.length === 0) {
     const text = reworded(step.text, wording);
     if (text === step.text || path === "") return { ...step, text };
-    // A last sentence that ends with a colon leads to the step's command.
+    // A final sentence that ends with a colon introduces the step's command, so it must stay last.
     const [, advice, lead = ""] = (text.endsWith(":") ? /^(.*\.)( [A-Z].*)$/s.exec(text) : [text, text]) ?? [];
     return {
       ...step,

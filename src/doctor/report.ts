@@ -44,19 +44,19 @@ import {
 
 export interface MemberReport extends ListedMember {
   readonly role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
-  /** Whether it takes part in Raft, even if it is unreachable from here. Undefined if nothing shows that. */
+  /** Whether the member takes part in Raft, even if it is unreachable from this machine. Undefined if unknown. */
   readonly isAvailable?: boolean | undefined;
   readonly endpoint: string | undefined;
   readonly lagEntries: number | undefined;
   readonly state: MemberState | undefined;
   readonly catchUp?: CatchUp;
-  /** Absent if nothing shows it. */
+  /** The server that the member runs. Absent if unknown. */
   readonly product?: "etcd" | "etcd-ts";
-  /** Of etcd-ts. 0.4.0 and earlier do not report it. */
+  /** The etcd-ts release. Releases up to 0.4.0 do not report it. */
   readonly release?: string;
-  /** Only while it starts or repairs itself. */
+  /** What the member is doing. Present only while it is starting or repairing itself. */
   readonly activity?: ReportedActivity;
-  /** Only for a member with --follow. */
+  /** The replication status. Present only for a standby (a member started with --follow). */
   readonly follow?: FollowStatus;
 }
 
@@ -66,10 +66,10 @@ export interface ReportedActivity extends Activity {
 
 export interface CheckReport {
   readonly name: string;
-  /** `incomplete`: no finding, but all or a part of the check could not run. */
+  /** `incomplete` means that there is no finding, but all or part of the check could not run. */
   readonly status: "passed" | "failed" | "incomplete";
   readonly skipped: readonly string[];
-  /** Absent if there are none. */
+  /** Informational messages. Absent if there are none. */
   readonly notes?: readonly string[];
 }
 
@@ -79,9 +79,9 @@ export interface Report {
   readonly leaderId?: string | undefined;
   readonly quorum: Quorum | undefined;
   readonly members: readonly MemberReport[];
-  /** Absent if there are none. */
+  /** Starting members that are not in the member list. Absent if there are none. */
   readonly unlisted?: readonly (UnlistedMember & { readonly activity: ReportedActivity })[];
-  /** Critical ones first. */
+  /** The findings, critical ones first. */
   readonly findings: readonly (Finding & { readonly check: string })[];
   readonly checks: readonly CheckReport[];
 }
@@ -116,14 +116,23 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
 const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "certificates"];
 
-/** Causes come before their effects. An invalid certificate causes failed handshakes and lost quorums. */
+/**
+ * Codes of the findings to list first, so that causes come before their effects. For example, an invalid certificate
+ * causes failed handshakes and a lost quorum.
+ */
 const FIRST = ["certificate-invalid", "majority-lost"];
-/** A recovery stops all members, and a damaged one may have the last copy of the data only while it runs. */
+/**
+ * Without a quorum, disk damage is listed first. A recovery stops all members, and a damaged member may hold the last
+ * copy of the data only while it keeps running.
+ */
 const FIRST_WITHOUT_QUORUM = ["disk-damaged", ...FIRST];
 
 const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
 
-/** With `options`, remedies name the server's options as each member was given them. Without, they name flags. */
+/**
+ * Runs all checks. With `options` (the server's option table), remedies name each option the way the member is
+ * configured: as a flag, environment variable or file key. Without `options`, they name flags.
+ */
 export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, options?: ServerOptions): Report {
   const formNotes = new Set<string>();
   const findings: (Finding & { check: string })[] = [];
@@ -162,7 +171,10 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
   };
 }
 
-/** Why a check says nothing about a standby now. It has no leader while it installs a snapshot. */
+/**
+ * Returns the reason to skip a check while a standby has no copy yet or is installing a snapshot. A standby has no
+ * leader during the installation.
+ */
 function standbyReason(survey: Survey, check: string): string | undefined {
   const members = responding(survey);
   if (members.some(lacksCopy) && !CHECKS_WITHOUT_COPY.includes(check)) return "the standby has no copy yet";

@@ -1,4 +1,7 @@
-/** Reads what a refused resource holds. The cluster is in trouble, so this lists keys and reads only a few values. */
+/**
+ * Samples the contents of a resource whose writes the quota guard rejects. The cluster is already in trouble, so this
+ * lists the keys and reads only a few values.
+ */
 import { rawBytes, rawText } from "../base/text/raw-text.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import { confirmedObject } from "../kubernetes/confirmed-object.ts";
@@ -8,7 +11,10 @@ import { keyGroups, type ResourceContents, type SampledKey } from "./key-groups.
 const KEYS_MAX = 200_000;
 const SAMPLES_MAX = 200;
 const CONCURRENT_READS = 10;
-/** Its multiples spread evenly, and fall in step with no pattern of the keys. */
+/**
+ * Used to pick sample keys. Multiples of the golden ratio spread evenly, and do not align with any periodic pattern in
+ * the keys.
+ */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 export async function readContents(client: EtcdClient, prefix: string): Promise<ResourceContents> {

@@ -1,18 +1,20 @@
-/** What an etcd-ts member's metrics say about the space of each resource. etcd has no such metrics. */
+/**
+ * Reads the space used by each resource (key prefix) from an etcd-ts member's metrics. Stock etcd has no such metrics.
+ */
 import { type Metrics, metricValue } from "./metrics.ts";
 
 export interface ResourceSpace {
-  /** A key prefix, `(no prefix)` or `(other)`. */
+  /** The resource's name: a key prefix, `(no prefix)` or `(other)`. */
   readonly name: string;
   readonly keys: number;
   readonly liveBytes: number;
   readonly historyBytes: number;
   readonly growthBytesPerSecond: number;
-  /** By the quota guard. */
+  /** True if the quota guard rejects writes to this resource. */
   readonly isRefused: boolean;
 }
 
-/** Largest first, history included. Undefined for etcd. */
+/** Returns the resources, largest first by live bytes plus history. Returns undefined for stock etcd. */
 export function resourceSpaces(metrics: Metrics): ResourceSpace[] | undefined {
   return metrics
     .get("etcd_ts_resource_live_bytes")
@@ -35,7 +37,10 @@ export function storedBytes({ liveBytes, historyBytes }: ResourceSpace): number 
   return liveBytes + historyBytes;
 }
 
-/** The resource's prefix as a command's argument. None for `(other)`, and for a name in which bytes are escaped. */
+/**
+ * Returns the resource's prefix as a command argument. Returns no argument for placeholder names such as `(other)`, and
+ * for names that contain escaped bytes or start with a dash.
+ */
 export function prefixArgument(name: string): string[] {
   return /^[(-]|\\/.test(name) ? [] : [name];
 }

@@ -1,4 +1,7 @@
-/** The probes that do not use gRPC: a port with its certificates, and pages such as /metrics. None of them rejects. */
+/**
+ * The probes that do not use gRPC: connecting to a port to read its certificates, and fetching HTTP pages such as
+ * /metrics. The probes never reject; they return failures as values.
+ */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { get as getHttp, type IncomingMessage } from "node:http";
@@ -19,7 +22,7 @@ import { type Metrics, parseMetrics } from "./metrics.ts";
 import { type Certificate, type Failure, failure, type PortSurvey, type Probe } from "./survey.ts";
 
 export interface ProbeOptions extends Pick<EtcdClientOptions, "tls" | "machine"> {
-  /** Limits the whole probe. */
+  /** The timeout for the whole probe, not just for connecting. */
   readonly dialTimeoutMs: number;
 }
 
@@ -59,7 +62,10 @@ export async function fetchPage(url: string, path: string, options: ProbeOptions
   }
 }
 
-/** Connects, reads the certificates, and disconnects. Nothing is sent, so invalid certificates are read too. */
+/**
+ * Connects to a port, reads its certificates, and disconnects. No request is sent, so verification is off and invalid
+ * certificates can be read too.
+ */
 export async function probePort(url: string, options: ProbeOptions): Promise<PortSurvey> {
   const signal = AbortSignal.timeout(Math.ceil(options.dialTimeoutMs));
   const port = { url, isTls: false, isOpen: false };
@@ -80,12 +86,15 @@ export async function probePort(url: string, options: ProbeOptions): Promise<Por
   } catch (error) {
     return { ...port, certificates: socketFailure(error, signal) };
   } finally {
-    // The server may still reject our certificate, which is of no interest here.
+    // The server may still reject doctor's client certificate. Ignore that error.
     socket?.on("error", () => undefined).destroy();
   }
 }
 
-/** The client certificate, and the CA if there is only one: a bundle may keep expired CAs that nothing uses. */
+/**
+ * Returns the configured client certificate, plus the CA certificate if there is exactly one. A CA bundle is ignored
+ * because it may contain expired CAs that nothing uses.
+ */
 export function ownCertificates({ tls }: ProbeOptions): Certificate[] {
   const authorities = String(tls?.ca ?? "");
   const hasOneAuthority = authorities.match(/BEGIN CERTIFICATE/g)?.length === 1;
@@ -96,7 +105,7 @@ function parsed(role: Certificate["role"], pem: string): Certificate[] {
   try {
     return pem === "" ? [] : [summarize(role, new X509Certificate(pem).toLegacyObject())];
   } catch {
-    // The handshake reports an unusable certificate.
+    // Ignore an unparsable certificate here. The TLS handshake reports it.
     return [];
   }
 }

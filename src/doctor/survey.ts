@@ -1,4 +1,7 @@
-/** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
+/**
+ * The types of a survey: everything that doctor observed about a cluster, as plain data. `surveyor.ts` collects a
+ * survey, and the checks in `checks/` evaluate it.
+ */
 import type { CatchUp } from "../base/catch-up.ts";
 import type { Activity, ActivityReport } from "../base/member-activity.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
@@ -8,7 +11,10 @@ import type { Metrics } from "./metrics.ts";
 
 export interface Failure {
   readonly ok: false;
-  /** `refused`: the connection was rejected or closed, or the host is unknown. `denied`: by authentication. */
+  /**
+   * `refused`: the connection was rejected or closed, or the host is unknown. `denied`: authentication or authorization
+   * failed.
+   */
   readonly kind: "refused" | "timeout" | "denied" | "other";
   readonly reason: string;
 }
@@ -16,13 +22,13 @@ export interface Failure {
 export type Probe<T> = { readonly ok: true; readonly value: T } | Failure;
 
 export interface Certificate {
-  /** `client` is the certificate that the survey itself presented. */
+  /** `client` marks the certificate that doctor itself presented. */
   readonly role: "server" | "CA" | "client";
   readonly commonName: string;
   readonly serial: string;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
-  /** Undefined for other kinds of keys. */
+  /** The RSA key size. Undefined for other key types. */
   readonly rsaBits?: number | undefined;
 }
 
@@ -31,18 +37,18 @@ export interface PortSurvey {
   readonly isTls: boolean;
   /** Whether the port accepted a TCP connection, even if the TLS handshake then failed. */
   readonly isOpen: boolean;
-  /** Empty without TLS. */
+  /** The certificates seen in the TLS handshake. Empty without TLS. */
   readonly certificates: Probe<readonly Certificate[]>;
 }
 
-/** A member's report on itself. IDs are hexadecimal throughout a survey. */
+/** The state that a member reports about itself. All IDs in a survey are hexadecimal. */
 export interface MemberState {
   readonly id: string;
-  /** Undefined if the state comes from metrics. */
+  /** The cluster ID. Undefined if the state was derived from metrics. */
   readonly clusterId: string | undefined;
   readonly version: string;
   readonly hasLeader: boolean;
-  /** Undefined without a leader, or if the state comes from metrics. */
+  /** The leader's ID. Undefined if there is no leader, or if the state was derived from metrics. */
   readonly leaderId?: string | undefined;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
@@ -51,16 +57,16 @@ export interface MemberState {
   readonly revision: number;
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
-  /** Negative without a quota; undefined if unknown. */
+  /** The backend quota. Negative if it is disabled, and undefined if unknown. */
   readonly quotaBytes: number | undefined;
   readonly alarms: readonly { readonly memberId: string; readonly type: string }[];
-  /** Errors in the status other than alarms and a missing leader. */
+  /** The errors in the Status response, except alarms and "no leader". */
   readonly errors: readonly string[];
 }
 
 export interface ListedMember {
   readonly id: string;
-  /** Empty until the member has started. */
+  /** The member's name. Empty until the member has started. */
   readonly name: string;
   readonly isLearner: boolean;
   readonly peerUrls: readonly string[];
@@ -69,19 +75,19 @@ export interface ListedMember {
 
 export interface EndpointSurvey {
   readonly url: string;
-  /** From the Status call, or else from metrics, which need neither a login nor a quorum. */
+  /** The member's state, from the Status call or else from its metrics, which need neither a login nor a quorum. */
   readonly state: MemberState | undefined;
   readonly statusFailure: Failure | undefined;
-  /** If the Status call failed: its reason, with what else is known of the connection. */
+  /** Set if the Status call failed: the reason, plus a diagnosis of the connection. */
   readonly connectionFailure?: ConnectionFailure | undefined;
-  /** Why a linearizable read failed. Only tried on a voter that reports a leader. */
+  /** Why a linearizable read failed. The read is only tried on a voter that reports a leader. */
   readonly readFailure: Failure | undefined;
   readonly list: Probe<readonly ListedMember[]>;
   readonly metrics: Probe<Metrics>;
   readonly port: PortSurvey;
-  /** Only for a member with --follow. */
+  /** The replication status. Present only for a standby (a member started with --follow). */
   readonly follow?: Probe<FollowStatus> | undefined;
-  /** Its own report, and then those of its peers. Only etcd-ts has them. */
+  /** Activity reports: first the member's own, then those that it relays from its peers. Only etcd-ts provides them. */
   readonly activities?: readonly ActivityReport[] | undefined;
 }
 
@@ -94,29 +100,33 @@ export interface KeyHash {
 export interface MemberSurvey extends ListedMember {
   /** The endpoint at which the member responded, or else its first client URL. */
   readonly endpoint: EndpointSurvey | undefined;
-  /** Undefined if it did not respond. */
+  /** The member's state. Undefined if the member did not respond. */
   readonly state: MemberState | undefined;
   readonly peerPorts: readonly PortSurvey[];
-  /** Entries that were committed when the survey began, and that the member has not applied. */
+  /** The number of entries that were committed when the survey started, and that the member has not applied. */
   readonly lagEntries?: number | undefined;
-  /** Only for a member that is behind, and either moves or is known not to gain. */
+  /** Catch-up progress. Present only for a lagging member that is making progress or has a known catch-up problem. */
   readonly catchUp?: CatchUp | undefined;
-  /** It lacks committed entries, whether or not it is taking them. */
+  /** True if the member lacks committed entries, whether or not it is catching up. */
   readonly isBehind?: boolean;
-  /** Whether it responded to heartbeats during the survey; undefined if that was not observed. */
+  /** Whether the member responded to the leader's heartbeats during the survey. Undefined if doctor did not check. */
   readonly isHeardByLeader?: boolean | undefined;
   readonly hash?: Probe<KeyHash> | undefined;
   /**
-   * It has authentication, and its peer port accepted the survey's certificate. Only tried if its metrics do not tell.
+   * True if authentication is enabled and the member's peer port accepted doctor's client certificate. Only tested if
+   * the member's metrics do not report this.
    */
   readonly admitsClientAsPeer?: boolean;
-  /** Of etcd-ts, from its activity report. */
+  /** The etcd-ts release, from the member's activity report. */
   readonly release?: string | undefined;
-  /** Only while it starts or repairs itself. */
+  /** What the member is doing. Present only while it is starting or repairing itself. */
   readonly activity?: Activity | undefined;
 }
 
-/** A starting member that no member list has: it is replacing itself, or no member serves yet. */
+/**
+ * A starting member that is in no member list, either because it is replacing itself or because no member is serving
+ * yet.
+ */
 export interface UnlistedMember {
   readonly name: string;
   readonly release: string;
@@ -126,37 +136,43 @@ export interface UnlistedMember {
 }
 
 export interface Survey {
-  /** Wall-clock time. */
+  /** The wall-clock time of the survey. */
   readonly atMs: number;
   readonly clusterId: string | undefined;
-  /** The endpoints that the user named. */
+  /** The endpoints that the user specified. */
   readonly endpoints: readonly EndpointSurvey[];
-  /** If false, `members` holds only those that responded, without names and peer URLs. */
+  /**
+   * True if the member list could be read. If false, `members` has only the members that responded, without names and
+   * peer URLs.
+   */
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
   readonly unlisted?: readonly UnlistedMember[];
-  /** The URLs of the named endpoints that do not serve because their member is starting. */
+  /** The URLs of the user's endpoints that are not serving because their member is starting. */
   readonly busyEndpoints?: readonly string[];
-  /** Members responded, but none at a URL that it advertises: as through a port-forward or a load balancer. */
+  /** True if members responded, but none at its advertised URL. This indicates a port-forward or a load balancer. */
   readonly isForwarded?: boolean;
-  /** Those of the survey's own TLS settings, which are known without a handshake. */
+  /** The certificates in doctor's own TLS settings, which are known without a handshake. */
   readonly ownCertificates?: readonly Certificate[];
-  /** How the survey connected. A printed command may need the same. */
+  /** How doctor connected. Suggested commands may need the same login and TLS options. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
-  /** Of the resources that the quota guard refuses, by name. */
+  /** The sampled contents of the resources whose writes the quota guard rejects, by resource name. */
   readonly contents?: ReadonlyMap<string, Probe<ResourceContents>> | undefined;
-  /** Added by a caller that has listed a backup archive. It takes the place of the members' backup metrics. */
+  /** Added by a caller that has listed a backup archive. If set, it is used instead of the members' backup metrics. */
   readonly archive?: ArchiveSurvey | undefined;
 }
 
 export interface ArchiveSurvey {
   readonly url: string;
-  /** The newest restorable time; 0 if there is none. */
+  /** The newest time that can be restored, or 0 if there is none. */
   readonly newestMs: Probe<number>;
-  /** The ends of its lines of descent. */
+  /**
+   * The IDs of the backup histories at the ends of the archive's lineages. More than one means that the archive has
+   * diverged.
+   */
   readonly heads?: readonly string[] | undefined;
   readonly isPartlyPlaintext?: boolean | undefined;
-  /** Its directory, bucket or container does not exist. */
+  /** True if the archive's directory, bucket or container does not exist. */
   readonly isMissing?: boolean | undefined;
   readonly ageMsMax: number;
 }
@@ -166,7 +182,7 @@ export interface RespondingMember extends MemberSurvey {
   readonly state: MemberState;
 }
 
-/** A member that is further behind is lagging. */
+/** A member that is more than this many entries behind counts as lagging. */
 export const LAG_ENTRIES_MAX = 1000;
 
 export function isResponding(member: MemberSurvey): member is RespondingMember {

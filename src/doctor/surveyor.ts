@@ -1,6 +1,6 @@
 /**
- * Takes surveys of a cluster. All members are probed concurrently, so unreachable ones cost one dial timeout
- * together. No probe writes to the cluster.
+ * Collects surveys of a cluster. All members are probed concurrently, so unreachable members cost one dial timeout in
+ * total. No probe writes to the cluster.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -44,15 +44,17 @@ export interface SurveyorOptions extends EtcdClientOptions {
 }
 
 export interface SurveyOptions {
-  /** A hash makes each member read its whole database. */
+  /** Skips the hash requests, which make each member read its whole database. */
   readonly skipHashes?: boolean;
-  /** A member logs a warning if its peer port does not accept the client certificate. */
+  /** Skips the peer port probes. A member logs a warning when its peer port rejects doctor's client certificate. */
   readonly skipPeerPorts?: boolean;
-  /** The contents of a refused resource take a list of its keys, and some of its values. */
+  /**
+   * Skips sampling the resources that the quota guard rejects, which lists their keys and reads some of their values.
+   */
   readonly skipContents?: boolean;
 }
 
-/** The probes of one survey. Each URL is probed once. */
+/** The probes of one survey, cached so that each URL is probed once. */
 interface Round extends SurveyOptions {
   readonly endpoints: Map<string, Promise<EndpointSurvey>>;
   readonly peerPorts: Map<string, Promise<PortSurvey>>;
@@ -62,11 +64,14 @@ const CATCH_UP_MS = 500;
 const LIST_WAIT_MS = 500;
 const REDIALS_MAX = 10;
 const REDIAL_MS = 200;
-/** Several heartbeat intervals, also in a cluster that is tuned for a slow network. */
+/**
+ * The minimum time to wait for a peer's heartbeat responses. It spans several heartbeat intervals, even in a cluster
+ * tuned for a slow network.
+ */
 const SILENCE_MS_MIN = 2000;
 const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFailed", "InvalidAuthToken"];
 
-/** Keeps its connections and logins between surveys, until {@link close}. */
+/** Surveys a cluster. Connections and logins are reused between surveys, until {@link close}. */
 export class Surveyor {
   readonly #options: SurveyorOptions & ProbeOptions;
   readonly #clients: Map<string, EtcdClient>;
@@ -79,11 +84,11 @@ export class Surveyor {
     this.#isClosed = false;
   }
 
-  /** Never rejects: failures are part of the survey. */
+  /** Collects one survey. Never rejects: failures are recorded in the survey. */
   async survey(options: SurveyOptions = {}): Promise<Survey> {
     const startMs = performance.now();
     const first = await this.#observe(options);
-    // A member that has begun to serve since its port was tried would look firewalled.
+    // A member that started serving after its port was probed would look firewalled. In that case, survey again.
     const isOutdated = 1000 * first.servingSeconds <= performance.now() - startMs;
     const { survey } = isOutdated ? await this.#observe(options) : first;
     return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(survey.members) };
@@ -93,7 +98,7 @@ export class Surveyor {
     const round: Round = { ...options, endpoints: new Map(), peerPorts: new Map() };
     const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, round))))];
     const visited: EndpointSurvey[] = [];
-    // The map grows meanwhile, as member lists name further URLs.
+    // The map grows during this loop, as member lists reveal more URLs.
     for (const pending of round.endpoints.values()) visited.push(await pending);
     const membership = membershipOf(visited);
     const committedIndex = Math.max(...membership.members.map(({ endpoint }) => endpoint?.state?.committedIndex ?? 0));
@@ -141,7 +146,7 @@ export class Surveyor {
     return readActivities(url, (at, path) => this.page(at, path));
   }
 
-  /** The metrics of one endpoint, for callers that sample them between surveys. */
+  /** Fetches the metrics of one endpoint, for callers that sample them between surveys. */
   metrics(url: string): Promise<Probe<Metrics>> {
     return scrapeMetrics(url, this.#options);
   }
@@ -159,7 +164,7 @@ export class Surveyor {
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
   }
 
-  /** The same for `host:2379` and `http://host:2379`. */
+  /** Returns a key that identifies an address, so that `host:2379` and `http://host:2379` count as one endpoint. */
   #addressKey(url: string): string {
     const { target, tls } = endpointAddress(url);
     const isTls = tls === "when configured" ? this.#options.tls !== undefined : tls === "always";
@@ -187,11 +192,12 @@ export class Surveyor {
     const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
     const asked = this.#status(url, sockets);
     const listed = asked.then((status) => (status.ok ? this.#call(url, listMembers) : status));
-    // After the list, so that it covers a member that was just added. A port that hangs must not cost two timeouts.
+    // Fetch the activity reports after the member list, so that they cover a member that was just added. The wait is
+    // short, so that a hanging port does not cost two timeouts in a row.
     const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
     const [status, list] = [await asked, await listed];
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
-    // A damaged member refuses reads, although it takes part in Raft.
+    // A damaged member rejects reads although it takes part in Raft, so a test read would prove nothing.
     const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
     const lacksCopy = status.ok && status.value.errors.includes(NO_COPY);
     const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged && !lacksCopy;
@@ -199,7 +205,7 @@ export class Surveyor {
     const [scraped, port] = await sockets;
     const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
-    // Other members are not asked: etcd would count the unknown call as an error.
+    // Request the follow status only from standbys: stock etcd would count the unknown RPC as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
     const isFollower = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     return {
@@ -208,7 +214,7 @@ export class Surveyor {
       state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
       statusFailure: status.ok ? undefined : status,
       connectionFailure: status.ok ? undefined : await this.#examine(status, port),
-      // Permissions are checked after the read has been confirmed by a quorum.
+      // A denied read counts as a success, because permissions are checked only after a quorum has confirmed the read.
       readFailure: read?.ok === false && read.kind !== "denied" ? read : undefined,
       list,
       metrics,
@@ -217,7 +223,10 @@ export class Surveyor {
     };
   }
 
-  /** A member without memory for more clients closes some gRPC connections, but serves its metrics (ADR 0053). */
+  /**
+   * Calls Status, and retries if the member is out of memory for clients. Such a member closes some gRPC connections,
+   * but still serves its metrics (ADR 0053).
+   */
   async #status(url: string, sockets: Promise<[Probe<Metrics>, PortSurvey]>): Promise<Probe<StatusResponse>> {
     for (let redials = 0; ; redials++) {
       const status = await this.#call(url, (client) => client.maintenance.status());
@@ -228,7 +237,7 @@ export class Surveyor {
     }
   }
 
-  /** Undefined if the member has just been promoted. */
+  /** Fetches a standby's follow status. Returns undefined if the standby has just been promoted. */
   async #followStatus(url: string): Promise<Probe<FollowStatus> | undefined> {
     const probe = await this.#call(url, (client) => client.maintenance.followStatus());
     if (!probe.ok) return probe;
@@ -239,21 +248,24 @@ export class Surveyor {
     { kind, reason }: Failure,
     { url, isOpen, isTls, certificates }: PortSurvey,
   ): Promise<ConnectionFailure> {
-    // The endpoint's name must not be taken for a part of the reason.
+    // Remove the URL from the reason, so that words in the host name are not mistaken for part of the error.
     const stated = { endpoint: url, reason: reason.replace(url, ""), usesTls: isTls };
     const failure = withProxy(stated, this.#options.machine?.proxyFor);
     if (isOpen) return kind === "refused" ? await examined(failure) : failure;
     return !certificates.ok && certificates.kind === "timeout" ? { ...failure, behaviour: "unconnected" } : failure;
   }
 
-  /** Root may see the resources that `/metrics` does not name. */
+  /** Adds the resource names that `/metrics` hides. They are available through an RPC that requires root. */
   async #withHiddenNames(url: string, metrics: Probe<Metrics>): Promise<Probe<Metrics>> {
     if (!metrics.ok || metricValue(metrics.value, "etcd_ts_resource_names_hidden") !== 1) return metrics;
     const page = await this.#call(url, (client) => client.maintenance.resourceMetrics());
     return page.ok ? { ok: true, value: new Map([...metrics.value, ...parseMetrics(page.value)]) } : metrics;
   }
 
-  /** Members respond at different moments, which looks like lag under load. One that seems behind is asked again. */
+  /**
+   * Returns how many entries a member lags. Members respond at different moments, which looks like lag under load, so a
+   * member that seems behind is queried a second time.
+   */
   async #lag({ url, state }: EndpointSurvey, committedIndex: number): Promise<number> {
     let { appliedIndex } = state!;
     if (committedIndex - appliedIndex > LAG_ENTRIES_MAX) {
@@ -281,7 +293,7 @@ export class Surveyor {
     return contents;
   }
 
-  /** Hashes the newest revision that all up-to-date voters have. Learners do not serve the call. */
+  /** Requests each up-to-date voter's hash at the newest revision that they all have. Learners do not serve HashKV. */
   async #withHashes(members: readonly MemberSurvey[]): Promise<readonly MemberSurvey[]> {
     const voters = members.filter(isResponding).filter((m) => !m.isLearner && m.lagEntries! <= LAG_ENTRIES_MAX);
     if (voters.length < 2) return members;
@@ -307,7 +319,7 @@ export class Surveyor {
       if (DENIALS.includes(kind)) return failure("denied", message);
       if (kind !== "NotConnected" && kind !== "ConnectionLost" && kind !== "CallTimeout")
         return failure("other", message);
-      // The next survey dials at once, without this client's backoff.
+      // Discard the client, so that the next survey dials immediately instead of waiting for the reconnect backoff.
       void this.#clients.get(url)?.close();
       this.#clients.delete(url);
       const isTimeout = kind === "CallTimeout" || performance.now() - startMs > 0.9 * this.#options.dialTimeoutMs;

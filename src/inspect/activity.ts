@@ -1,4 +1,6 @@
-/** `top`: writes and bytes per second by group, and the hottest keys. */
+/**
+ * Computes the figures of `etcdctl top`: writes and bytes per second for each group of keys, and the most written keys.
+ */
 import { rawText } from "../base/text/raw-text.ts";
 import type { EtcdError } from "../client/errors.ts";
 import type { WatchEvent } from "../client/watch/watch-types.ts";
@@ -6,7 +8,7 @@ import type { Grouping } from "./grouping.ts";
 import type { ClusterSource } from "./source/cluster-source.ts";
 import type { SourceView } from "./source/source.ts";
 
-/** Of a group or of one key. Writes are puts and deletions; bytes are those of their keys and values. */
+/** The write rate of a group or of one key. Writes are puts and deletions; bytes count their keys and values. */
 export interface Rate {
   readonly name: string;
   readonly writesPerSecond: number;
@@ -16,12 +18,15 @@ export interface Rate {
 
 export interface Activity {
   readonly total: Rate;
-  /** Most writes first. */
+  /** The groups, those with the most writes first. */
   readonly groups: readonly Rate[];
   readonly hottestKeys: readonly Rate[];
 }
 
-/** Names counted in one interval. Beyond that, the colder half is forgotten; the total stays exact. */
+/**
+ * The maximum number of groups or keys counted in one interval. Beyond it, the less active half is dropped. The total
+ * stays exact.
+ */
 const NAMES_MAX = 100_000;
 
 class Counters {
@@ -55,11 +60,11 @@ class Counters {
 
 export interface Interval {
   readonly seconds: number;
-  /** Of groups, and of keys. */
+  /** The maximum number of groups, and of keys, to report. */
   readonly limit: number;
 }
 
-/** Counts events. It has no clock: the caller says how long an interval was. */
+/** Counts watch events. The meter has no clock: the caller passes in the length of each interval. */
 export class ActivityMeter {
   readonly #groupOf: Grouping;
   readonly #total = new Counters();
@@ -76,7 +81,7 @@ export class ActivityMeter {
     this.#keys.add(rawText(event.kv.keyBytes), event);
   }
 
-  /** Ends an interval and starts the next. */
+  /** Returns the rates of the current interval, and resets the counters for the next. */
   take(interval: Interval): Activity {
     const idle = { name: "total", writesPerSecond: 0, deletesPerSecond: 0, bytesPerSecond: 0 };
     const [total = idle] = this.#total.take(interval);
@@ -88,11 +93,14 @@ export interface ChangeListener {
   readonly signal: AbortSignal;
   readonly prevKv?: boolean | undefined;
   readonly onEvent: (event: WatchEvent) => void;
-  /** With the cause when the connection breaks, and without one when the watch runs again. */
+  /** Called with the error when the connection breaks, and with undefined when the watch is connected again. */
   readonly onConnection?: ((error: EtcdError | undefined) => void) | undefined;
 }
 
-/** Reports every change after a view until the signal aborts, and then resolves. Rejects if a watch fails for good. */
+/**
+ * Reports every change after the view's revision until the signal aborts, and then resolves. Rejects if a watch fails
+ * permanently.
+ */
 export async function followChanges(source: ClusterSource, view: SourceView, listener: ChangeListener): Promise<void> {
   const { signal, prevKv, onEvent, onConnection } = listener;
   const options = { startRevision: view.revision + 1, onCompaction: "skip", prevKv, signal } as const;

@@ -1,5 +1,6 @@
 /**
- * The times of a live cluster's revisions, from its continuous backup. It replays nothing, and needs no private key.
+ * Looks up the timestamps of a live cluster's revisions in its continuous backup. This needs no log replay and no
+ * private key.
  */
 import { lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
 import { type Outline, readOutlines } from "../backup/lineage/outline.ts";
@@ -10,7 +11,8 @@ import type { EtcdClient } from "../client/etcd-client.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 
 /**
- * Revisions that the archive lacks are left out. Rejects with ToolError unless exactly one history fits the cluster.
+ * Maps revisions to their times, omitting those that the archive lacks. Rejects with ToolError unless exactly one
+ * backup history matches the cluster.
  */
 export async function archivedTimes(
   client: EtcdClient,
@@ -23,7 +25,7 @@ export async function archivedTimes(
     const { header } = await client.maintenance.status();
     const times = new Map<number, number>();
     let wanted = revisions;
-    // After a restore, the revisions up to the restored one are in the parent's history.
+    // After a restore, the revisions up to the restored one belong to the parent backup history.
     for (const history of ancestry(outlines, header!)) {
       const branchRevision = parentOf(history)?.revision ?? 0;
       const own = wanted.filter((revision) => revision > branchRevision);
@@ -36,7 +38,7 @@ export async function archivedTimes(
   }
 }
 
-/** The cluster's current history, then those that it was restored from. */
+/** Returns the cluster's current backup history, followed by the backup histories that it was restored from. */
 function ancestry(outlines: readonly Outline[], { clusterId, revision }: ResponseHeader): Set<Outline> {
   const lineage = lineageOf(outlines);
   const current = lineage.heads.flatMap((head) => withTwins(lineage, head));

@@ -19,18 +19,18 @@ export interface CopyOptions {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
   readonly isPrefix: boolean;
-  /** Deletes the originals. */
+  /** If true, the source keys are deleted. */
   readonly isRename: boolean;
 }
 
 export interface CopyItem {
   readonly action: "add" | "skip" | "refuse";
   readonly reason?: string;
-  /** The new name. */
+  /** The destination key. */
   readonly key: Uint8Array;
-  /** The entry that has the new name already. */
+  /** The existing entry at the destination key, if any. */
   readonly before: Entry | undefined;
-  /** The original. */
+  /** The source entry to copy. */
   readonly after: Entry;
 }
 
@@ -40,14 +40,19 @@ export interface CopyPlan extends CopyOptions {
   readonly warnings: readonly string[];
 }
 
-/** A plan is held in memory. */
+/** Size limits for a plan, which is held in memory. */
 const KEYS_MAX = 10_000;
 const BYTES_MAX = 64 << 20;
-/** Two conditions for each key and one for the prefix stay within etcd's default of 128. */
+/**
+ * Keys per transaction. Two conditions for each key, plus one for the prefix, stay within etcd's default limit of 128
+ * operations.
+ */
 const TXN_KEYS_MAX = 63;
 const TXN_BYTES_MAX = 1 << 20;
 
-/** Throws ToolError if the names overlap, or beyond the limits. */
+/**
+ * Plans a copy or rename. Throws ToolError if the source and destination overlap, or if either exceeds the size limits.
+ */
 export async function planCopy(cluster: Source, options: CopyOptions, { signal }: Cancellable = {}): Promise<CopyPlan> {
   const { from, to, isPrefix, isRename } = options;
   const spanOf = isPrefix ? prefixSpan : keySpan;
@@ -107,7 +112,10 @@ function batches(items: readonly CopyItem[]): CopyItem[][] {
   return all;
 }
 
-/** Throws ConflictError if a key changed after the plan. A new plan continues where a failed one stopped. */
+/**
+ * Writes a plan. Throws ConflictError if a key has changed since the plan was made. After a failure, a new plan
+ * continues with the remaining keys.
+ */
 export async function applyCopy(client: EtcdClient, plan: CopyPlan): Promise<{ written: number }> {
   if (plan.items.some(({ action }) => action === "refuse"))
     throw new ToolError("some keys were refused, so nothing was written");
@@ -118,7 +126,8 @@ export async function applyCopy(client: EtcdClient, plan: CopyPlan): Promise<{ w
       compare.missing(key),
       compare.modRevision(after.key, "=", after.modRevision),
     ]);
-    // Only once, because it makes the server read the whole prefix.
+    // Check the whole prefix for changes only in the first transaction, because the check makes the server read all its
+    // keys.
     if (plan.isPrefix && written === 0) guards.push(compare.modRevision({ prefix: plan.from }, "<", plan.revision + 1));
     const puts = batch.map(({ key, after }) => op.put(key, after.value, { lease: after.lease }));
     const deletions = plan.isRename ? batch.map(({ after }) => op.delete(after.key)) : [];

@@ -1,4 +1,7 @@
-/** Compares two states of a span: two revisions of one source, or two sources. Memory does not grow with the span. */
+/**
+ * Compares two states of a key range: two revisions of one source, or two sources. Memory use does not grow with the
+ * range.
+ */
 import { compareBytes, equalBytes } from "../base/bytes.ts";
 import { coveredParts, type KeySpan } from "./source/key-span.ts";
 import { type ScanOptions, scan } from "./source/scan.ts";
@@ -6,7 +9,7 @@ import type { Entry, Source } from "./source/source.ts";
 
 export interface DiffSide {
   readonly source: Source;
-  /** Default: the source's newest. */
+  /** The revision to read. Default: the source's newest revision. */
   readonly revision?: number | undefined;
 }
 
@@ -20,9 +23,12 @@ export interface KeyDifference {
 export interface Diff {
   readonly beforeRevision: number;
   readonly afterRevision: number;
-  /** Permissions hide a part of the span, which is left out on both sides. */
+  /** True if permissions hide part of the key range. That part is omitted on both sides. */
   readonly isPartial: boolean;
-  /** In key order, read on demand, once. A key that was written again with the same value has not changed. */
+  /**
+   * The differences in key order. They are read lazily and can be iterated once. A key that was rewritten with the same
+   * value counts as unchanged.
+   */
   readonly differences: AsyncIterable<KeyDifference>;
 }
 
@@ -43,7 +49,7 @@ export async function diffKeys(
   return { beforeRevision, afterRevision, isPartial: beforeView.isPartial || afterView.isPartial, differences };
 }
 
-/** Both sides are in key order. */
+/** Yields the differences between two entry streams, which must both be in key order. */
 export async function* mergeDifferences(
   older: AsyncGenerator<Entry, undefined>,
   newer: AsyncGenerator<Entry, undefined>,

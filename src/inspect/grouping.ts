@@ -1,4 +1,7 @@
-/** How `du` and `top` put keys into groups. Names are text as `rawText()` makes it, so no byte is lost. */
+/**
+ * Groups keys for `du` and `top`. Group names are encoded with `rawText()`, which preserves bytes that are not valid
+ * UTF-8.
+ */
 import { rawText } from "../base/text/raw-text.ts";
 import { parseObjectKey } from "../kubernetes/object-key.ts";
 import { kubernetesRoots } from "./kubernetes-roots.ts";
@@ -8,17 +11,17 @@ import type { Source } from "./source/source.ts";
 export const GROUP_BY = ["prefix", "resource", "namespace", "resource,namespace"] as const;
 
 export interface GroupOptions {
-  /** Only keys that start with it. Default: all. */
+  /** Includes only keys with this prefix. Default: all keys. */
   readonly prefix?: Uint8Array | undefined;
-  /** Default: `prefix`. With `resource,namespace`, a name is `RESOURCE/NAMESPACE`. */
+  /** What to group by. Default: `prefix`. With `resource,namespace`, a group's name is `RESOURCE/NAMESPACE`. */
   readonly by?: (typeof GROUP_BY)[number] | undefined;
-  /** Path segments after the prefix. Default: 1, or 2 without a prefix. */
+  /** How many path segments after the prefix form a group's name. Default: 1, or 2 without a prefix. */
   readonly depth?: number | undefined;
-  /** The API servers' prefixes, each with a final slash. Default: detected. */
+  /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
   readonly roots?: readonly string[] | undefined;
 }
 
-/** From a key to the name of its group. */
+/** Maps a key to the name of its group. */
 export type Grouping = (key: Uint8Array) => string;
 
 const SLASH = 0x2f;
@@ -35,7 +38,10 @@ export async function groupingOf(source: Source, options: GroupOptions & ScanOpt
   };
 }
 
-/** A key with fewer segments counts for the folder that it is in; the name is empty for keys without any. */
+/**
+ * Groups keys by their leading path segments. A key with fewer than `depth` segments belongs to the folder that
+ * contains it. The group name is empty for keys outside any folder.
+ */
 export function byPrefix({ prefix, depth = prefix?.length ? 1 : 2 }: GroupOptions): Grouping {
   const start = prefix?.length ?? 0;
   return (key) => {

@@ -1,4 +1,7 @@
-/** Writes keys in as few transactions as the cluster accepts, each key only if it is still as it was read. */
+/**
+ * Writes keys in as few transactions as the cluster accepts. Each key is written only if it has not changed since it
+ * was read.
+ */
 
 import { ExitCode } from "../base/errors/exit-code.ts";
 import { GrpcCode } from "../base/errors/grpc-code.ts";
@@ -12,9 +15,9 @@ import type { Cancellable, Entry } from "./source/source.ts";
 
 export interface GuardedWrite {
   readonly key: Uint8Array;
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** The version that is replaced, whose lease is kept. Undefined: the key must be absent. */
+  /** The version to replace, whose lease is kept. If undefined, the key must not exist. */
   readonly current: Entry | undefined;
 }
 
@@ -23,22 +26,25 @@ export interface WriteResult {
   readonly transactions: number;
 }
 
-/** A key changed after the plan was made. */
+/** Thrown when a key has changed since the plan was made. */
 export class ConflictError extends ToolError {}
 
 type Sized = Pick<GuardedWrite, "key" | "value">;
 
-/** etcd's default limits, less some space for the request's header. */
+/** etcd's default transaction limits. The byte limit leaves some space for the request's header. */
 export const TXN_OPERATIONS_MAX = 128;
 export const TXN_BYTES_MAX: number = 1.5 * (1 << 20) - 4096;
 const OPERATION_OVERHEAD_BYTES = 48;
 
-/** The key may be in the condition and in both branches. */
+/**
+ * Estimates the bytes that a write adds to a transaction. The key may appear three times: in the condition and in both
+ * branches.
+ */
 export function txnBytes({ key, value }: Sized): number {
   return 3 * key.length + (value?.length ?? 0) + OPERATION_OVERHEAD_BYTES;
 }
 
-/** Each batch fits etcd's default limits, or has one item. */
+/** Splits items into batches that fit etcd's default transaction limits. An oversized item gets a batch of its own. */
 export function* txnBatches<Item extends Sized>(items: readonly Item[]): Iterable<Item[]> {
   let batch: Item[] = [];
   let bytes = 0;
@@ -54,7 +60,10 @@ export function* txnBatches<Item extends Sized>(items: readonly Item[]): Iterabl
   if (batch.length > 0) yield batch;
 }
 
-/** Sends a batch, in halves if the cluster's limits are below the default. */
+/**
+ * Sends a batch. If the cluster rejects it because its limits are below the defaults, splits the batch in half and
+ * retries.
+ */
 export async function withinLimits<Item>(
   batch: readonly Item[],
   send: (part: readonly Item[]) => Promise<void>,
@@ -70,7 +79,7 @@ export async function withinLimits<Item>(
 
 function isOverLimit(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;
-  // gRPC's own message limit has no entry in etcd's error table.
+  // The error for gRPC's own message size limit is not in etcd's error table, so match its status code.
   if (error.kind === "Other") return error.code === GrpcCode.ResourceExhausted;
   return error.kind === "TooManyOps" || error.kind === "RequestTooLarge";
 }
@@ -92,13 +101,17 @@ export class GuardedWriter implements WriteResult {
     this.#call = { signal };
   }
 
-  /** In order. At a changed key it rejects with ConflictError, and that transaction writes nothing. */
+  /**
+   * Writes the keys in order. Rejects with ConflictError at a key that has changed; the transaction with that key
+   * writes nothing.
+   */
   async write(writes: readonly GuardedWrite[]): Promise<void> {
     for (const batch of txnBatches(writes)) await withinLimits(batch, (part) => this.#commit(part));
   }
 
   /**
-   * Rejects with ToolError if the write exceeds the cluster's request limit. Its condition is false, so no key changes.
+   * Rejects with ToolError if the write exceeds the cluster's request size limit. It tests this with a transaction
+   * whose condition is always false, so no key changes.
    */
   async requireFit(write: GuardedWrite): Promise<void> {
     try {
@@ -112,7 +125,10 @@ export class GuardedWriter implements WriteResult {
     }
   }
 
-  /** Runs the writes of a plan. A failure says how many of them are done. */
+  /**
+   * Runs `work`, which performs the writes of a plan. On failure, adds the number of completed writes to the error
+   * message.
+   */
   async run(planned: number, work: () => Promise<void>): Promise<WriteResult> {
     try {
       await work();
@@ -132,7 +148,7 @@ export class GuardedWriter implements WriteResult {
     this.transactions++;
   }
 
-  /** Resolves to the first write whose guard failed, if any did. */
+  /** Sends one transaction. Resolves to the first write whose condition failed, or to undefined on success. */
   async #send(
     batch: readonly GuardedWrite[],
     guardOf: (write: GuardedWrite) => number,

@@ -1,4 +1,4 @@
-/** The versions and deletions of a key, and the deleted keys of a span. */
+/** Lists the versions and deletions of one key, and the deleted keys in a key range. */
 import { compareBytes, latin1, latin1Bytes } from "../base/bytes.ts";
 import { type KeySpan, keySpan } from "./source/key-span.ts";
 import { progressCounter, readKey, type ScanOptions, unless } from "./source/scan.ts";
@@ -9,21 +9,21 @@ export interface KeyVersion {
   readonly entry: Entry;
   /** The version that this one replaced, if the source still has it. */
   readonly previous: Entry | undefined;
-  /** Only from an archive. */
+  /** When this version was written. Only known if the source is a backup archive. */
   readonly timeMs: number | undefined;
 }
 
 export interface KeyHistory {
-  /** Oldest first. */
+  /** The key's versions, oldest first. */
   readonly versions: readonly KeyVersion[];
-  /** The limit left out older versions. */
+  /** True if older versions were omitted because of the limit. */
   readonly hasMore: boolean;
-  /** History before this revision was compacted or not searched; 0 if it is complete. */
+  /** History before this revision was compacted or not searched. 0 if the history is complete. */
   readonly compactRevision: number;
 }
 
 export interface HistoryOptions extends ScanOptions {
-  /** Only the newest so many versions. 0 or absent: all. */
+  /** Returns only this many of the newest versions. 0 or absent means all. */
   readonly limit?: number | undefined;
 }
 
@@ -33,7 +33,7 @@ export async function keyHistory(source: Source, key: Uint8Array, options: Histo
   let retention: Retention | undefined;
   do {
     const revision = retention?.earlierRevision ?? options.revision;
-    // One more than the limit, for the oldest version to be compared with.
+    // Read one version more than the limit, so that the oldest returned version has its predecessor.
     const retained = await retainedVersions(source, key, { ...options, revision, limit: limit + 1 });
     const oldest = entries[0]?.modRevision ?? Number.POSITIVE_INFINITY;
     entries = retained.entries.filter(({ modRevision }) => modRevision < oldest).concat(entries);
@@ -68,7 +68,8 @@ async function retainedVersions(
   });
   const revision = retention.compactRevision;
   if (revision > 0 && entries.length < options.limit) {
-    // A compaction keeps the version that was current then, but no event for it.
+    // A compaction keeps the version that was current at the compaction revision, but no event for it. Read that
+    // version directly.
     const kept = await unless("Compacted", readKey(source, key, { revision, signal: options.signal }));
     if (kept !== undefined && kept.modRevision < (entries[0]?.modRevision ?? revision)) entries.unshift(kept);
   }
@@ -77,7 +78,7 @@ async function retainedVersions(
 
 export interface DeletedKey {
   readonly key: Uint8Array;
-  /** Of the deletion. */
+  /** The revision of the deletion. */
   readonly revision: number;
 }
 

@@ -5,14 +5,17 @@ import { ALL_KEYS } from "./source/key-span.ts";
 import { type ScanOptions, scan } from "./source/scan.ts";
 import type { Source } from "./source/source.ts";
 
-/** Every cluster has these namespaces, and they cannot be deleted. */
+/**
+ * A prefix is recognized by these two namespace keys. Every Kubernetes cluster has both, and they cannot be deleted.
+ */
 const LANDMARK = "namespaces/kube-system";
 const SECOND_LANDMARK = "namespaces/default";
 const DEFAULT_NAMESPACES = DEFAULT_ROOTS.map((root) => `${root}namespaces/`);
 
 /**
- * Scans the keys for all values of `--etcd-prefix`: one that is in use says nothing of others. A root comes before
- * those that contain it. The default roots are included if one of them is in use, or nothing else is found.
+ * Returns the roots: the `--etcd-prefix` values of all API servers. All keys are scanned, because several Kubernetes
+ * clusters may share one etcd. A nested root comes before the roots that contain it. The default roots are included if
+ * one of them is in use, or if no other root is found.
  */
 export async function kubernetesRoots(source: Source, options: ScanOptions = {}): Promise<readonly string[]> {
   const { spans, revision } = await source.view(ALL_KEYS, options);
@@ -25,7 +28,8 @@ export async function kubernetesRoots(source: Source, options: ScanOptions = {})
     if (DEFAULT_NAMESPACES.some((prefix) => key.startsWith(prefix))) for (const root of DEFAULT_ROOTS) found.add(root);
   }
   const isNested = (root: string): boolean => [...found].some((outer) => outer !== root && root.startsWith(outer));
-  // Below another root, a ConfigMap `kube-system` in a namespace `namespaces` looks like a landmark too.
+  // A nested root needs both namespace keys. One alone could be a ConfigMap `kube-system` in a namespace called
+  // `namespaces`.
   const nested = [...found].filter((root) => isNested(root) && confirmed.has(root));
   const roots = [...nested.sort((a, b) => b.length - a.length), ...[...found].filter((root) => !isNested(root))];
   return roots.length > 0 ? roots : DEFAULT_ROOTS;

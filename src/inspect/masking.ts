@@ -9,7 +9,10 @@ const SECRET_KEY = /secret|passw(or)?d|token|credential|(private|api)[-_.]?key/i
 /** The fields of a Secret that stay visible. Annotations do not: `kubectl apply` copies the data into one. */
 const PUBLIC_FIELD = /^(apiVersion|kind|type|immutable|metadata\.(?!annotations$)[a-zA-Z]+)$/;
 
-/** A Kubernetes object is judged by its kind. Any other value, such as a damaged Secret, is judged by its key. */
+/**
+ * True if the value should be masked. A Kubernetes object is classified by its kind. Any other value, such as a damaged
+ * Secret, is classified by its key name.
+ */
 export function isSecret(key: string, { format, object }: DecodedValue): boolean {
   if (format === "encrypted") return false;
   // A kubeconfig has an apiVersion and a kind too, but no metadata.
@@ -17,7 +20,10 @@ export function isSecret(key: string, { format, object }: DecodedValue): boolean
   return textAt(object, "kind") === "Secret" || (!isApiObject && SECRET_KEY.test(key));
 }
 
-/** With the previous version, masks say which values changed, so that a diff still shows them. */
+/**
+ * Masks a secret value. If `previous` is given, the masks of changed fields are marked "(changed)", so that a diff
+ * still shows them.
+ */
 export function masked(value: DecodedValue, previous?: DecodedValue): DecodedValue {
   if (value.object === undefined || !isKubernetesObject(value.object))
     return { format: "text", text: mask(value, previous), notes: [] };

@@ -1,10 +1,13 @@
-/** The check on replacing a key's prefix that import, copy and rename share. */
+/** Warns about a misplaced slash when a key's prefix is replaced. Shared by import, copy and rename. */
 import { concatBytes } from "../base/bytes.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
 
 const SLASH = 0x2f;
 
-/** A warning if replacing the prefix `from` of `key` by `to` loses or doubles the slash between two names. */
+/**
+ * Returns a warning if replacing the prefix `from` of `key` with `to` drops or doubles the slash between two path
+ * segments.
+ */
 export function separatorWarning({ from, to, key }: Record<"from" | "to" | "key", Uint8Array>): string | undefined {
   const rest = key.subarray(from.length);
   if (to.length === 0 || rest.length === 0) return undefined;

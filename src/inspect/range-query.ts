@@ -1,4 +1,4 @@
-/** A Range request, with its filters, order and limit, on any source. */
+/** Evaluates a Range request, including its filters, sort order and limit, on any source. */
 import { compareBytes, EMPTY_BYTES } from "../base/bytes.ts";
 import { passesFilters } from "../core/kv/range-order.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../proto/generated/rpc.ts";
@@ -14,7 +14,7 @@ const COMPARATORS: Readonly<Record<SortTarget, (a: Entry, b: Entry) => number>> 
   [SortTarget.VALUE]: (a, b) => compareBytes(a.value, b.value),
 };
 
-/** In ascending key order the result is streamed. Any other order holds it in memory. */
+/** Yields the matching entries. Results in ascending key order are streamed. Any other order buffers them in memory. */
 export async function* queryRange(source: Source, request: RangeRequest, options: ScanOptions): AsyncIterable<Entry> {
   const { sortTarget, sortOrder, keysOnly } = request;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;

@@ -1,11 +1,13 @@
-/** `du`: keys and bytes by group, and the largest keys, in one pass at one revision. */
+/**
+ * Computes the figures of `du`: key counts and bytes for each group, and the largest keys, in one pass at one revision.
+ */
 import { rawText } from "../base/text/raw-text.ts";
 import { type GroupOptions, groupingOf } from "./grouping.ts";
 import { prefixSpan } from "./source/key-span.ts";
 import { progressCounter, type ScanOptions } from "./source/scan.ts";
 import type { KeySize, Source } from "./source/source.ts";
 
-/** Of a group or of one key. Bytes are those of keys and values, without the database's overhead. */
+/** The space used by a group or by one key. Bytes count keys and values, without the database's overhead. */
 export interface Usage {
   readonly name: string;
   keys: number;
@@ -15,26 +17,29 @@ export interface Usage {
 
 export interface SpaceUsage {
   readonly revision: number;
-  /** Permissions hide some keys. */
+  /** True if permissions hide some keys. */
   readonly isPartial: boolean;
-  /** False for a live cluster, whose API does not tell the size of history. */
+  /** True if history sizes are known. False for a live cluster, whose API does not report them. */
   readonly hasHistory: boolean;
   readonly total: Usage;
-  /** Largest first, history included. */
+  /** The groups, largest first by live bytes plus history. */
   readonly groups: readonly Usage[];
-  /** The sum of the groups beyond the limit. */
+  /** The sum of the groups that were omitted because of `groupsMax`. */
   readonly others: Usage;
   readonly largestKeys: readonly Usage[];
 }
 
 export interface UsageOptions extends GroupOptions, ScanOptions {
-  /** Default: 1000. */
+  /** The maximum number of groups to return. Default: 1000. */
   readonly groupsMax?: number | undefined;
-  /** Default: 10. */
+  /** How many of the largest keys to return. Default: 10. */
   readonly largestKeysMax?: number | undefined;
 }
 
-/** With so many groups open, those that no further key can join are ranked, and the small ones dropped. */
+/**
+ * Bounds memory use. Once more groups than this are being summed, the completed groups are ranked and the small ones
+ * dropped.
+ */
 const OPEN_GROUPS_MAX = 10_000;
 
 export async function spaceUsage(source: Source, options: UsageOptions = {}): Promise<SpaceUsage> {
@@ -77,7 +82,7 @@ class GroupSums {
 
   add(name: string, size: KeySize): void {
     this.#open.set(name, add(this.#open.get(name) ?? emptyUsage(name), size));
-    // Keys come in order, so only the current folder and its ancestors can still grow.
+    // Keys arrive in sorted order, so only the groups of the current folder and its ancestors can still grow.
     if (this.#isByPrefix && this.#open.size > OPEN_GROUPS_MAX) this.#close((other) => !name.startsWith(other));
   }
 
@@ -95,7 +100,7 @@ class GroupSums {
   }
 }
 
-/** The largest items of a stream, in bounded memory. */
+/** Keeps the largest items of a stream, in bounded memory. */
 class Ranking {
   readonly #limit: number;
   #items: Usage[] = [];

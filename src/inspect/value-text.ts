@@ -1,4 +1,4 @@
-/** A stored value as text for people, and the difference between two such texts. */
+/** Formats a stored value as human-readable text, and computes the diff of two such texts. */
 import { structuredPatch } from "diff";
 import { terminalLines, terminalText } from "../base/text/terminal-text.ts";
 import {
@@ -12,15 +12,21 @@ import { without } from "../kubernetes/document.ts";
 import { toYaml } from "../kubernetes/render.ts";
 
 export interface TextOptions {
-  /** kubectl hides `metadata.managedFields` by default, too. */
+  /** Includes `metadata.managedFields`, which is hidden by default, as in kubectl. */
   readonly showManagedFields?: boolean | undefined;
 }
 
 const CONTEXT_LINES = 3;
-/** The search is quadratic in the number of changed lines. Beyond this, the whole text shows as replaced. */
+/**
+ * The diff algorithm is quadratic in the number of changed lines. Beyond this many edits, the whole text is shown as
+ * replaced.
+ */
 const EDITS_MAX = 2000;
 
-/** Only Kubernetes objects are normalised: other JSON stays the stored text. With `raw`, any value is text or hex. */
+/**
+ * Decodes a value for display. Only Kubernetes objects are normalized; other JSON keeps its stored text. With `raw`,
+ * every value is shown as text or hex.
+ */
 export function displayedValue(
   bytes: Uint8Array,
   options: DecodeOptions & { readonly raw?: boolean | undefined } = {},
@@ -29,12 +35,15 @@ export function displayedValue(
   return value === undefined || isPlainJson(value) ? textOrHex(bytes, []) : value;
 }
 
-/** Whether the stored bytes are JSON that is no Kubernetes object. */
+/** True if the stored bytes are uncompressed JSON that is not a Kubernetes object. */
 export function isPlainJson({ format, object, isCompressed }: DecodedValue): boolean {
   return format === "json" && !isCompressed && !isKubernetesObject(object);
 }
 
-/** YAML, text or hex, after the notes as comments. It is safe for a terminal and ends with a line feed. */
+/**
+ * Formats a value as YAML, text or hex, preceded by its notes as comments. The result is safe to print on a terminal,
+ * and ends with a newline.
+ */
 export function valueText(value: DecodedValue, options: TextOptions = {}): string {
   const notes = value.notes.map((note) => `# ${terminalText(note)}\n`).join("");
   switch (value.format) {
@@ -51,7 +60,7 @@ export function valueText(value: DecodedValue, options: TextOptions = {}): strin
   }
 }
 
-/** The hunks of a unified diff; empty for equal texts. An empty text stands for an absent key. */
+/** Returns the hunks of a unified diff, or an empty string for equal texts. Pass an empty text for an absent key. */
 export function unifiedDiff({ before, after }: { readonly before: string; readonly after: string }): string {
   const limits = { context: CONTEXT_LINES, maxEditLength: EDITS_MAX };
   const patch = before === "" || after === "" ? undefined : structuredPatch("", "", before, after, "", "", limits);

@@ -1,19 +1,22 @@
-/** What a stored value proves about its key. A key's path alone does not tell the resource that kubectl knows. */
+/**
+ * Determines a key's Kubernetes resource and namespace from its stored object. The key's path alone does not identify
+ * the resource name that kubectl uses.
+ */
 import { decodeValue, isKubernetesObject } from "./decode.ts";
 import { textAt } from "./document.ts";
 
 export interface ConfirmedObject {
-  /** As kubectl names it: `nodes`, `deployments.apps`, `certificates.cert-manager.io`. */
+  /** The resource name as kubectl accepts it: `nodes`, `deployments.apps`, `certificates.cert-manager.io`. */
   readonly resource: string;
-  /** Undefined for a cluster-scoped object. */
+  /** The object's namespace. Undefined for a cluster-scoped object. */
   readonly namespace: string | undefined;
-  /** Of a Secret. */
+  /** The `type` of a Secret. Undefined for other resources. */
   readonly secretType: string | undefined;
 }
 
 const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/;
 
-/** Undefined unless the value is a readable Kubernetes object, stored under its own namespace and name. */
+/** Returns undefined unless the value is a readable Kubernetes object whose namespace and name match the key. */
 export function confirmedObject(key: string, value: Uint8Array): ConfirmedObject | undefined {
   const { object } = decodeValue(value);
   if (!isKubernetesObject(object)) return undefined;
@@ -22,14 +25,14 @@ export function confirmedObject(key: string, value: Uint8Array): ConfirmedObject
   if (!key.endsWith(path) || !DNS_NAME.test(namespace ?? "none")) return undefined;
   const group = textAt(object, "apiVersion").split("/").at(-2);
   const folders = key.slice(0, -path.length).split("/");
-  // A definition chooses its plural freely, and the key has it after the group.
+  // A CustomResourceDefinition can choose any plural name, so take it from the key, where it follows the API group.
   const plural = group !== undefined && folders.at(-2) === group ? folders.at(-1)! : pluralOf(textAt(object, "kind"));
   const resource = group === undefined ? plural : `${plural}.${group}`;
   if (!DNS_NAME.test(resource)) return undefined;
   return { resource, namespace, secretType: resource === "secrets" ? textAt(object, "type") || undefined : undefined };
 }
 
-/** The rule that built-in kinds follow. */
+/** Derives the plural resource name from a kind, by the rule that built-in kinds follow. */
 function pluralOf(kind: string): string {
   const singular = kind.toLowerCase();
   if (singular === "endpoints") return singular;

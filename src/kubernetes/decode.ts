@@ -1,4 +1,4 @@
-/** Recognises the format of a stored value and decodes it. */
+/** Recognizes the format of a stored value and decodes it. */
 import { latin1, utf8Text, utf8TextStrict } from "../base/bytes.ts";
 import { isJsonObject } from "../base/text/big-json.ts";
 import { isFrame, unframe } from "../codec/kubernetes-frame.ts";
@@ -10,16 +10,18 @@ import { isProtobufObject, ProtobufDecoder } from "./protobuf-object.ts";
 
 /** How the API server encrypted a value. */
 export interface Encryption {
-  /** With its version, such as `aescbc:v1` or `kms:v2`. */
+  /** The encryption provider with its version, such as `aescbc:v1` or `kms:v2`. */
   readonly provider: string;
-  /** The name of the key, or of the KMS plugin. */
+  /** The name of the encryption key, or of the KMS plugin. */
   readonly keyName: string;
 }
 
-/** A value, by its format. `notes` name unknown fields, or say why the value was not decoded. */
+/**
+ * A decoded value, discriminated by `format`. `notes` report unknown fields, or explain why the value was not decoded.
+ */
 export type DecodedValue = {
   readonly notes: readonly string[];
-  /** The API server stored it in a compression frame. The other fields describe the frame's contents. */
+  /** True if the API server stored the value compressed. The other fields then describe the decompressed contents. */
   readonly isCompressed?: true;
 } & (
   | { readonly format: "protobuf" | "json" | "cbor"; readonly object: Document }
@@ -28,9 +30,12 @@ export type DecodedValue = {
   | { readonly format: "binary"; readonly object?: undefined; readonly hex: string }
 );
 
-/** What the value alone does not tell. */
+/** Information for {@link decodeValue} that is not part of the stored value. */
 export interface DecodeOptions {
-  /** The key's modification revision. It becomes `metadata.resourceVersion`, which is not stored. */
+  /**
+   * The key's modification revision. It becomes the object's `metadata.resourceVersion`, which Kubernetes does not
+   * store.
+   */
   readonly modRevision?: number | undefined;
 }
 
@@ -38,8 +43,8 @@ const OVERSIZED_SHOWN_BYTES = 256;
 const ENCRYPTION_HEADER_BYTES_MAX = 512;
 
 /**
- * Decodes any value, also a compressed one. It does not throw: a damaged value, or one beyond {@link DECODE_LIMITS}, is
- * returned as text or hex with a note.
+ * Decodes any value, decompressing it if necessary. Never throws: a value that is damaged or exceeds
+ * {@link DECODE_LIMITS} is returned as text or hex with a note.
  *
  * ```ts
  * const { object } = decodeValue(kv.valueBytes, { modRevision: kv.modRevision });
@@ -70,27 +75,32 @@ function decodeUnframed(bytes: Uint8Array, options: DecodeOptions): DecodedValue
   }
 }
 
-/** Reads the header `k8s:enc:PROVIDER:VERSION:NAME:`; undefined for a value that is not encrypted. */
+/** Parses the header `k8s:enc:PROVIDER:VERSION:NAME:`. Returns undefined if the value is not encrypted. */
 export function encryptionOf(bytes: Uint8Array): Encryption | undefined {
   if (latin1(bytes.subarray(0, 8)) !== "k8s:enc:") return undefined;
   const match = /^(\w+:v\d+):([^:]*):/.exec(utf8Text(bytes.subarray(8, ENCRYPTION_HEADER_BYTES_MAX)));
   return match === null ? undefined : { provider: match[1]!, keyName: match[2]! };
 }
 
-/** Whether the value begins in a way that only the API server writes. The rest may be unreadable. */
+/**
+ * True if the value starts with a header that only the Kubernetes API server writes. The rest may still be unreadable.
+ */
 export function hasKubernetesHeader(bytes: Uint8Array): boolean {
   return isFrame(bytes) || isProtobufObject(bytes) || encryptionOf(bytes) !== undefined;
 }
 
-/** Why the API server cannot read this compression frame; undefined if it can, or if the value is no frame. */
+/**
+ * Returns why the API server could not decompress this value. Undefined if it could, or if the value is not compressed.
+ */
 export function frameDamage(bytes: Uint8Array): string | undefined {
   const contents = isFrame(bytes) ? unframe(bytes, inflateBounded) : undefined;
   return contents?.ok === false ? contents.reason : undefined;
 }
 
 /**
- * Why nothing is known of the Kubernetes object that a value may hold, to follow "the value is". Undefined for a
- * readable object, and for text and documents, which are evidently something else.
+ * Returns why a value that may be a Kubernetes object cannot be inspected. The text completes the sentence "the value
+ * is ...". Undefined for a readable object, and for plain text or other documents, which are clearly not Kubernetes
+ * objects.
  */
 export function unreadableReason({ format, object, notes }: DecodedValue): string | undefined {
   if (format === "encrypted") return "encrypted";

@@ -1,25 +1,25 @@
-/** Decoded documents, how to look into them, and the limits of decoding. */
+/** The type of decoded documents, functions to access their fields, and the decoding limits. */
 import { utf8TextStrict } from "../base/bytes.ts";
 import { isJsonObject, type ParsedJson } from "../base/text/big-json.ts";
 
 /** JSON data. An integer beyond 2^53 is a bigint. */
 export type Document = ParsedJson;
 
-/** A value beyond one of these limits is not decoded. `items` counts fields and list elements. */
+/** A value that exceeds one of these limits is not decoded. `items` counts fields and list elements. */
 export const DECODE_LIMITS: Readonly<Record<"bytes" | "depth" | "items", number>> = Object.freeze({
   bytes: 8 << 20,
   depth: 128,
   items: 500_000,
 });
 
-/** A value is damaged or beyond a limit. It never leaves the decoder, which returns the message as a note. */
+/** Thrown when a value is damaged or exceeds a limit. `decodeValue()` catches it and returns the message as a note. */
 export class DecodeError extends Error {}
 
-/** Enforces the limits while one value is decoded. */
+/** Enforces {@link DECODE_LIMITS} while one value is decoded. */
 export class Budget {
   #items = 0;
 
-  /** Counts one item at a depth. Throws DecodeError. */
+  /** Counts one item at the given nesting depth. Throws DecodeError if a limit is exceeded. */
   spend(depth: number): void {
     if (depth > DECODE_LIMITS.depth) throw new DecodeError(`nested deeper than ${DECODE_LIMITS.depth} levels`);
     if (++this.#items > DECODE_LIMITS.items) throw new DecodeError(`more than ${DECODE_LIMITS.items} items`);
@@ -45,7 +45,10 @@ export function listAt(document: Document | undefined, ...path: readonly string[
   return Array.isArray(value) ? value : [];
 }
 
-/** A copy without the field at a path. A list on the way stands for each of its elements. */
+/**
+ * Returns a copy without the field at a path. If the path passes through a list, the field is removed from every
+ * element.
+ */
 export function without(document: Document, [name, ...rest]: readonly string[]): Document {
   if (Array.isArray(document)) return document.map((item) => without(item, [name!, ...rest]));
   if (!isJsonObject(document) || !Object.hasOwn(document, name!)) return document;
@@ -53,7 +56,10 @@ export function without(document: Document, [name, ...rest]: readonly string[]):
   return rest.length === 0 ? others : { ...document, [name!]: without(inner!, rest) };
 }
 
-/** The bytes as text, if they are UTF-8 without control characters other than tabs and line ends. */
+/**
+ * Returns the bytes as text if they are UTF-8 without control characters other than tabs and line breaks. Otherwise
+ * returns undefined.
+ */
 export function printableText(bytes: Uint8Array): string | undefined {
   const text = utf8TextStrict(bytes);
   return text === undefined || /(?![\t\n\r])\p{Cc}/u.test(text) ? undefined : text;

@@ -1,6 +1,7 @@
 /**
- * The two formats that need no schema: JSON, and CBOR as Kubernetes writes it. There, text and field names are byte
- * strings, and real bytes carry the tag "expected conversion to base64" (RFC 8949, section 3.4.5.2).
+ * Decodes the two formats that need no schema: JSON, and CBOR as Kubernetes writes it. In that CBOR, text and field
+ * names are byte strings, and actual binary data carries the tag "expected conversion to base64" (RFC 8949, section
+ * 3.4.5.2).
  */
 import { decode, type TagDecoder } from "cborg";
 import { utf8Text, utf8TextStrict } from "../base/bytes.ts";
@@ -23,7 +24,7 @@ export function isCbor(bytes: Uint8Array): boolean {
   return bytes[0] === 0xd9 && bytes[1] === 0xd9 && bytes[2] === 0xf7;
 }
 
-/** Throws DecodeError. */
+/** Decodes a JSON or CBOR value. Throws DecodeError. */
 export function decodeJsonOrCbor(bytes: Uint8Array, budget: Budget): Document {
   return toDocument(isCbor(bytes) ? parseCbor(bytes) : parseJson(bytes), budget, 0);
 }
@@ -40,7 +41,7 @@ function parseCbor(bytes: Uint8Array): unknown {
   try {
     return decode(bytes, { tags: TAGS, useMaps: true, allowUndefined: false });
   } catch (error) {
-    // The library recurses, and has no depth limit other than the stack.
+    // The CBOR library is recursive and has no depth limit, so a RangeError is a stack overflow from deep nesting.
     throw new DecodeError(
       error instanceof RangeError ? `nested deeper than ${DECODE_LIMITS.depth} levels` : reasonOf(error),
     );

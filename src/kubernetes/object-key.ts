@@ -8,19 +8,19 @@
 
 /** The parts of an object's key. */
 export interface ObjectKey {
-  /** The API server's `--etcd-prefix`, with a final slash. */
+  /** The API server's `--etcd-prefix`, with a trailing slash. */
   readonly root: string;
   /** The prefix of all keys of this resource. */
   readonly resourcePrefix: string;
-  /** As kubectl names it: `nodes`, `certificates.cert-manager.io`. */
+  /** The resource name as kubectl accepts it: `nodes`, `certificates.cert-manager.io`. */
   readonly resource: string;
-  /** Undefined for a cluster-scoped object. */
+  /** The object's namespace. Undefined for a cluster-scoped object. */
   readonly namespace: string | undefined;
   readonly name: string;
 }
 
 const OPENSHIFT_ROOTS: readonly string[] = ["/kubernetes.io/", "/openshift.io/"];
-/** The roots of Kubernetes and of OpenShift. */
+/** The default key prefixes (`--etcd-prefix`) of Kubernetes and OpenShift. */
 export const DEFAULT_ROOTS: readonly string[] = ["/registry/", ...OPENSHIFT_ROOTS];
 
 const IRREGULAR_PATHS: ReadonlyMap<string, string> = new Map([
@@ -31,7 +31,10 @@ const IRREGULAR_PATHS: ReadonlyMap<string, string> = new Map([
   ["ingress", "ingresses"],
 ]);
 
-/** Undefined for a key that is not an object's. Each root ends with a slash. */
+/**
+ * Parses the key of a Kubernetes object, or returns undefined for any other key. `roots` are the API servers' key
+ * prefixes, each with a trailing slash.
+ */
 export function parseObjectKey(key: string, roots: readonly string[] = DEFAULT_ROOTS): ObjectKey | undefined {
   const root = roots.find((each) => key.startsWith(each));
   if (root === undefined) return undefined;
@@ -49,7 +52,10 @@ export function parseObjectKey(key: string, roots: readonly string[] = DEFAULT_R
   };
 }
 
-/** All roots of the Kubernetes cluster that uses this one. The first has the namespaces. */
+/**
+ * Returns all key prefixes of the Kubernetes cluster that uses `root`; OpenShift has two. The first one contains the
+ * namespaces.
+ */
 export function rootsOfCluster(root: string): readonly string[] {
   return OPENSHIFT_ROOTS.includes(root) ? OPENSHIFT_ROOTS : [root];
 }

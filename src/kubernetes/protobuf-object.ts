@@ -1,5 +1,6 @@
 /**
- * From Kubernetes' protobuf to the JSON that Go's encoding/json makes of the same object.
+ * Converts a Kubernetes protobuf value to the JSON that Go's encoding/json produces for the same object. The numbers
+ * below are protobuf field numbers.
  *
  *   value    := "k8s\0" envelope
  *   envelope := 1 type (1 apiVersion, 2 kind) | 2 object | 3 content encoding | 4 content type
@@ -16,7 +17,7 @@ import { numberedFields, packedVarints, type WireFields, type WireValue, wireFie
 type Fields = Record<string, Document>;
 
 const MAGIC = "k8s\0";
-/** Go's zero time, the start of year 1, and the end of year 9999, in Unix seconds. */
+/** The range of valid times in Unix seconds: from Go's zero time (the start of year 1) to the end of year 9999. */
 const SECONDS_ZERO = -62_135_596_800;
 const SECONDS_MAX = 253_402_300_799;
 
@@ -45,7 +46,10 @@ export class ProtobufDecoder {
     return { ...type, ...object, ...(envelope.size > 0 && { "#envelope": this.#unknown(envelope, depth) }) };
   }
 
-  /** WatchEvent is the one built-in kind that cannot name itself in the envelope. It starts with a word. */
+  /**
+   * Guesses the message type when the envelope names no kind. WatchEvent is the only such built-in kind, and its first
+   * field is a word (the event type).
+   */
   #untyped(body: Uint8Array): string | undefined {
     const [first] = take(wireFields(body, this.#budget, 0), 1);
     return first instanceof Uint8Array && /^[a-z]+$/i.test(latin1(first)) ? "meta.v1.WatchEvent" : undefined;
@@ -74,13 +78,13 @@ export class ProtobufDecoder {
       else if (!isOmitted(field, value, values.length > 0)) object[field.name] = value;
     }
     dropRemovedFields(wire, fields);
-    // A short JSON form has no place for unknown fields.
+    // Special JSON forms, such as a time as a string, cannot hold unknown fields, so keep the object form.
     if (wire.size > 0) return Object.assign(object, this.#unknown(wire, depth));
     if (fields.get(1)?.isWrapped) return object["items"] ?? [];
     return this.#jsonForm(type, object, bytes, depth);
   }
 
-  /** The types that have a MarshalJSON method in Go. */
+  /** Returns the special JSON form of the types that have a MarshalJSON method in Go. */
   #jsonForm(type: string, object: Fields, bytes: Uint8Array, depth: number): Document {
     switch (type) {
       case "meta.v1.Time":
@@ -117,7 +121,7 @@ export class ProtobufDecoder {
         )
         .map((value) => this.#value(type, value, depth));
     }
-    // Protobuf merges the occurrences of a message, and keeps the last one of a scalar.
+    // In protobuf, repeated occurrences of a message field are merged, and the last occurrence of a scalar wins.
     return this.#value(
       type,
       field.isMessage && values.length > 1 ? contiguous(values.map(asBytes)) : values.at(-1),
@@ -150,7 +154,7 @@ export class ProtobufDecoder {
   }
 }
 
-/** Removes a field, so that only unknown ones remain in the end. */
+/** Removes a field from `wire` and returns its values, so that only unknown fields remain at the end. */
 function take(wire: WireFields, number: number): readonly WireValue[] {
   const values = wire.get(number) ?? [];
   wire.delete(number);
@@ -158,8 +162,9 @@ function take(wire: WireFields, number: number): readonly WireValue[] {
 }
 
 /**
- * A gap in a message's numbers is a field that Kubernetes has removed, and older releases wrote it even when empty. A
- * higher number is a newer field, whose zero value may mean something.
+ * Drops empty fields that Kubernetes has removed. Such a field has an unused number below the message's highest, and
+ * older releases wrote it even when empty. A field with a higher number is new, and is kept because its zero value may
+ * be meaningful.
  */
 function dropRemovedFields(unknown: WireFields, known: ReadonlyMap<number, Field>): void {
   for (const [number, values] of unknown) {
@@ -168,13 +173,19 @@ function dropRemovedFields(unknown: WireFields, known: ReadonlyMap<number, Field
   }
 }
 
-/** Unknown field 9 of inlined field 2 becomes `#2.9`, which cannot collide with the parent's own field 9. */
+/**
+ * Merges an inlined message into its parent. Unknown field 9 of inlined field 2 becomes `#2.9`, which cannot collide
+ * with the parent's own field 9.
+ */
 function inline(parent: Fields, child: Document, number: number): void {
   for (const [name, value] of Object.entries((child ?? {}) as Fields))
     parent[name.replace(/^#/, `#${number}.`)] = value;
 }
 
-/** omitempty drops zero scalars, but keeps structs and pointers to zero. */
+/**
+ * True if Go's JSON encoding omits the field. `omitempty` drops zero scalars, but keeps structs and pointers to zero
+ * values.
+ */
 function isOmitted(field: Field, value: Document, isPresent: boolean): boolean {
   if (field.omitZero && value === null) return true;
   if (!field.omitEmpty) return false;

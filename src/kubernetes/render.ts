@@ -1,4 +1,7 @@
-/** Documents as kubectl prints them: fields sorted, integers exact. Control characters are always escaped. */
+/**
+ * Renders documents as kubectl prints them, with sorted fields and exact integers. Control characters are always
+ * escaped.
+ */
 import { Scalar, visit, Document as YamlDocument } from "yaml";
 import { isJsonObject, quoteJson, stringifyBigJson } from "../base/text/big-json.ts";
 import { escapeControls } from "../base/text/terminal-text.ts";
@@ -6,12 +9,15 @@ import type { Document } from "./document.ts";
 
 const JSON_INDENT = "    ";
 
-/** The text of `kubectl get -o json`, with its final line feed. */
+/** Renders a document as `kubectl get -o json` does, including the trailing newline. */
 export function toJson(document: Document): string {
   return `${escapeControls(indentedJson(document, "\n"))}\n`;
 }
 
-/** YAML in kubectl's layout. Strings that YAML 1.1 would read as another type, such as `on`, are quoted. */
+/**
+ * Renders a document as YAML in kubectl's layout. Strings that YAML 1.1 would read as another type, such as `on`, are
+ * quoted.
+ */
 export function toYaml(document: Document): string {
   const yaml = new YamlDocument(document, { compat: "yaml-1.1", sortMapEntries: true, aliasDuplicateObjects: false });
   visit(yaml, {
@@ -22,7 +28,10 @@ export function toYaml(document: Document): string {
   return escapeControls(yaml.toString({ indentSeq: false, lineWidth: 0, doubleQuotedAsJSON: true }));
 }
 
-/** Parsers disagree on block scalars that start with white space, and `<<` is the merge key. */
+/**
+ * True for strings that must be double-quoted. Parsers disagree on block scalars that start with whitespace, and `<<`
+ * is YAML's merge key.
+ */
 function needsQuotes(text: string): boolean {
   return escapeControls(text) !== text || /^\s/.test(text) || text === "<<";
 }

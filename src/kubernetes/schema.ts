@@ -1,15 +1,16 @@
 /**
- * Reads the generated tables. A message is a line of fields, each `number:jsonName:type:rules`, parsed on first use.
- * An empty JSON name inlines the field. A message type without a package is in the package of its parent.
+ * Reads the generated schema tables. Each message is one line of fields in the form `number:jsonName:type:rules`, and
+ * is parsed on first use. An empty JSON name inlines the field. A message type without a package is in the package of
+ * its parent. The rules are these letters:
  *
- *   r repeated    m map with string keys    w the message is a wrapper, and JSON has only this list
+ *   r repeated    m map with string keys    w the message only wraps this list, and its JSON is the list
  *   p pointer     e omitempty               z omitzero
  */
 import { MESSAGES, PACKAGES } from "./generated/tables.ts";
 
 export interface Field {
   readonly name: string;
-  /** `string`, `bytes`, `bool`, `int32`, `int64`, or a message such as `core.v1.PodSpec`. */
+  /** The field's type: `string`, `bytes`, `bool`, `int32`, `int64`, or a message such as `core.v1.PodSpec`. */
   readonly type: string;
   readonly shape: "single" | "list" | "map";
   readonly isMessage: boolean;
@@ -21,13 +22,15 @@ export interface Field {
 
 const parsed = new Map<string, ReadonlyMap<number, Field>>();
 
-/** The message of a built-in kind. Every API group also has the kinds of meta/v1, such as Status. */
+/**
+ * Returns the protobuf message name of a built-in kind. Every API group also has the kinds of meta/v1, such as Status.
+ */
 export function messageOfKind(type: { readonly apiVersion: string; readonly kind: string }): string | undefined {
   if (!Object.hasOwn(PACKAGES, type.apiVersion)) return undefined;
   return [`${PACKAGES[type.apiVersion]}.${type.kind}`, `meta.v1.${type.kind}`].find((name) => name in MESSAGES);
 }
 
-/** The fields of a message of the tables, by number. */
+/** Returns a message's fields from the generated tables, by field number. */
 export function fieldsOf(message: string): ReadonlyMap<number, Field> {
   let fields = parsed.get(message);
   if (fields === undefined) {

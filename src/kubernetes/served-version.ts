@@ -1,8 +1,11 @@
-/** The API server stores CustomResourceDefinitions and APIServices as v1beta1, a version that it no longer accepts. */
+/**
+ * Converts stored objects to an API version that the API server accepts. It stores CustomResourceDefinitions and
+ * APIServices as v1beta1, but no longer serves that version.
+ */
 import { isJsonObject, type ParsedJsonObject } from "../base/text/big-json.ts";
 import { type Document, listAt, textAt, valueAt } from "./document.ts";
 
-/** Converts those two kinds to v1. Any other object is returned as it is. */
+/** Converts a v1beta1 CustomResourceDefinition or APIService to v1. Any other object is returned unchanged. */
 export function inServedVersion(object: Document): Document {
   const group = /^(api(?:extensions|registration)\.k8s\.io)\/v1beta1$/.exec(textAt(object, "apiVersion"))?.[1];
   const spec = valueAt(object, "spec");
@@ -10,7 +13,10 @@ export function inServedVersion(object: Document): Document {
   return { ...object, apiVersion: `${group}/v1`, spec: object["kind"] === "APIService" ? spec : definitionSpec(spec) };
 }
 
-/** v1beta1 has a field once if all versions agree on it; v1 repeats it in each. */
+/**
+ * Converts a CustomResourceDefinition's spec. v1beta1 stores a field once if it is the same for all versions; v1
+ * repeats it in each version.
+ */
 function definitionSpec(spec: ParsedJsonObject): Document {
   const { version: _, validation: schema, subresources, additionalPrinterColumns, selectableFields, ...rest } = spec;
   const shared = defined({ schema, subresources, additionalPrinterColumns, selectableFields });

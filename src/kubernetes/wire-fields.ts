@@ -1,14 +1,18 @@
-/** Protobuf messages without a schema: their fields by number, and how unknown fields are shown. */
+/** Parses protobuf messages without a schema into fields by number, and formats unknown fields for display. */
 import { base64 } from "../proto/base64.ts";
 import { ProtoError } from "../proto/proto-error.ts";
 import { Reader } from "../proto/reader.ts";
 import { type Budget, type Document, exactInteger, printableText } from "./document.ts";
 
-/** A varint, length-delimited bytes, or the text of a fixed-width field, which no built-in kind has. */
+/**
+ * A field value: a varint, length-delimited bytes, or the hex text of a fixed-width field (which no built-in kind has).
+ */
 export type WireValue = bigint | Uint8Array | string;
 export type WireFields = Map<number, WireValue[]>;
 
-/** Throws ProtoError or DecodeError. The bytes in the result are views of the input. */
+/**
+ * Splits a message into its fields. The bytes in the result are views of the input. Throws ProtoError or DecodeError.
+ */
 export function wireFields(bytes: Uint8Array, budget: Budget, depth: number): WireFields {
   const reader = new Reader(bytes, 0, bytes.length);
   const fields: WireFields = new Map();
@@ -45,7 +49,10 @@ export function packedVarints(bytes: Uint8Array, budget: Budget): bigint[] {
   return values;
 }
 
-/** Fields named `#NUMBER`. Bytes show as text or as a message where they can be read as one, else as base64. */
+/**
+ * Formats unknown fields under the names `#NUMBER`. Bytes are shown as text or as a nested message if they parse as
+ * one, and otherwise as base64.
+ */
 export function numberedFields(fields: WireFields, budget: Budget, depth: number): Record<string, Document> {
   const object: Record<string, Document> = {};
   for (const [number, values] of fields) {
@@ -59,7 +66,7 @@ function guessValue(value: WireValue, budget: Budget, depth: number): Document {
   if (typeof value === "string") return value;
   if (typeof value === "bigint") return exactInteger(value);
   const text = printableText(value);
-  // The tag of field 1 is a line feed.
+  // Text that starts with a newline may be a nested message, because the tag of field 1 is the byte 0x0A.
   if (text !== undefined && !text.startsWith("\n")) return text;
   try {
     return numberedFields(wireFields(value, budget, depth), budget, depth);

@@ -1,4 +1,7 @@
-/** Changes of users, roles, permissions and leases. Each is one request to the cluster, so none is left half done. */
+/**
+ * Changes users, roles, permissions and leases. Each change is a single request to the cluster, so none can be left
+ * half done.
+ */
 import { compareBytes, idHex } from "../../base/bytes.ts";
 import { rawBytes } from "../../base/text/raw-text.ts";
 import type { AuthClient } from "../../client/admin/auth-client.ts";
@@ -56,7 +59,7 @@ function grantedKeys(change: Change): KeySelector {
   return keysOf(change);
 }
 
-/** The console does not keep it alive. */
+/** Grants a lease and returns its ID. The console does not keep the lease alive. */
 export async function grantLease(client: EtcdClient, ttlSeconds: number): Promise<string> {
   if (ttlSeconds < 1) throw new Refusal("invalid", "a TTL must be at least 1 second");
   const lease = await client.lease(ttlSeconds);
@@ -64,7 +67,10 @@ export async function grantLease(client: EtcdClient, ttlSeconds: number): Promis
   return idHex(lease.id);
 }
 
-/** etcd has no conditional revocation, so the keys are counted right before it. */
+/**
+ * Revokes a lease if it still has the number of keys that the user confirmed. etcd has no conditional revoke, so the
+ * keys are counted immediately before.
+ */
 export async function revokeLease({ leases }: EtcdClient, { id, count }: ParamsOf<"revokeLease">): Promise<null> {
   const { keys, grantedTtlSeconds } = await leases.timeToLive(leaseId(id), { keys: true });
   if (grantedTtlSeconds === 0) throw new Refusal("conflict", "the lease has expired or was revoked already");

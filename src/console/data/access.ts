@@ -9,7 +9,7 @@ import { keyMatcher } from "../key-names.ts";
 import type { Access, Capped, Lease, ParamsOf } from "../protocol.ts";
 import { capped } from "./listings.ts";
 
-/** Each lease costs one request. */
+/** The maximum number of leases listed. Each one costs a request. */
 const LEASES_MAX = 100;
 const LEASE_KEYS_MAX = 200;
 
@@ -18,7 +18,7 @@ export async function listLeases(
   { query }: ParamsOf<"leases">,
   { signal }: Cancellable,
 ): Promise<Capped<Lease>> {
-  // etcdctl pads lease IDs with zeros.
+  // Ignore leading zeros in the query, because etcdctl pads lease IDs with them.
   const matches = keyMatcher(query.trim().replace(/^0+/, ""));
   const ids = (await source.leaseIds({ signal })).filter((id) => matches(idHex(id))).sort((a, b) => (a < b ? -1 : 1));
   const read = async (id: bigint): Promise<Lease> => {

@@ -1,4 +1,7 @@
-/** Lists of keys: one folder of the tree, search results, deleted keys, and differences between two states. */
+/**
+ * Lists keys for the page: one folder of the key tree, search results, deleted keys, and the differences between two
+ * states.
+ */
 import { keyAfter } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { type DiffSide, diffKeys } from "../../inspect/diff.ts";
@@ -11,7 +14,10 @@ import type { Capped, Child, Comparison, Listing, ParamsOf, ResultOf } from "../
 
 const PAGE_CHILDREN_MIN = 200;
 const PAGE_CHILDREN_MAX = 100_000;
-/** Stock etcd counts the rest of the range on every read, so a page of large folders ends early. */
+/**
+ * The time limit for one page. Stock etcd counts the rest of the range on every read, so a page with many large folders
+ * is returned early.
+ */
 const PAGE_MS = 300;
 const LIST_ITEMS_MAX = 5000;
 
@@ -23,7 +29,9 @@ function pageSize(loaded = 0): number {
   return Math.min(PAGE_CHILDREN_MAX, Math.max(PAGE_CHILDREN_MIN, loaded));
 }
 
-/** One page of a folder's children. It skips over subfolders, so the keys inside them are counted but not read. */
+/**
+ * Returns one page of a folder's children. It skips over subfolders, so the keys inside them are counted but not read.
+ */
 export async function listFolder(
   source: Source,
   { prefix, cursor = prefix, loaded = 0 }: ParamsOf<"folder">,

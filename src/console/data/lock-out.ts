@@ -1,18 +1,19 @@
-/** Decides whether a change of access would lock out the console's own user. */
+/** Decides whether a change to users, roles or authentication would lock out the console's own user. */
 import type { ParamsOf } from "../protocol.ts";
 
 export interface OwnAccess {
-  /** Undefined without credentials. */
+  /** The console's user name. Undefined if the console has no credentials. */
   readonly name: string | undefined;
-  /** False if a certificate names the user. */
+  /** True if the console logs in with a password, false if a client certificate identifies the user. */
   readonly usesPassword: boolean;
-  /** Undefined if there is no such user. */
+  /** The user's roles. Undefined if the user does not exist. */
   readonly roles: readonly string[] | undefined;
 }
 
 /**
- * The warning, if one is due. Only the role root may change access, and it allows everything, so other roles and their
- * permissions do not matter. It also warns while authentication is off: the change takes effect when that is enabled.
+ * Returns a warning if the change would lock out the console. Only the root role may change access, and it permits
+ * everything, so other roles and their permissions do not matter. It also warns while authentication is off, because
+ * the change takes effect once authentication is enabled.
  */
 export function lockOutWarning({ action, user, role }: ParamsOf<"changeAccess">, own: OwnAccess): string | undefined {
   const who = `This console signs in as ${own.name}`;

@@ -1,4 +1,7 @@
-/** Keeps the archive states that were used last. Opening one replays a backup into a temporary file. */
+/**
+ * An LRU cache of sources for points in time ("moments") of the backup archive. Opening one is expensive: it replays a
+ * backup into a temporary file.
+ */
 import type { Source } from "../../inspect/source/source.ts";
 
 export interface ArchiveMoment {
@@ -15,14 +18,14 @@ const IDLE_MAX = 2;
 
 export class MomentCache {
   readonly #open: (moment: ArchiveMoment) => Promise<Source>;
-  /** Least recently used first. */
+  /** The cached sources, least recently used first. */
   readonly #slots = new Map<string, Slot>();
 
   constructor(open: (moment: ArchiveMoment) => Promise<Source>) {
     this.#open = open;
   }
 
-  /** The source stays open until `work` settles. */
+  /** Runs `work` on the source for a moment. The source stays open until `work` settles. */
   async use<T>(moment: ArchiveMoment, work: (source: Source) => Promise<T>): Promise<T> {
     const id = `${moment.timeMs} ${moment.history}`;
     const slot = this.#slots.get(id) ?? this.#newSlot(id, moment);
@@ -43,7 +46,7 @@ export class MomentCache {
 
   #newSlot(id: string, moment: ArchiveMoment): Slot {
     const source = this.#open(moment);
-    // The callers get the error, and the next one tries again.
+    // Drop a source that failed to open. Current callers get the error, and the next caller retries.
     source.catch(() => this.#slots.delete(id));
     return { source, users: 0 };
   }

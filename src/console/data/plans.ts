@@ -1,4 +1,7 @@
-/** Plans of reverts, imports and copies. A plan stays here under an ID, so the page can confirm only what it showed. */
+/**
+ * Plans of reverts, imports and copies. The server keeps each plan under an ID, so that the page can only apply the
+ * plan that it displayed.
+ */
 
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
@@ -20,7 +23,7 @@ import { valueDiff } from "./values.ts";
 
 const KEPT_MAX = 4;
 
-/** Holds the newest uploads or plans between the calls of a dialog. */
+/** Keeps the most recent uploads or plans between the requests of a dialog. */
 class Recent<T> {
   readonly #noun: string;
   readonly #values = new Map<string, T>();
@@ -29,7 +32,7 @@ class Recent<T> {
     this.#noun = noun;
   }
 
-  /** Returns the ID. */
+  /** Stores a value, evicts the oldest beyond the limit, and returns the new ID. */
   add(value: T): string {
     const id = randomUUID();
     for (const old of [...this.#values.set(id, value).keys()].slice(0, -KEPT_MAX)) this.#values.delete(old);
@@ -50,10 +53,13 @@ interface Item extends Record<"before" | "after", Entry | undefined> {
   readonly key: Uint8Array;
 }
 
-/** It takes no signal: a closed tab must not leave a plan half written. */
+/** Applies a plan. It takes no abort signal, because closing the browser tab must not leave a plan half written. */
 type Apply = (client: EtcdClient) => Promise<ResultOf<"applyPlan">>;
 
-/** For each action, so that routine items never hide a refusal or a deletion. */
+/**
+ * The maximum number of items listed per action. The limit is per action so that routine items never hide a refusal or
+ * a deletion.
+ */
 const LISTED_MAX = 1000;
 
 class PlanItems {
@@ -88,7 +94,8 @@ export class Plans {
     const { items, revision, clusterRevision, unchanged, warnings } = await plan(options);
     const shown = new PlanItems(items);
     return this.#keep(shown, { unchanged, warnings }, async (client) => {
-      // The checks of Kubernetes objects depend on other keys, so they run again.
+      // Plan again before writing, because the checks on Kubernetes objects depend on other keys, which may have
+      // changed.
       const fresh = await plan({ revision, unchangedSince: clusterRevision });
       if (!isDeepStrictEqual(new PlanItems(fresh.items).counts, shown.counts)) throw outdated();
       return await applyRevert(client, fresh);
@@ -116,7 +123,7 @@ export class Plans {
     );
   }
 
-  /** Checks the whole file. */
+  /** Validates an uploaded file completely, and keeps it for a later import plan. */
   upload(chunks: readonly Uint8Array[]): Promise<ResultOf<"upload">> {
     return withFile(chunks, {}, async ({ count, prefix }) => ({
       id: this.#uploads.add(chunks),
@@ -153,7 +160,10 @@ export class Plans {
   }
 }
 
-/** A key that was deleted since has no revision to compare, but it changes the counts. */
+/**
+ * The error for a plan whose counts changed on replanning. This catches keys deleted in the meantime, which have no
+ * revision to compare.
+ */
 function outdated(): Refusal {
   return new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");
 }

@@ -1,4 +1,4 @@
-/** The value, versions and diffs of one key. Every value that reaches the page passes through here. */
+/** Reads the value, versions and diffs of one key. Every value that the page displays passes through this file. */
 import { equalBytes, idHex } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { keyHistory } from "../../inspect/history.ts";
@@ -14,7 +14,7 @@ import { formatted } from "../syntax.ts";
 
 const VERSIONS_MAX = 200;
 
-/** Undefined for protobuf, CBOR, encrypted and other binary values. */
+/** Returns the value as editable text. Undefined for protobuf, CBOR, encrypted and other binary values. */
 export function editableText(value: Uint8Array): string | undefined {
   return encryptionOf(value) === undefined ? printableText(value) : undefined;
 }
@@ -64,7 +64,8 @@ export async function readChange(
     Promise.all([revision - 1, revision].map((at) => readKey(source, key, { signal, revision: at }))),
   );
   if (both !== undefined) return valueDiff({ before: both[0], after: both[1] }, params);
-  // A version outlives the compaction of its revision if it was still current then.
+  // The revision is compacted, but its version is still stored if it was current at the compaction. Look for it in the
+  // key's history.
   const { versions } = await keyHistory(source, key, { signal, limit: VERSIONS_MAX });
   const kept = versions.find(({ entry }) => entry.modRevision === revision);
   if (kept === undefined) throw new Refusal("compacted", `revision ${revision} has been compacted`);
@@ -97,7 +98,10 @@ function shownValue(entry: Entry, { reveal, managedFields, raw }: Display, previ
   };
 }
 
-/** Plain JSON is only indented. Raw text is not escaped: the page marks its control characters. */
+/**
+ * Formats a value for the viewer. Plain JSON is only indented. Raw text is not escaped, because the page highlights
+ * control characters itself.
+ */
 function textOf(value: DecodedValue, { managedFields, raw }: Display): Pick<ShownValue, "text" | "language"> {
   if (value.format === "text") {
     if (raw) return { text: value.text, language: "text" };

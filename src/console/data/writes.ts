@@ -1,4 +1,4 @@
-/** Edits, deletions and undeletes. Each is conditional on the state that the user saw. */
+/** Edits, deletions and undeletes. Each write succeeds only if the state that the user saw is still current. */
 
 import { rawBytes } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
@@ -16,7 +16,10 @@ import { editableText } from "./values.ts";
 
 const PLAN_ITEMS_MAX = 500;
 
-/** An existing key keeps its lease. If the write fails, a lease that was granted for it expires unused. */
+/**
+ * Creates or updates a key. An existing key keeps its lease. If the write fails, a lease that was granted for it
+ * expires unused.
+ */
 export async function putKey(client: EtcdClient, params: ParamsOf<"put">): Promise<null> {
   const { revision } = params;
   const key = rawBytes(params.key);
@@ -59,7 +62,10 @@ export async function countSelection(
   return { count: await source.count(span, { revision, signal }), revision };
 }
 
-/** Refuses if the key changed after the count, or if the prefix gained a key. */
+/**
+ * Deletes a key or a prefix. Fails with a conflict if, after the count that the user confirmed, the key changed or the
+ * prefix gained a key.
+ */
 export async function deleteSelection(
   client: EtcdClient,
   { key, prefix, revision }: ParamsOf<"delete">,
@@ -82,7 +88,7 @@ export function undeleteSelection({ key, prefix = "", namespace }: Selection): U
   return key === undefined ? { prefix: rawBytes(prefix) } : { key: rawBytes(key) };
 }
 
-/** Refusals come first, so that the cap never hides them behind routine items. */
+/** Summarizes a plan for the page. Refused keys come first, so that the item limit never hides them. */
 export function previewOf({ items, revision, existing, warnings }: UndeletePlan): UndeletePreview {
   const rows = items.map(({ object, action, reason }) => ({ key: object.key, action, reason }));
   const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);
@@ -91,7 +97,10 @@ export function previewOf({ items, revision, existing, warnings }: UndeletePlan)
   return { ...shown, revision, existing, warnings, restorable: restorable.length, refused: refused.length };
 }
 
-/** Takes a fresh plan. It is not cancelled with the request: a closed tab must not leave half a namespace. */
+/**
+ * Applies a freshly made undelete plan. It is not cancelled with the request, because closing the browser tab must not
+ * leave a namespace half restored.
+ */
 export async function undelete(
   client: EtcdClient,
   plan: UndeletePlan,

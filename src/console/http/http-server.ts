@@ -1,4 +1,7 @@
-/** Serves the page and its calls on loopback. The page holds no data, so only calls need the token. */
+/**
+ * Serves the page and its API calls on the loopback interface. The page itself contains no data, so only API calls need
+ * the token.
+ */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -10,37 +13,37 @@ import { readFile, readParams } from "./params.ts";
 import { requireOwnOrigin, requireToken, securityHeaders } from "./request-guard.ts";
 
 export interface CallContext<Event> {
-  /** Aborts when the page no longer waits. */
+  /** Aborts when the browser closes the request. */
   readonly signal: AbortSignal;
-  /** Drops the event if the page does not keep up. */
+  /** Sends an event, or drops it if the response is under back-pressure. */
   readonly emit: (event: Event) => void;
-  /** Waits if the page does not keep up. */
+  /** Sends an event, and waits if the response is under back-pressure. */
   readonly send: (event: Event) => Promise<void>;
-  /** Empty unless the route takes a file. */
+  /** The chunks of the uploaded file. Empty unless the route takes a file. */
   readonly file: readonly Uint8Array[];
 }
 
 export interface Route<Name extends CallName> {
   readonly needs?: readonly (keyof ParamsOf<Name> & string)[];
-  /** The body is a file instead of parameters. */
+  /** True if the request body is a file instead of JSON parameters. */
   readonly takesFile?: boolean;
   run(params: ParamsOf<Name>, context: CallContext<EventOf<Name>>): ResultOf<Name> | Promise<ResultOf<Name>>;
 }
 
 export type Routes = { readonly [Name in CallName]: Route<Name> };
 
-/** Files by URL path, as scripts/console-assets.mjs bundles them. */
+/** Static files by URL path, as bundled by scripts/console-assets.mjs. */
 export type Assets = ReadonlyMap<string, { readonly type: string; readonly gzipBase64: string }>;
 
 export interface HttpOptions {
-  /** 0: any free port. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number;
   readonly assets: Assets;
   readonly routes: Routes;
 }
 
 export interface RunningConsole {
-  /** With the token. */
+  /** The URL to open, including the access token. */
   readonly url: string;
   close(): Promise<void>;
 }

@@ -55,7 +55,7 @@ function parseObject(text: string): Params {
   try {
     if (text.trimStart().startsWith("{")) return JSON.parse(text) as Params;
   } catch {
-    // The parser's message quotes the body, which may hold a secret.
+    // Discard the parser's message: it quotes the body, which may contain a secret.
   }
   throw new Refusal("invalid", "the request body must be a JSON object");
 }

@@ -6,7 +6,7 @@ import { timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { Refusal } from "../problem.ts";
 
-/** Any port: an SSH tunnel may forward from another one. */
+/** Matches a loopback Host header with any port, because an SSH tunnel may forward from a different port. */
 const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 
 export function requireOwnOrigin({ host = "", origin }: IncomingHttpHeaders): void {
@@ -22,7 +22,9 @@ export function requireToken({ authorization = "" }: IncomingHttpHeaders, token:
     throw new Refusal("token", "the access token is missing or wrong");
 }
 
-/** The nonce admits the one style element that CodeMirror creates. */
+/**
+ * Returns the security headers of every response. The CSP nonce allows the one style element that CodeMirror creates.
+ */
 export function securityHeaders(styleNonce: string): Record<string, string> {
   const policy = [
     "default-src 'none'",

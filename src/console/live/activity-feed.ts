@@ -1,4 +1,4 @@
-/** Streams live changes to one page in bounded batches. Values are never part of it. */
+/** Streams live key changes to one page in bounded batches. Values are never sent. */
 import { rawText } from "../../base/text/raw-text.ts";
 import type { WatchEvent } from "../../client/watch/watch-types.ts";
 import { ActivityMeter, followChanges } from "../../inspect/activity.ts";
@@ -13,7 +13,7 @@ const BATCH_MS = 500;
 const RATE_SECONDS = 3;
 const RATES_MAX = 8;
 
-/** Resolves when the signal aborts. */
+/** Streams the changes of matching keys. Resolves when the signal aborts. */
 export async function streamActivity(
   source: ClusterSource,
   query: string,

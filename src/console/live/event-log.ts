@@ -1,4 +1,6 @@
-/** Derives elections, alarms and repairs from consecutive surveys. A member that does not respond changes nothing. */
+/**
+ * Derives election, alarm and repair events from consecutive surveys. A member that does not respond produces no event.
+ */
 import type { ActivityKind } from "../../base/member-activity.ts";
 import { metricsOf, nameOf, responding } from "../../doctor/cluster-facts.ts";
 import { metricValue, type Sample } from "../../doctor/metrics.ts";
@@ -15,7 +17,10 @@ const BEGINNINGS: Partial<Record<ActivityKind, string>> = {
   restoring: "began to restore its data",
 };
 
-/** By the action in `etcd_ts_maintenance_actions_total`. The first that a member has counted is told. */
+/**
+ * Event texts for a member that has joined, by the `action` label of `etcd_ts_maintenance_actions_total`. The first
+ * entry with a nonzero counter is reported.
+ */
 const ARRIVALS = [
   ["replace", "rejoined the cluster under a new ID"],
   ["restore", "restored its data from a backup or snapshot"],
@@ -24,20 +29,20 @@ const ARRIVALS = [
 
 export class EventLog {
   #events: readonly ClusterEvent[] = [];
-  /** Undefined until a member has responded; null without a leader. */
+  /** The last known leader. Undefined until a member has responded, and null if there is no leader. */
   #leaderId: string | null | undefined;
-  /** The leader's own count of the leaders that it has seen. */
+  /** The leader's count of leader changes. An increase reveals that the same member was elected again. */
   #leaderChanges: number | undefined;
-  /** Texts by type and member ID. */
+  /** The texts of the active alarms, by alarm type and member ID. */
   #alarms = new Map<string, string>();
-  /** The last counts, by member ID. */
+  /** The repair counters from the previous survey, by member ID. */
   readonly #repairs = new Map<string, readonly Sample[]>();
-  /** The beginning that was last told of each member that has not served since, by name. */
+  /** The activity whose start was last reported, by member name. The entry is removed once the member serves again. */
   readonly #begun = new Map<string, ActivityKind>();
-  /** The IDs of the members whose arrival was told. */
+  /** The IDs of the members whose join or restore has already been reported. */
   readonly #arrived = new Set<string>();
 
-  /** Returns all events, newest first. */
+  /** Adds the events that a new survey reveals. Returns all events, newest first. */
   add(survey: Survey, leaderId: string | undefined): readonly ClusterEvent[] {
     const isFirst = this.#leaderId === undefined && this.#begun.size === 0;
     const found = [
@@ -88,7 +93,10 @@ export class EventLog {
     }
   }
 
-  /** From the members' counters, so that it is also told if no page was open meanwhile. */
+  /**
+   * Reports members that have joined or restored their data. This uses the members' counters, so it works even if no
+   * page was open at the time.
+   */
   *#arrivals(survey: Survey, isFirst: boolean): Found {
     for (const member of responding(survey)) {
       const metrics = metricsOf(member);

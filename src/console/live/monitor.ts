@@ -1,4 +1,7 @@
-/** Doctor's surveys for the overview. All open pages share them, and without a page the cluster gets no requests. */
+/**
+ * Runs doctor's surveys for the overview. All open pages share one survey, and the cluster gets no requests while no
+ * page is open.
+ */
 
 import type { ServerOptions } from "../../base/text/settings-form.ts";
 import { isFollower } from "../../doctor/cluster-facts.ts";
@@ -16,7 +19,7 @@ export interface MonitorOptions {
   readonly cluster: SurveyorOptions;
   readonly etcdctl?: Etcdctl;
   readonly serverOptions?: ServerOptions;
-  /** For a cluster whose members do not report their backups. */
+  /** Inspects the backup archive directly, for a cluster whose members do not report their backups. */
   readonly surveyArchive?: (survey: Survey) => Promise<Survey["archive"]>;
 }
 
@@ -36,12 +39,12 @@ export class Monitor {
     this.#options = options;
   }
 
-  /** As of the last survey. */
+  /** True if the last survey found no quorum. */
   get lacksQuorum(): boolean {
     return this.#last?.status.availability === "no-quorum";
   }
 
-  /** As of the last survey that reached a member. */
+  /** True if the member is a standby (--follow), according to the last survey that reached a member. */
   get isFollower(): boolean {
     return this.#isFollower;
   }
@@ -51,7 +54,7 @@ export class Monitor {
     return this.#current;
   }
 
-  /** With the checks that cost too much for polling. */
+  /** Runs all of doctor's checks, including those that are too expensive for polling. */
   async fullCheck(): Promise<Health> {
     const survey = await this.#surveyor.survey();
     return diagnose(
@@ -78,7 +81,10 @@ export class Monitor {
   }
 }
 
-/** Members that this machine cannot reach may still form a quorum, so only the word of those that respond counts. */
+/**
+ * Members that this machine cannot reach may still form a quorum. Availability therefore depends on whether the
+ * responding members have a leader, not on how many respond.
+ */
 function availabilityOf({ endpoints, members, unlisted = [] }: Survey): Overview["availability"] {
   if (members.some(({ state }) => state?.hasLeader) || members.some(isFollower)) return "available";
   if (members.some(({ state }) => state !== undefined)) return "no-quorum";

@@ -34,7 +34,8 @@ function rate({ before, after }: Pair<Metrics>, name: string, seconds: number): 
 }
 
 /**
- * Of the observations between two scrapes, interpolated within a bucket. Null if there are none, or after a restart.
+ * Returns a percentile of the observations between two histogram scrapes, interpolated within a bucket. Null if there
+ * are no observations, or if the member restarted.
  */
 export function percentileMs({ before, after }: Pair<Buckets>, fraction: number): number | null {
   if (before.length !== after.length) return null;

@@ -1,4 +1,4 @@
-/** The frame around the views: navigation, the connection's state, and banners. */
+/** The frame around the views: navigation, connection status and banners. */
 import {
   Activity,
   Archive,

@@ -1,4 +1,4 @@
-/** Numbers, times and names for display. */
+/** Formats numbers, times and names for display. */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { Member, Moment } from "../protocol.ts";
@@ -21,7 +21,7 @@ export function counted(count: number, noun: string): string {
   return `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Local time, such as `2027-01-31 14:05:00`. */
+/** Formats a timestamp in local time, such as `2027-01-31 14:05:00`. */
 export function dateTimeText(timeMs: number): string {
   const local = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
   return Number.isNaN(local.getTime()) ? "an invalid time" : local.toISOString().slice(0, 19).replace("T", " ");

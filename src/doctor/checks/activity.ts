@@ -1,4 +1,6 @@
-/** Members that start, wait, join, repair or restore by themselves, and those among them that are stuck. */
+/**
+ * Checks for members that are starting, waiting, joining, repairing or restoring, and reports which of them are stuck.
+ */
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import type { Activity } from "../../base/member-activity.ts";
 import { reading } from "../../base/text/printed-command.ts";
@@ -36,7 +38,7 @@ interface Subject {
 }
 
 export function* checkActivity(survey: Survey, etcdctl: Etcdctl): Results {
-  // The checks of lag and of damage speak for the others.
+  // Members that are catching up or responding are covered by the lag and damage checks.
   const listed = survey.members.flatMap((member) =>
     member.activity === undefined || member.catchUp !== undefined || isResponding(member)
       ? []
@@ -52,7 +54,7 @@ export function* checkActivity(survey: Survey, etcdctl: Etcdctl): Results {
   for (const subject of [...listed, ...unlisted]) yield findingOf(survey, subject, etcdctl);
 }
 
-/** The step, and what it waits for. */
+/** Returns evidence lines for an activity: its current step, and what is blocking that step. */
 export function activityEvidence({ step, stepSeconds, obstacle, blockedSeconds = 0 }: Activity): string[] {
   const since = (seconds: number): string => goDurationTextMs(Math.ceil(seconds) * 1000);
   return [
@@ -93,7 +95,10 @@ function hasQuorum(survey: Survey): boolean {
   return responding(survey).some(isServing);
 }
 
-/** The most specific knowledge comes first. Timers decide little: a member that exits in a loop resets them. */
+/**
+ * Chooses the remedy, trying the most specific case first. Elapsed times count for little, because a crash-looping
+ * member keeps resetting them.
+ */
 function remedyOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Step[] {
   const url = responding(survey).length === 0 ? survey.busyEndpoints?.[0] : undefined;
   const follow = (text: string): Step => ({
@@ -139,7 +144,7 @@ function waitingSteps(survey: Survey, own: Subject, follow: (text: string) => St
   const start = follow(`Leave it running. ${START_OTHERS} If they run, check the network between them.`);
   const usesTls = own.peerUrls.some((url) => url.startsWith("https:"));
   const mayHaveMoved = survey.endpoints.some(({ activities }) => activities?.[0]?.isRestarted === true);
-  // A first start looks the same as the loss of all data.
+  // If no member has data, doctor cannot tell a new cluster from one that has lost all its data.
   const isAllEmpty =
     responding(survey).length === 0 && busyMembers(survey).every(({ activity }) => activity.data === "none");
   const backup = hasBackup(survey) ? "the backup at its --backup-url" : "a backup";

@@ -1,4 +1,4 @@
-/** Whether the members hold the same keys and run the same version. */
+/** Checks that the members have the same key-value hash and run the same version. */
 
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
@@ -55,7 +55,10 @@ function* compareHashes(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
-/** A hash covers the revisions since the last compaction. The largest group comes first. */
+/**
+ * Groups the members' hashes by compaction revision, largest group first. A hash covers the revisions since the last
+ * compaction, so only hashes in one group are comparable.
+ */
 function comparableHashes(survey: Survey): Hashed[][] {
   const hashed = responding(survey).flatMap((member) => (member.hash?.ok ? { ...member.hash.value, member } : []));
   return grouped(hashed, ({ compactRevision }) => compactRevision);
@@ -65,7 +68,7 @@ export function hashesDiffer(survey: Survey): boolean {
   return comparableHashes(survey).some((hashes) => hashes.some(({ hash }) => hash !== hashes[0]!.hash));
 }
 
-/** The voters that share a hash, if they are a majority. Otherwise empty. */
+/** Returns the voters that have the same hash if they form a majority, and otherwise an empty list. */
 export function agreeingMajority(survey: Survey): MemberSurvey[] {
   const [largest = []] = grouped(comparableHashes(survey)[0] ?? [], ({ hash }) => hash);
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
@@ -99,7 +102,10 @@ function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl)
   };
 }
 
-/** Patch releases may differ: etcd and etcd-ts share clusters. */
+/**
+ * Reports members with different minor versions. Patch versions may differ, because etcd and etcd-ts can run in one
+ * cluster.
+ */
 export function* checkVersions(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
   if (grouped(members, ({ state }) => state.version.split(".", 2).join(".")).length < 2) return;
@@ -117,7 +123,7 @@ export function* checkVersions(survey: Survey, etcdctl: Etcdctl): Results {
   };
 }
 
-/** The largest group comes first. */
+/** Groups items by key, largest group first. */
 function grouped<T>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
   const keys = [...new Set(items.map(keyOf))];
   return keys.map((key) => items.filter((item) => keyOf(item) === key)).sort((a, b) => b.length - a.length);

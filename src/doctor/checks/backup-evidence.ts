@@ -1,5 +1,6 @@
 /**
- * Backups from which a restore could pick the wrong data: histories that do not continue each other, and wrong clocks.
+ * Checks for backup problems that could make a restore pick the wrong data: diverging backup histories, and wrong
+ * clocks.
  */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
@@ -8,7 +9,7 @@ import { activeLabels, metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
 
 export const RESTORABLE_TIME = "etcd_ts_backup_restorable_timestamp_seconds";
-/** Clocks that are synchronized at all differ by far less. */
+/** Tolerance for timestamps in the future. Synchronized clocks differ by far less. */
 const AHEAD_MS_MAX = 5 * 60_000;
 
 export function isInFuture({ atMs }: Survey, timeMs: number): boolean {
@@ -40,7 +41,9 @@ export function* checkBackupEvidence(survey: Survey): Results {
   if (newestMs?.ok === true && isInFuture(survey, newestMs.value)) yield clockAhead("the archive", newestMs.value);
 }
 
-/** Doctor often runs on another machine than the one that has the directory. */
+/**
+ * For a local backup directory, returns a hint on where to run the commands. Doctor often runs on a different machine.
+ */
 function placeOf(url: string): string {
   const isDirectory = url.startsWith("file:") || url.startsWith("/");
   return isDirectory ? "Run these commands on the machine that has this directory, as its owner or with sudo. " : "";

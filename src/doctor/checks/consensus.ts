@@ -1,4 +1,4 @@
-/** The quorum and its margin, lagging members, and members that never started. */
+/** Checks the quorum and fault tolerance, lagging members, and members that were added but never started. */
 import { CATCH_UP_PROBLEMS, type CatchUp, catchUpText } from "../../base/catch-up.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
@@ -53,7 +53,7 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   };
 }
 
-/** Both voters are available. A third may be on its way. */
+/** Returns advice for a cluster with two voters, both available. A third member may already be joining. */
 function adviceOnTwo(survey: Survey): string {
   const behind = survey.members.filter(isCatchingUp);
   if (behind.length > 0) return adviceOnMissing(behind);
@@ -162,9 +162,9 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
-  // --cluster dials the advertised URLs.
+  // `endpoint status --cluster` dials the advertised client URLs, so it fails through a port-forward.
   const url = workingEndpoint(survey);
-  // It also fails for a member that does not serve yet.
+  // That command also fails while a member is not serving yet. In both cases, suggest `doctor` instead.
   const isStarting = survey.members.some(({ activity }) => activity) || (survey.unlisted ?? []).length > 0;
   const command =
     survey.isForwarded || isStarting

@@ -1,6 +1,7 @@
 /**
- * The CORRUPT alarm. It proves no more than that two hashes once differed, so the steps follow from the present hashes:
- * the alarm is cleared only when they agree, and a member is replaced only when a majority agrees without it.
+ * The finding for a CORRUPT alarm. The alarm only proves that two hashes differed at some point, so the remedy is based
+ * on the current hashes. It clears the alarm only if they agree, and replaces a member only if a majority agrees
+ * without that member.
  */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { alarmedIds, nameOf, namesOf, replaceStep, workingEndpoint } from "../cluster-facts.ts";
@@ -33,7 +34,7 @@ function remedy(survey: Survey, id: string, etcdctl: readonly string[]): Step[] 
   });
   const disarm = (text: string): Step => ({ text, command: changing`${etcdctl} alarm disarm` });
   if (hashesDiffer(survey)) return [again("Follow the steps of hash-mismatch.")];
-  // Disarming clears the alarms of all members.
+  // `alarm disarm` clears the alarms of all members, so every alarmed member must be verified first.
   const ids = alarmedIds(survey, "CORRUPT");
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const suspects = ids.includes(UNKNOWN_ID) ? voters : survey.members.filter((each) => ids.includes(each.id));

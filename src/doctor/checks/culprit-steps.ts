@@ -1,6 +1,6 @@
 /**
- * What to do about a resource that the quota guard refuses. Nothing shows which of its objects are unwanted, so every
- * command here only reads.
+ * Remedy steps for the culprit: a resource (key prefix) whose writes the quota guard rejects. Doctor cannot know which
+ * of its objects are unwanted, so every suggested command is read-only.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { type PrintedCommand, reading } from "../../base/text/printed-command.ts";
@@ -11,17 +11,17 @@ import { prefixArgument, type ResourceSpace } from "../resource-metrics.ts";
 import type { Probe } from "../survey.ts";
 
 export interface Culprit extends ResourceSpace {
-  /** Whether a member has seen it grow. Otherwise it is blamed for its size. */
+  /** True if a member has seen the resource grow. If false, the resource is blamed for its size alone. */
   readonly hasGrown: boolean;
   readonly contents: Probe<ResourceContents> | undefined;
 }
 
 const GROUPS_SHOWN = 5;
-/** Of the largest group's size. A smaller group gets no command. */
+/** A key group gets a listing command only if its size is at least this fraction of the largest group's size. */
 const LISTED_SHARE_MIN = 0.25;
 const HELM_RELEASE = "helm.sh/release.v1";
 
-/** Its largest groups. */
+/** Returns evidence lines that describe the resource's largest key groups. */
 export function groupEvidence({ name, contents }: Culprit): string[] {
   if (contents === undefined) return [];
   if (!contents.ok) return [`the keys of ${name} could not be read: ${contents.reason}`];

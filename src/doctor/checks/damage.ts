@@ -1,4 +1,4 @@
-/** Members that have found damage on their own disk. */
+/** Checks for members that have detected damage on their own disk. */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   damageOf,
@@ -37,7 +37,8 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
     const isLastResort = survey.hasMemberList && !isAlone && intact.length === 0;
     const silent = others.filter((other) => !responding(survey).some((each) => each === other));
     const { activity } = member;
-    // A repair that waits for a missing member needs the usual steps, which bring that one back.
+    // A self-repair cannot finish while it waits for a missing member. The manual steps then apply, which bring that
+    // member back.
     const canFinish = !isLastResort && silent.length === 0 && responding(survey).some(isServing);
     const isRepairing = activity?.kind === "repairing" && !isStuck(member) && canFinish;
     yield {
@@ -80,7 +81,10 @@ function lastResortText(silent: readonly MemberSurvey[]): string {
     : "no intact voter responds; until one is up, damaged members keep serving what is intact, unless their hash is outvoted";
 }
 
-/** A replacement would have only damaged members to copy from. */
+/**
+ * Steps for when no intact voter responds. Replacing the member would not help: the new one could only copy damaged
+ * data.
+ */
 function lastResortSteps(
   survey: Survey,
   member: RespondingMember,
@@ -109,7 +113,10 @@ function lastResortSteps(
   ];
 }
 
-/** A restore in its directory would turn it into a second cluster that takes writes. */
+/**
+ * Steps for a damaged standby (--follow). A restore is the last resort, because it turns the standby into a second
+ * cluster that accepts writes.
+ */
 function followerSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   return [
     {

@@ -1,4 +1,4 @@
-/** Certificates that are about to expire, and backups that are out of date. */
+/** Checks for certificates that are about to expire, and for stale backups. */
 import { reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results, Skip } from "../finding.ts";
@@ -11,11 +11,17 @@ import { missingMetrics } from "./latency.ts";
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 const NOTICE_MS = 30 * DAY_MS;
-/** Short-lived certificates are usually renewed with a third of their lifetime left. */
+/**
+ * Warn only once less than this fraction of a certificate's lifetime is left. Short-lived certificates are usually
+ * renewed with a third left.
+ */
 const NOTICE_SHARE = 0.2;
-/** An idle cluster extends its archive every minute. */
+/** An older backup is stale. Even an idle cluster extends its archive every minute. */
 const BACKUP_AGE_MS_MAX = 5 * MINUTE_MS;
-/** Longer than an election or a takeover, during which a member's attempts can fail. */
+/**
+ * How long backup attempts may fail before doctor warns. This outlasts a leader election or a handover of the backup to
+ * another member, during which failures are normal.
+ */
 const FAILING_MS_MAX = 30_000;
 
 export function* checkCertificates(survey: Survey): Results {
@@ -63,7 +69,10 @@ export function* checkCertificates(survey: Survey): Results {
   yield* checkJoinCertificates(survey);
 }
 
-/** A warning even once it has expired: the member needs it only to rejoin. */
+/**
+ * Checks the --join-cert certificates. Even an expired one is only a warning, because the member needs it only to
+ * rejoin.
+ */
 function* checkJoinCertificates(survey: Survey): Results {
   for (const member of responding(survey)) {
     const certificate = member.endpoint.activities?.[0]?.joinCertificate;
@@ -130,9 +139,10 @@ function* checkBackupMetrics(survey: Survey): Results {
 }
 
 /**
- * Another member's recent backup says nothing about this one's: each may have an archive of its own. No metric shows
- * whether an archive is shared, but a member that ships or has failed reports on its own use of the store either way.
- * One that only stands by takes over within seconds if its archive does not advance.
+ * Checks one member's backup. A recent backup by another member proves nothing, because each member may have its own
+ * archive, and no metric shows whether an archive is shared. In either case, the metrics of a member that uploads or
+ * has failed to upload describe its own access to the backup store. Idle members are not checked: they take over within
+ * seconds if their archive does not advance.
  */
 function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
   const metrics = metricsOf(member);
@@ -145,7 +155,7 @@ function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
   const isFailing = failingMs >= FAILING_MS_MAX;
   if (!isFailing && survey.atMs - newestMs <= BACKUP_AGE_MS_MAX) return;
   const subject = `the backup of member ${nameOf(member)}`;
-  // Other checks report these causes, which are no fault of the store.
+  // Lag and a missing leader are not the backup store's fault, and other checks report them.
   if (member.isBehind === true || metricValue(metrics, "etcd_server_has_leader") === 0) {
     yield { skipped: `${subject} cannot be judged until the member has caught up with a leader` };
     return;
@@ -172,7 +182,10 @@ function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
   };
 }
 
-/** A follower's backup ends where its copy does. That is the follow check's finding, and no fault of the backup. */
+/**
+ * Reports a stale backup, unless a standby's replication lag explains its age. A standby can only back up what it has
+ * copied, and the follow check reports that lag.
+ */
 function staleOrWaiting(survey: Survey, newestMs: number, url: string): Finding | Skip {
   const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));
   if (lagMs < MINUTE_MS || survey.atMs - lagMs - newestMs > BACKUP_AGE_MS_MAX)

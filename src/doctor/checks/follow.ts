@@ -1,4 +1,4 @@
-/** Members with --follow: whether their copy keeps up with its source. */
+/** Checks that each standby (a member started with --follow) keeps up with its source cluster. */
 import { progressText } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
@@ -7,7 +7,7 @@ import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { activeLabels, metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
-/** As the alert rule. */
+/** The same threshold as in the Prometheus alert rule. */
 const LAG_SECONDS_MAX = 30;
 
 type Progress = Pick<FollowStatus, "problem" | "lagSeconds" | "snapshot"> & { readonly state: string };
@@ -25,7 +25,10 @@ export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
-/** From its follow status, which may need a login, or else from its metrics and its Status response. */
+/**
+ * Returns a standby's replication progress from its follow status. That status may require a login, so the fallback is
+ * the standby's metrics and Status response.
+ */
 export function progressOf(member: RespondingMember): Progress | undefined {
   const { follow } = member.endpoint;
   if (follow?.ok === true) return follow.value;

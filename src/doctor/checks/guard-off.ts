@@ -1,4 +1,4 @@
-/** Members whose quota guard is off. That is no fault in itself, so it is no finding. */
+/** Describes the members whose quota guard is off. This is not a fault in itself, so it produces no finding. */
 import { GUARD_OFF, type GuardOffReason } from "../../base/text/quota-guard-off.ts";
 import { isFollower, metricsOf, namesOf, responding } from "../cluster-facts.ts";
 import { metricValue } from "../metrics.ts";
@@ -8,7 +8,7 @@ export function hasKubernetes(survey: Survey): boolean {
   return responding(survey).some((member) => gauge(member, "etcd_ts_kubernetes_prefixes") > 0);
 }
 
-/** One for each reason. */
+/** Returns one message for each reason why the guard is off, naming the affected members. */
 export function guardOffTexts(survey: Survey): string[] {
   return (Object.keys(GUARD_OFF) as GuardOffReason[]).flatMap((reason) => {
     const members = responding(survey).filter(

@@ -1,15 +1,21 @@
-/** Disk and peer latency, from the histograms that each member has kept since it started, and its waits for a core. */
+/**
+ * Checks disk and peer latency, using the histograms that each member has kept since it started. Also checks for CPU
+ * starvation.
+ */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { isServing, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type Buckets, histogram, metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
-/** Exceeded when more than `share` of the samples, and at least `countMin`, took longer than `seconds`. */
+/**
+ * A latency limit. It is exceeded when more than `share` of the samples, and at least `countMin`, took longer than
+ * `seconds`.
+ */
 interface Limit {
   readonly seconds: number;
   readonly share: number;
-  /** Keeps a few stalls on a busy machine from counting. */
+  /** The minimum number of slow samples, so that a few stalls on a busy machine raise no warning. */
   readonly countMin: number;
 }
 
@@ -20,7 +26,7 @@ const WAL_LIMITS: readonly Limit[] = [
 const COMMIT_LIMITS: readonly Limit[] = [{ seconds: 0.25, share: 0.01, countMin: 20 }];
 const CPU_WAIT_RATIO_MAX = 0.25;
 const THROTTLED_SECONDS_MAX = 10;
-/** A member takes one sample every 30 s. */
+/** Limits for peer round trips. `countMin` is low because a member takes only one sample every 30 s. */
 const PEER_LIMITS: readonly Limit[] = [{ seconds: 0.15, share: 0.1, countMin: 5 }];
 
 export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
@@ -36,7 +42,7 @@ export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
       },
     ];
     const waitedSeconds = cpuMetric(member, "wait_seconds_total");
-    // The disk's figures count from the start, and include that time.
+    // The disk histograms are cumulative since the member started, so they include earlier CPU throttling.
     if (cpuMetric(member, "throttled_seconds_total") >= THROTTLED_SECONDS_MAX)
       remedy.unshift({
         text: `It has also waited ${Math.round(waitedSeconds)} s for a core under a CPU limit, which looks the same. If that is over, restart it and check again first.`,
@@ -62,7 +68,10 @@ function cpuMetric(member: RespondingMember, name: string): number {
   return metricValue(metricsOf(member) ?? new Map(), `etcd_ts_cpu_${name}`) ?? 0;
 }
 
-/** Its disk and its round trips then look slow too, so they are not judged. etcd does not measure this. */
+/**
+ * True if the member often waits for a CPU core. Its disk and round trips then look slow too, so they are not checked.
+ * Stock etcd has no such metric.
+ */
 function isShortOfCpu(member: RespondingMember): boolean {
   return cpuMetric(member, "wait_ratio") >= CPU_WAIT_RATIO_MAX;
 }

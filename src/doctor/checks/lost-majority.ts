@@ -1,5 +1,6 @@
 /**
- * So many members have lost their data that the rest is no quorum. They need a quorum to rejoin, so no wait ends that.
+ * Detects that so many members have lost their data that the rest cannot form a quorum. Rejoining requires a quorum, so
+ * waiting does not help.
  */
 import type { Activity, DataState } from "../../base/member-activity.ts";
 import { reading } from "../../base/text/printed-command.ts";
@@ -21,7 +22,10 @@ export interface BusyMember {
   readonly activity: Activity;
 }
 
-/** The voters that report an activity instead of serving. Without a member list, all such members. */
+/**
+ * Returns the voters that report an activity (such as starting or repairing) instead of serving. Without a member list,
+ * returns all members that report an activity.
+ */
 export function busyMembers(survey: Survey): BusyMember[] {
   if (!survey.hasMemberList) return [...(survey.unlisted ?? [])];
   return survey.members.flatMap((member) =>
@@ -39,17 +43,20 @@ export function hasBackup(survey: Survey): boolean {
   );
 }
 
-/** The members without usable data, if the other voters are no quorum. Otherwise empty. */
+/**
+ * Returns the members without usable data if the remaining voters cannot form a quorum, and otherwise an empty list.
+ */
 export function lostMajority(survey: Survey): BusyMember[] {
   const busy = busyMembers(survey);
   const having = (data: DataState): BusyMember[] => busy.filter(({ activity }) => activity.data === data);
-  // Beside a restored member, the empty ones only lack their part of that restore.
+  // If one member has been restored, the empty members are not lost: the restore has just not been run on them yet.
   if (responding(survey).some(isServing) || having("restored").length > 0) return [];
   const hasSurvivor = responding(survey).length + having("stored").length > 0;
-  // One intact database is enough to repair the others.
+  // Damaged databases count as lost only if no member has intact data. One intact database is enough to repair the
+  // rest.
   const damaged = hasSurvivor ? [] : having("damaged-database").filter(({ activity }) => activity.obstacle);
   const broken = [...having("unusable"), ...damaged];
-  // Members that are all empty may be a new cluster.
+  // If all members are empty, this may be a new cluster.
   if (!hasSurvivor && broken.length === 0) return [];
   const lost = [...having("none"), ...broken];
   const voters = voterCount(survey, busy);
@@ -80,7 +87,9 @@ export function* checkLostMajority(survey: Survey): Results {
   };
 }
 
-/** `lead` ends with a colon. */
+/**
+ * Returns the steps for `etcdutl recover`. `lead` is the start of the instruction's text, and must end with a colon.
+ */
 export function recoverySteps(survey: Survey, lead: string): Step[] {
   const members = responding(survey);
   const [newest] = members.toSorted((a, b) => b.state.committedIndex - a.state.committedIndex);

@@ -1,4 +1,7 @@
-/** Members whose data, connections and watches near their memory limit. etcd does not report these figures. */
+/**
+ * Checks for members whose data, connections and watches approach the memory limit. Stock etcd does not report these
+ * figures.
+ */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
@@ -7,13 +10,13 @@ import { type Metrics, metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
 import { missingMetrics } from "./latency.ts";
 
-/** Of the limit, as in the member's own warning. */
+/** Warn above this fraction of the memory limit. The member's own log warning uses the same threshold. */
 const LOW_SHARE = 0.9;
-/** The share that the advised limit would leave in use. */
+/** The recommended memory limit is chosen so that this fraction of it would be in use. */
 const ADVISED_SHARE = 0.6;
 const MIB = 2 ** 20;
 
-/** Whether connections and watches are near their bound. */
+/** True if the memory used by connections and watches is close to their limit. */
 export function hasManyClients(metrics: Metrics): boolean {
   const limit = metricValue(metrics, "etcd_ts_memory_clients_limit_bytes") ?? Number.POSITIVE_INFINITY;
   return (metricValue(metrics, "etcd_ts_memory_clients_bytes") ?? 0) > LOW_SHARE * limit;

@@ -1,6 +1,6 @@
 /**
- * The next steps of a migration, for a healthy cluster in which every member was seen. They cover one member: the
- * leader may change and a member may fail meanwhile, so the last step is to ask again.
+ * The next steps of a migration to etcd-ts, for a healthy cluster in which every member was surveyed. The steps cover
+ * only one member. The leader may change or a member may fail in the meantime, so the last step is to run doctor again.
  */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { nameOf, namesOf, snapshotName, workingEndpoint } from "../cluster-facts.ts";
@@ -50,7 +50,10 @@ export function* migrationSteps(facts: MigrationFacts, etcdctl: Etcdctl): Iterab
   yield { text: `Check again before you go on.${rest}`, command: reading`${etcdctl(endpoints)} doctor --migration` };
 }
 
-/** The oldest release sets the cluster version. */
+/**
+ * Describes how to roll back to etcd. This depends on the oldest release in the cluster, which determines the cluster
+ * version.
+ */
 function wayBack(remaining: readonly MemberSetup[]): string {
   const minors = remaining.map(({ member }) => minorOf(member.state.version)!);
   const oldest = Math.min(...minors);

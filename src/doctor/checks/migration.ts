@@ -1,6 +1,6 @@
 /**
- * What stands in the way of replacing a cluster's members by etcd-ts. docs/guide/migration.md gives the reasons.
- * A critical finding must be fixed before the first member is stopped; a warning is handled when a member is replaced.
+ * Checks for obstacles to replacing a cluster's members with etcd-ts. docs/guide/migration.md gives the reasons. A
+ * critical finding must be fixed before the first member is stopped; a warning is handled when a member is replaced.
  */
 import { changing } from "../../base/text/printed-command.ts";
 import { parseVersion } from "../../base/text/semver.ts";
@@ -14,11 +14,14 @@ import type { RespondingMember, Survey } from "../survey.ts";
 export interface MigrationFacts {
   readonly survey: Survey;
   readonly setups: readonly MemberSetup[];
-  /** Of doctor's usual checks. */
+  /** The report of doctor's regular checks. */
   readonly report: Report;
 }
 
-/** No client can see this, whatever its permissions. A `Skip` is something that doctor usually sees. */
+/**
+ * Something that no client can check, whatever its permissions. By contrast, a `Skip` is something that doctor can
+ * normally check.
+ */
 export interface Invisible {
   readonly invisible: string;
 }
@@ -26,16 +29,16 @@ export interface Invisible {
 export type MigrationResults = Iterable<Finding | Skip | Invisible>;
 
 export const GUIDE = "docs/guide/migration.md";
-/** The release whose files and protocols etcd-ts has. */
+/** The minor version of etcd (3.7) whose file formats and protocols etcd-ts implements. */
 export const OWN_MINOR = 7;
 const OLDEST_MINOR = 5;
-/** Earlier releases of 3.5 can store a wrong membership. */
+/** The oldest supported patch release of etcd 3.5. Earlier ones can store a wrong membership. */
 const OLDEST_PATCH = 26;
 const RSA_BITS_MIN = 2048;
 
-/** These findings of the usual checks show a limit of the survey, and no fault of the cluster. */
+/** Codes of regular findings that mean doctor lacks access, not that the cluster is faulty. */
 const BLIND_SPOTS: readonly string[] = ["access-denied", "client-url-unreachable"];
-/** Stopping a member is safe only if these pass. */
+/** The regular checks that must pass before a member can be stopped safely. */
 const HEALTH_CHECKS: readonly string[] = [
   "reachability",
   "quorum",
@@ -46,13 +49,19 @@ const HEALTH_CHECKS: readonly string[] = [
   "hashes",
 ];
 
-/** 6 for "3.6.1". Undefined for a text that is no version; infinite for another major version. */
+/**
+ * Returns the minor version, such as 6 for "3.6.1". Returns undefined if the text is not a version, and ±Infinity if
+ * the major version is not 3.
+ */
 export function minorOf(text: string): number | undefined {
   const version = parseVersion(text);
   return version && (version.major === 3 ? version.minor : (version.major - 3) * Number.POSITIVE_INFINITY);
 }
 
-/** Undefined if nothing shows it: both report the version 3.7. */
+/**
+ * Returns whether the member runs etcd-ts. etcd-ts and etcd 3.7 report the same version, so the result is undefined if
+ * the member's metrics are unavailable.
+ */
 export function runsEtcdTs(member: RespondingMember): boolean | undefined {
   if (minorOf(member.state.version) !== OWN_MINOR) return false;
   const metrics = metricsOf(member);
@@ -68,7 +77,8 @@ export function* checkHealth({ survey, report }: MigrationFacts): MigrationResul
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const faults = report.findings.filter(({ check, code, severity }) => {
     if (BLIND_SPOTS.includes(code)) return false;
-    // Two healthy voters tolerate no failure either. The steps announce the outage.
+    // no-fault-tolerance is ignored, because a healthy cluster of two voters has it too. The migration steps warn of
+    // the outage.
     return severity === "critical" || (HEALTH_CHECKS.includes(check) && code !== "no-fault-tolerance");
   });
   if (faults.length > 0)
@@ -80,7 +90,8 @@ export function* checkHealth({ survey, report }: MigrationFacts): MigrationResul
       remedy: [{ text: "Follow the steps of these findings." }],
     };
   for (const { code, summary } of report.findings) if (BLIND_SPOTS.includes(code)) yield { skipped: summary };
-  // One voter has nothing to compare with, and a learner serves no hash. The usual check counts both as skipped.
+  // A single voter has no peer to compare hashes with, and a learner serves no hash. The regular check reports both
+  // cases as skipped, but they must not make this check incomplete.
   const starts = new Set(voters.map(({ hash }) => (hash?.ok ? hash.value.compactRevision : undefined)));
   const areVotersCompared = voters.length === 1 || (starts.size === 1 && !starts.has(undefined));
   for (const { name, skipped } of report.checks)
@@ -99,11 +110,11 @@ export function* checkReleases({ setups }: MigrationFacts): MigrationResults {
       unpatched.push(`${name} runs ${version}`);
     const cluster = clusterVersion.ok ? minorOf(clusterVersion.value) : undefined;
     if (!clusterVersion.ok) yield { skipped: `${name}: ${clusterVersion.reason}` };
-    // A new cluster has the version 3.0 until its leader has heard from all members.
+    // A new cluster reports version 3.0 until its leader has heard from all members.
     else if (!cluster) yield { skipped: "the cluster version is not decided yet" };
     else if (cluster < OLDEST_MINOR) old.push(`the cluster version is ${clusterVersion.value}`);
     else if (cluster > OWN_MINOR) recent.push(`the cluster version is ${clusterVersion.value}`);
-    // The directory of a newer release opens only while it has the older storage version.
+    // etcd-ts can open the data directory of a newer etcd release only while its storage version is 3.7 or older.
     const stored = storage.ok ? storage.value.version : "";
     if ((minorOf(stored) ?? minor ?? 0) > OWN_MINOR)
       recent.push(
@@ -128,12 +139,12 @@ export function* checkReleases({ setups }: MigrationFacts): MigrationResults {
 
 export function* checkDowngrade({ survey, setups }: MigrationFacts, etcdctl: Etcdctl): MigrationResults {
   const targets = setups.flatMap(({ storage }) => (storage.ok ? (storage.value.downgradeTarget ?? []) : []));
-  // The state belongs to the cluster, so one member's word is enough.
+  // The downgrade state is cluster-wide, so a report from one member is enough.
   for (const { member, storage } of targets.length === 0 ? setups : [])
     yield storage.ok
       ? { invisible: "etcd 3.5 and older do not report a downgrade" }
       : { skipped: `${nameOf(member)}: ${storage.reason}` };
-  // A downgrade to 3.7 is the way from a newer release to etcd-ts.
+  // A downgrade to 3.7 is allowed, because that is how a newer release migrates to etcd-ts.
   const target = targets.find((each) => each && minorOf(each) !== OWN_MINOR);
   if (target === undefined) return;
   yield {
@@ -174,7 +185,10 @@ export function* checkFlags(facts: MigrationFacts): MigrationResults {
   };
 }
 
-/** From 3.6 on no member serves such keys, and they prevent no start. */
+/**
+ * Checks etcd 3.5 members for keys of the v2 API. From etcd 3.6 on, no member serves such keys, and they do not prevent
+ * startup.
+ */
 export function* checkV2Keys({ setups }: MigrationFacts): MigrationResults {
   const evidence: string[] = [];
   for (const { member, v2Keys, commandLine } of setups) {
@@ -225,7 +239,7 @@ export function checkRevision({ setups }: MigrationFacts): MigrationResults {
   );
 }
 
-/** No finding without evidence. */
+/** Returns one critical finding, or none if `evidence` is empty. */
 function obstacle(code: string, evidence: readonly string[], words: { summary: string; text: string }): Finding[] {
   if (evidence.length === 0) return [];
   const { summary, text } = words;

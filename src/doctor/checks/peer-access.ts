@@ -1,4 +1,7 @@
-/** Peer ports that let clients in. They give out the whole database, whatever a user's permissions are. */
+/**
+ * Checks for peer ports that accept client certificates. A peer port exposes the whole database, regardless of the
+ * user's permissions.
+ */
 import { changing } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Results } from "../finding.ts";

@@ -1,4 +1,4 @@
-/** Peer URLs that no longer lead to their member, and members that cannot reach each other. */
+/** Checks for stale peer URLs, and for members that cannot reach each other. */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
@@ -97,7 +97,7 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
   else
     for (const { url, certificates } of member.peerPorts.filter(({ isOpen }) => !isOpen)) {
       const { kind, reason } = certificates as Failure;
-      // Peer ports are often closed to clients, so a failed connection from here proves nothing alone.
+      // Peer ports are often firewalled from clients, so doctor's failure to connect proves nothing by itself.
       const isException = others.length > 0 && others.every(({ peerPorts }) => peerPorts.some(({ isOpen }) => isOpen));
       if (cutOff.length > 0 || (kind === "refused" && isException)) yield stale(`${url}: ${reason}`, ...witnesses);
       else yield { skipped: `${url} cannot be reached from here: ${reason}` };

@@ -1,4 +1,4 @@
-/** Members and endpoints that do not respond, or respond for another cluster. */
+/** Checks for members and endpoints that do not respond, or that belong to another cluster. */
 import { reading } from "../../base/text/printed-command.ts";
 import { connectionAdvice } from "../../net/transport/client/connection-advice.ts";
 import {
@@ -38,12 +38,13 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
       yield { skipped: silenceOf(survey, member) };
     else yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
-  // A member serves no client before it has had a quorum.
+  // A member serves no clients until it has had a quorum, so an endpoint that hangs or drops connections may still be
+  // starting.
   const mayBeStarting = (each: EndpointSurvey): boolean =>
     isHung(each) || each.connectionFailure?.behaviour === "drops";
   const unexplained = survey.endpoints.filter(({ url }) => survey.busyEndpoints?.includes(url) !== true);
   const firstHung = responding(survey).length === 0 ? unexplained.find(mayBeStarting) : undefined;
-  // Nobody was there to report on a member whose client port is closed.
+  // True if no member responded that could have relayed the activity of a member whose client port is closed.
   const isBlind = responding(survey).length === 0 && unexplained.length === survey.endpoints.length;
   const firstClosed = isBlind
     ? unexplained.find(({ port, statusFailure }) => !port.isOpen && statusFailure?.kind === "refused")
@@ -69,7 +70,10 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   yield* lostMeanwhile(survey, etcdctl);
 }
 
-/** The hash is the survey's last call. */
+/**
+ * Reports members that became unreachable during the survey. The hash request is the survey's last call, so its failure
+ * reveals them.
+ */
 function* lostMeanwhile(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
     const { hash, endpoint } = member;
@@ -106,7 +110,7 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
   if (isForeign(survey, endpoint)) return foreignEndpoint(survey, endpoint, etcdctl);
   const finding = silentEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
   if (finding.code !== "unreachable") return finding;
-  // With a release, it has said itself that it serves.
+  // A known `release` comes from the member's own report that it is serving, so that member is no longer joining.
   const mayBeJoining = member.isLearner && member.release === undefined && endpoint.statusFailure?.kind === "refused";
   const advice = mayBeJoining
     ? "An etcd-ts learner that joins by itself opens its client port once it votes: wait for that. Otherwise its client URL is wrong or blocked."
@@ -182,7 +186,7 @@ function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step 
 }
 
 function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey, etcdctl: Etcdctl): Finding {
-  // Either of the two may be a follower's source, which nobody must stop.
+  // One of the two clusters may be the source of a standby. Never advise stopping that source.
   const hasFollower = follow !== undefined || responding(survey).some(isFollower);
   const advice = hasFollower
     ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
@@ -201,9 +205,9 @@ function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey,
   };
 }
 
-/** Members whose metrics could be read, but whose gRPC calls fail. */
+/** Reports members whose metrics could be read, but whose gRPC calls fail. */
 function* failedCalls(survey: Survey, etcdctl: Etcdctl): Results {
-  // A login fails on a learner, and without a leader.
+  // Only voters with a leader count, because authentication always fails on a learner or without a leader.
   const voters = responding(survey).filter(({ state }) => state.hasLeader && !state.isLearner);
   const denied = voters.find(({ endpoint }) => !endpoint.list.ok && endpoint.list.kind === "denied");
   if (denied !== undefined) yield accessDenied(denied.endpoint, etcdctl);

@@ -1,4 +1,7 @@
-/** Members whose flags would not bring them back after losing their data. They report that in their metrics. */
+/**
+ * Checks for members whose flags would not let them rejoin after losing their data. Members report this in their
+ * metrics.
+ */
 import { changing } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, rejoinRisk, responding, rootLoginOf, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";

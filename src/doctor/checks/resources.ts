@@ -1,4 +1,7 @@
-/** Which resources fill the database: refusals by the quota guard, growth towards the quota, and prefix quotas. */
+/**
+ * Checks which resources (key prefixes) fill the database: writes rejected by the quota guard, growth towards the
+ * quota, and prefix quotas.
+ */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
@@ -11,11 +14,11 @@ import type { RespondingMember, Survey } from "../survey.ts";
 import { culpritSteps, groupEvidence } from "./culprit-steps.ts";
 import { hasKubernetes } from "./guard-off.ts";
 
-/** As the alert rules. */
+/** The same thresholds as in the Prometheus alert rules. */
 const FORECAST_SECONDS_MIN = 6 * 3600;
 const PREFIX_QUOTA_SHARE_MAX = 0.9;
 const RESOURCES_SHOWN = 3;
-/** With less of the file as history, nobody is told to compact. */
+/** Compaction is advised only if history takes more than this fraction of the database file. */
 const HISTORY_SHARE_MIN = 0.1;
 const HIDDEN_NAMES = "(other) includes resources whose names only root may see: run doctor as root";
 
@@ -23,7 +26,7 @@ const metric = (member: RespondingMember, name: string): number =>
   metricValue(metricsOf(member) ?? new Map(), name) ?? 0;
 const resourcesOf = (member: RespondingMember): ResourceSpace[] => resourceSpaces(metricsOf(member) ?? new Map()) ?? [];
 
-/** Evidence for a full database; empty if only etcd members respond. */
+/** Describes the largest resources, as evidence for a full database. Empty if only stock etcd members respond. */
 export function largestResources(members: readonly RespondingMember[]): string[] {
   const all = members.map(resourcesOf).find((resources) => resources.length > 0) ?? [];
   const largest = all.slice(0, RESOURCES_SHOWN).map((resource) => resourceText(resource, all));
@@ -34,7 +37,7 @@ function hidesNames(member: RespondingMember): boolean {
   return metric(member, "etcd_ts_resource_names_hidden") > 0;
 }
 
-/** 0 for etcd, which does not tell it. */
+/** Returns the size of the member's history. Returns 0 for stock etcd, which does not report it. */
 export function historyBytesOf(member: RespondingMember): number {
   return metric(member, "etcd_ts_resource_history_bytes");
 }
@@ -43,7 +46,7 @@ export function holdsMuchHistory(member: RespondingMember): boolean {
   return historyBytesOf(member) > HISTORY_SHARE_MIN * member.state.sizeBytes;
 }
 
-/** Also true for a member that does not tell its history. */
+/** Like `holdsMuchHistory`, but also true if the member does not report the size of its history. */
 export function mayHoldMuchHistory(member: RespondingMember): boolean {
   return resourcesOf(member).length === 0 || holdsMuchHistory(member);
 }
@@ -61,7 +64,10 @@ export function compactionStep(survey: Survey, members: readonly RespondingMembe
 const restricting = (survey: Survey): RespondingMember[] =>
   responding(survey).filter((member) => metric(member, "etcd_ts_quota_restricted") > 0);
 
-/** The first step if NOSPACE is raised during a restriction; undefined otherwise. The alarm blocks the cure too. */
+/**
+ * Returns the step that clears NOSPACE if that alarm is raised while the quota guard restricts writes, and otherwise
+ * undefined. This step must come first, because the alarm also blocks the remedy for the restriction.
+ */
 export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefined {
   const isAlarmed = responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "NOSPACE"));
   if (!isAlarmed || restricting(survey).length === 0) return undefined;
@@ -73,7 +79,10 @@ export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefi
   );
 }
 
-/** The names of the resources that a member refuses for growth that it has seen. */
+/**
+ * Returns the names of the resources whose writes the member rejects because it saw them grow, not just because of
+ * their size.
+ */
 function grownNames(member: RespondingMember): string[] {
   const bySize = metricsOf(member)?.get("etcd_ts_quota_blamed_by_size") ?? [];
   return resourcesOf(member)
@@ -123,7 +132,7 @@ function endingSteps(survey: Survey, members: readonly RespondingMember[], etcdc
   const ending =
     "They admit all writes when their files are below the quota. " +
     "If the data must stay, restart them with a higher --quota-backend-bytes.";
-  // Older releases lack the metric.
+  // Older releases lack this metric. They are assumed to run rescue compactions.
   const rescues = (member: RespondingMember): boolean =>
     metricValue(metricsOf(member) ?? new Map(), "etcd_ts_quota_rescue_compaction") !== 0;
   if (members.some(rescues)) {

@@ -1,4 +1,4 @@
-/** Alarms, and the size of the databases. */
+/** Checks alarms and database sizes. */
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
@@ -31,7 +31,7 @@ import {
   restriction,
 } from "./resources.ts";
 
-/** As the alert rules. Automatic maintenance acts before these are reached. */
+/** The same thresholds as in the Prometheus alert rules. Automatic maintenance acts before they are reached. */
 const QUOTA_SHARE_MAX = 0.85;
 const IN_USE_SHARE_MIN = 0.5;
 const FRAGMENTED_BYTES_MIN = 100 << 20;
@@ -80,7 +80,10 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   };
 }
 
-/** Undefined if the member does not tell. Stock etcd exits on a full disk. */
+/**
+ * Returns whether the member's disk is full, or undefined if it does not report that. False for stock etcd, which exits
+ * on a full disk.
+ */
 function isDiskFull(member: RespondingMember): boolean | undefined {
   if (isStockEtcd(member)) return false;
   const value = metricValue(metricsOf(member) ?? new Map(), "etcd_ts_disk_full");
@@ -95,7 +98,7 @@ function fullDiskSteps(survey: Survey, members: readonly RespondingMember[], etc
   ];
 }
 
-/** No member reports a full disk. */
+/** Steps for a NOSPACE alarm when no member reports a full disk. */
 function quotaSteps(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Step[] {
   const disarmFirst = disarmFirstStep(survey, etcdctl);
   if (disarmFirst !== undefined) return [disarmFirst, { text: "Then follow the other steps of quota-restricted." }];
@@ -124,7 +127,7 @@ function diskStep(text: string): Step {
   return { text: `${text} To check, on that member's machine:`, command: reading`df -h DATA_DIR` };
 }
 
-/** Empty unless a member is known to hold much history or many free pages. */
+/** Steps that shrink the database. Empty unless a member is known to hold much history or many free pages. */
 function reclaimSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl, lead: string): Step[] {
   const withHistory = members.filter(holdsMuchHistory);
   const shrinkable = members.filter((member) => withHistory.includes(member) || isMostlyFree(member.state));
@@ -147,7 +150,8 @@ export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of members)
     if (member.state.quotaBytes === undefined) yield { skipped: `${nameOf(member)} does not report its quota` };
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
-  // A restriction has a cure of its own, which needs no compaction by hand.
+  // A write restriction by the quota guard has its own remedy, which needs no manual compaction. It replaces
+  // quota-near.
   const restricted = restriction(survey, etcdctl);
   const growth = restricted ?? forecast(survey, etcdctl);
   if (growth !== undefined) yield growth;
@@ -192,7 +196,7 @@ function sizeText(member: RespondingMember): string {
 }
 
 function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
-  // Nobody is told to drop history where defragmentation is enough.
+  // Do not advise discarding history if defragmentation is enough.
   if (members.every(({ state }) => isMostlyFree(state))) return defragmentSteps(members, etcdctl);
   return [
     ...(members.some(mayHoldMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
@@ -203,7 +207,7 @@ function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdc
   ];
 }
 
-/** The leader goes last. */
+/** Returns one defragmentation step per member, with the leader last. */
 function defragmentSteps(members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
   return members
     .toSorted((a, b) => Number(a.state.isLeader) - Number(b.state.isLeader))

@@ -1,11 +1,14 @@
-/** Writes a revert's plan. */
+/** Applies a revert plan to the cluster. */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { GuardedWriter, type WriteResult } from "../guarded-writes.ts";
 import type { ApplyOptions } from "../undelete/apply.ts";
 import { isWritten, type RevertPlan } from "./plan.ts";
 
-/** Rejects with ToolError, which is a ConflictError if a key has changed since the plan. */
+/**
+ * Writes the plan's keys. Rejects with ToolError, or with its subclass ConflictError if a key has changed since the
+ * plan was made.
+ */
 export async function applyRevert(
   client: EtcdClient,
   plan: RevertPlan,

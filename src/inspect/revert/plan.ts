@@ -16,17 +16,19 @@ import { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "../undelete/plan.ts";
 import { type StoredObject, storedObject } from "../undelete/stored-object.ts";
 import { type Candidates, decideRevert, type RevertItem } from "./rules.ts";
 
-/** `revision` is the source's. */
+/** The inherited `revision` option is the revision of `source` to revert to. */
 export interface RevertOptions extends ScanOptions {
   readonly source: Source;
-  /** It may be the source. */
+  /** The live cluster to revert. It may be the same object as `source`. */
   readonly cluster: Source;
   readonly span: KeySpan;
-  /** Deletes the keys that the earlier state lacks. By default they are skipped. */
+  /** If true, deletes the keys that did not exist in the earlier state. By default they are skipped. */
   readonly deletesNew?: boolean | undefined;
-  /** Rejects with ConflictError if a key to be written has changed since this revision of the cluster. */
+  /**
+   * If set, planning rejects with ConflictError if a key to be written has changed since this revision of the cluster.
+   */
   readonly unchangedSince?: number | undefined;
-  /** The API servers' prefixes, each with a final slash. Default: detected. */
+  /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
   readonly roots?: readonly string[] | undefined;
 }
 
@@ -34,7 +36,7 @@ export interface RevertPlan {
   /** The source's revision that the values are from. */
   readonly revision: number;
   readonly timeMs: number | undefined;
-  /** The cluster's revision that they were compared with. */
+  /** The cluster's revision that the earlier values were compared with. */
   readonly clusterRevision: number;
   readonly items: readonly RevertItem[];
   readonly unchanged: number;
@@ -52,7 +54,7 @@ export async function planRevert(options: RevertOptions): Promise<RevertPlan> {
   const now = { signal, revision: clusterRevision };
   const differences = await collect(mergeDifferences(scan(cluster, [span], now), earlierEntries(options, revision)));
   const unchanged = (await cluster.count(span, now)) - differences.filter(({ before }) => before !== undefined).length;
-  // Detection may scan all keys, which plain configuration does not need.
+  // Detecting the Kubernetes prefixes may scan all keys, so skip it if no value looks like a Kubernetes object.
   const roots =
     options.roots ?? (differences.some(mayBeObject) ? await kubernetesRoots(cluster, { signal }) : DEFAULT_ROOTS);
   const candidates = candidatesOf(differences, roots);
@@ -70,7 +72,8 @@ async function* earlierEntries(options: RevertOptions, revision: number): AsyncG
   } catch (error) {
     const isOneKey = span.to !== undefined && equalBytes(span.to, keyAfter(span.from));
     if (!isOneKey || !(error instanceof EtcdError) || error.kind !== "Compacted") throw error;
-    // A version outlives the compaction of its revision if it was still current then, and `history` lists it.
+    // A single key's version survives the compaction of its revision if it was still current at the compaction.
+    // `history` lists such a version, so revert must accept it.
     const { versions } = await keyHistory(source, span.from, { signal });
     const kept = versions.find(({ entry }) => entry.modRevision === revision && entry.version > 0);
     if (kept === undefined) throw error;
@@ -80,7 +83,7 @@ async function* earlierEntries(options: RevertOptions, revision: number): AsyncG
 }
 
 async function collect(differences: AsyncIterable<KeyDifference>): Promise<KeyDifference[]> {
-  // A view would keep the whole response in memory.
+  // Copy the bytes: a subarray would keep the whole response buffer in memory.
   const copy = (entry: Entry | undefined): Entry | undefined =>
     entry && { ...entry, key: Buffer.from(entry.key), value: Buffer.from(entry.value) };
   const all: KeyDifference[] = [];
@@ -109,7 +112,8 @@ function candidatesOf(differences: readonly KeyDifference[], roots: readonly str
   for (const { before, after } of differences) {
     const current = before && storedObject(before, roots);
     if (after === undefined) created.push(current!);
-    // A lease that the key still has is no reason to skip it.
+    // Leased keys are normally skipped. If the key still has the same lease, hide the lease so that the key is
+    // reverted.
     else earlier.set(storedObject(after.lease === before?.lease ? { ...after, lease: 0n } : after, roots), current);
   }
   return { earlier, created };

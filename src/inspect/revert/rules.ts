@@ -1,4 +1,4 @@
-/** Decides what a revert does with each key that differs. It adds to undelete's rules, and has no I/O either. */
+/** Decides what a revert does with each key that differs. These rules extend those of undelete, and do no I/O. */
 import { isDeepStrictEqual } from "node:util";
 import type { Entry } from "../source/source.ts";
 import { decide, type LiveState, type Verdict, warningsFor } from "../undelete/rules.ts";
@@ -8,16 +8,16 @@ export interface RevertItem {
   readonly action: "add" | "change" | "delete" | "skip" | "refuse";
   readonly reason?: string | undefined;
   readonly key: Uint8Array;
-  /** The cluster's version. */
+  /** The key's current version in the cluster. */
   readonly before: Entry | undefined;
-  /** The earlier version. */
+  /** The earlier version to revert to. */
   readonly after: Entry | undefined;
 }
 
 export interface Candidates {
-  /** Earlier versions, each with the cluster's. */
+  /** Maps each earlier version to the key's current version in the cluster, if any. */
   readonly earlier: ReadonlyMap<StoredObject, StoredObject | undefined>;
-  /** Keys that only the cluster has. */
+  /** Keys that exist in the cluster but not in the earlier state. */
   readonly created: readonly StoredObject[];
 }
 
@@ -28,7 +28,7 @@ export interface RevertRules {
 
 export const CREATED_SINCE = "it did not exist then";
 
-/** Items are in the order of writing, with deletions last. */
+/** Decides the action for each key. The items are returned in write order, with deletions last. */
 export function decideRevert(
   { earlier, created }: Candidates,
   live: LiveState,

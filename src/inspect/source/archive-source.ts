@@ -1,7 +1,8 @@
 /**
- * A backup archive as a source. It replays the log since the nearest base into a temporary database, without the
- * compactions, so that database has every version since that base. Older revisions get such a database from an older
- * base when they are first read. Time and disk space thus follow the distance between bases, not the archive's size.
+ * A source that reads a backup archive. It replays the log from the nearest base snapshot into a temporary database and
+ * skips compactions, so that database has every version since the base. When an older revision is first read, another
+ * such database is built from an older base. Time and disk space therefore depend on the distance between bases, not on
+ * the archive's size.
  */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../../backup/archive/catalog.ts";
@@ -28,15 +29,21 @@ import type {
 } from "./source.ts";
 
 export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
-  /** The moment at which the source ends, in Unix milliseconds. Default: the archive's newest. */
+  /**
+   * The point in time up to which the archive is replayed, in Unix milliseconds. Default: the newest time in the
+   * archive.
+   */
   readonly timeMs?: number | undefined;
-  /** No later revision will be read, so replay may stop here. */
+  /** The highest revision that the caller will read, so that replay can stop there. */
   readonly revision?: number | undefined;
-  /** Chooses among the archive's histories. */
+  /** Selects one of the archive's backup histories. */
   readonly history?: string | undefined;
-  /** Files with age private keys. */
+  /** Files with private keys for an archive encrypted with `age`. */
   readonly identityFiles?: readonly string[] | undefined;
-  /** Keeps only as much history as the cluster had: for measuring its size. */
+  /**
+   * Replays compactions too, so that the source has only as much history as the cluster had. Used to measure the
+   * history's size.
+   */
   readonly appliesCompactions?: boolean | undefined;
   readonly onReplay?: ((text: string) => void) | undefined;
 }
@@ -54,9 +61,9 @@ export class ArchiveSource implements Source {
   readonly #context: Context;
   readonly #history: History;
   readonly #newest: DatabaseSource;
-  /** The open databases, and how many reads use each. */
+  /** The open databases, each with the number of reads that are using it. */
   readonly #readers: Map<DatabaseSource, number>;
-  /** Databases are built one at a time. */
+  /** The tail of a promise chain that ensures that databases are built one at a time. */
   #building: Promise<unknown> = Promise.resolve();
 
   private constructor(context: Context, history: History, newest: DatabaseSource) {
@@ -73,7 +80,7 @@ export class ArchiveSource implements Source {
       const catalog = await listArchive(archive, options.onReplay);
       const context = { environment, archive, catalog, options };
       const { timeMs, history, revision = 0 } = options;
-      // A revision outside the archived log may still be in a base's own history.
+      // A revision outside the archived log may still be in the key history stored in a base snapshot.
       const isInLog = selectHistories(catalog, history).some((each) => firstRestorable(each, revision) === revision);
       const plan = await planRestore(archive, { timeMs, history, revision: isInLog ? revision : undefined }, catalog);
       return new ArchiveSource(context, plan.history, await build(context, plan));
@@ -148,7 +155,10 @@ export class ArchiveSource implements Source {
     return acquired;
   }
 
-  /** If the archive lacks the revision, the result is a database that refuses it as compacted. */
+  /**
+   * Returns a database that contains the revision, building one if necessary. If the archive lacks the revision, the
+   * returned database rejects reads of it as compacted.
+   */
   async #olderDatabase(revision: number): Promise<DatabaseSource> {
     const target = firstRestorable(this.#history, revision);
     const isFit = (each: DatabaseSource): boolean =>
@@ -168,7 +178,7 @@ export class ArchiveSource implements Source {
   }
 }
 
-/** The first restorable revision that is not below this one. */
+/** Returns the first restorable revision at or above `revision`. */
 function firstRestorable({ periods }: History, revision: number): number | undefined {
   const period = periods.find(({ to }) => revision <= to.revision);
   return period && Math.max(revision, period.from.revision);

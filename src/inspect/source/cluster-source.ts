@@ -1,4 +1,6 @@
-/** A live cluster as a source. It uses only etcd's own API, with the permissions of the client's user. */
+/**
+ * A source that reads a live cluster. It uses only the standard etcd API, with the permissions of the client's user.
+ */
 import { X509Certificate } from "node:crypto";
 import { equalBytes, keyAfter } from "../../base/bytes.ts";
 import { EtcdError } from "../../client/errors.ts";
@@ -20,13 +22,19 @@ import type {
   SourceView,
 } from "./source.ts";
 
-/** The client's own options fit: `auth` or the certificate names the user, whose roles tell what may be read. */
+/**
+ * The client's own options can be passed here. `auth` or the TLS certificate identifies the user, whose roles determine
+ * which keys are readable.
+ */
 export interface ClusterSourceOptions extends Pick<EtcdClientOptions, "auth" | "tls"> {
-  /** Reads from one member's own data, which works without a quorum. */
+  /** Uses serializable reads, which one member serves from its local data, even without a quorum. */
   readonly serializable?: boolean | undefined;
 }
 
-/** Without RangeStream (before 3.7), etcd counts the rest of the range for each page. Large pages make that rare. */
+/**
+ * Keys per page. Without RangeStream (before etcd 3.7), etcd counts the rest of the range for every page, so pages are
+ * large to keep their number low.
+ */
 const PAGE_KEYS = 1000;
 const KEYS_ONLY_PAGE_KEYS = 10_000;
 
@@ -36,7 +44,7 @@ export class ClusterSource implements Source {
   readonly client: EtcdClient;
   readonly #options: ClusterSourceOptions;
 
-  /** The caller keeps the client, and closes it. */
+  /** The caller owns the client and must close it. */
   constructor(client: EtcdClient, options: ClusterSourceOptions = {}) {
     this.client = client;
     this.#options = options;
@@ -70,7 +78,7 @@ export class ClusterSource implements Source {
   }
 
   async changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention> {
-    // A watch would wait for a future revision; a read refuses it.
+    // Validate the revision with a read first. A read rejects a future revision, whereas a watch would wait for it.
     const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
     const { revision = header.revision, signal } = options;
     const compactRevision = await this.client.replay(selectorOf(span), {
@@ -115,7 +123,7 @@ export class ClusterSource implements Source {
     return this.client.entries(selectorOf(span), { ...this.#read(options), limit, keysOnly, pageSize, by });
   }
 
-  /** etcd lets every user read their own roles. */
+  /** Returns the key ranges that the user may read. etcd allows every user to read their own roles. */
   async #readableSpans(options: Cancellable): Promise<KeySpan[]> {
     const { auth } = this.client;
     const user = userOf(this.#options);
@@ -133,7 +141,9 @@ export function entryOf(kv: KeyValue): Entry {
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** One key is read without a range: that is cheaper, and needs no stream. */
+/**
+ * Converts a span to a client selector. A single key is read without a range end, which is cheaper and needs no stream.
+ */
 function selectorOf(span: KeySpan): KeySelector {
   return span.to !== undefined && equalBytes(span.to, keyAfter(span.from)) ? span.from : span;
 }

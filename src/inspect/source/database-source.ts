@@ -1,4 +1,4 @@
-/** A database file as a source. One pass indexes its keys; values stay in the file until they are read. */
+/** A source that reads a database file. One pass indexes the keys; values stay in the file until they are read. */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -31,7 +31,7 @@ import type {
 import { DELETION, VersionIndex } from "./version-index.ts";
 
 const CACHE_BYTES = 8 << 20;
-/** Keys between two turns of the event loop. */
+/** How many keys to process before yielding to the event loop. */
 const SLICE_KEYS = 4096;
 
 export interface DatabaseOptions extends Pick<ScanOptions, "onProgress"> {
@@ -59,7 +59,8 @@ export class DatabaseSource implements Source {
     this.warnings = (options.warnings ?? []).concat(
       this.damage === undefined ? [] : `${this.damage}; keys and values may be wrong`,
     );
-    // The two meta pages of a snapshot are alike, but one of a copied database is older.
+    // A snapshot's two meta pages are equivalent, but in a copied database file one is older. The damaged one may have
+    // been the newer.
     if (options.kind === "snapshot" && bolt.reader.file.damagedMeta !== undefined)
       this.warnings = this.warnings.concat(
         "a meta page is damaged, so the last writes may be missing; --salvage looks for them",
@@ -71,7 +72,7 @@ export class DatabaseSource implements Source {
     this.#clock = clock;
   }
 
-  /** Holds the file open, with a shared lock, until {@link close}. The file may be unlinked meanwhile. */
+  /** Opens the file and holds a shared lock on it until {@link close}. The file may be unlinked while it is open. */
   static async open(
     { fileSystem, clock }: ToolEnvironment,
     path: string,
@@ -205,17 +206,18 @@ export class DatabaseSource implements Source {
       return { key, value: EMPTY_BYTES, createRevision: 0, modRevision, version: 0, lease: 0n };
     const kv = this.#kv;
     kv.parse(this.#bolt.reader.get(Bucket.Key, revisionKey(modRevision, this.#index.subRevision(row)))!);
-    // A copy: the page cache reuses its memory.
+    // Copy the value, because the page cache reuses its memory.
     const value = keysOnly ? EMPTY_BYTES : Buffer.from(kv.value);
     return { key, value, createRevision: kv.createRevision, modRevision, version: kv.version, lease: kv.lease };
   }
 }
 
-/** False for a damaged record. */
+/** Adds a stored record to the index. Returns false if the record is damaged. */
 function addVersion(index: VersionIndex, kv: KeyValueReader, entry: StoredEntry): boolean {
   const { keyMemory, keyStart, keyEnd, valueMemory, valueStart, valueEnd } = entry;
   if (!isRevisionKey(keyMemory, keyStart, keyEnd) || !kv.parse(valueMemory, valueStart, valueEnd)) return false;
-  // A restore that bumps the revision leaves a record without a key. It only carries the revision.
+  // A restore that bumps the revision leaves a record with an empty key, which only carries the revision. Treat it as a
+  // deletion.
   const isDeletion = isTombstoneKey(keyMemory, keyStart, keyEnd) || kv.keyEnd === kv.keyStart;
   const valueBytes = isDeletion ? DELETION : kv.valueEnd - kv.valueStart;
   index.add(kv.key, [mainOf(keyMemory, keyStart), subOf(keyMemory, keyStart), valueBytes]);

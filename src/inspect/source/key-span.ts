@@ -2,7 +2,10 @@
 import { compareBytes, EMPTY_BYTES, keyAfter, prefixRangeEnd } from "../../base/bytes.ts";
 import { rawBytes } from "../../base/text/raw-text.ts";
 
-/** `from <= key < to`; without `to`, up to the last key. The client takes it as a selector. */
+/**
+ * The key range `from <= key < to`. Without `to`, it extends to the last key. The client accepts a span as a key
+ * selector.
+ */
 export interface KeySpan {
   readonly from: Uint8Array;
   readonly to?: Uint8Array | undefined;
@@ -19,14 +22,17 @@ export function prefixSpan(prefix: Uint8Array | string): KeySpan {
   return from.length === 0 ? ALL_KEYS : requestSpan({ key: from, rangeEnd: prefixRangeEnd(from) });
 }
 
-/** From the form of requests and permissions: an empty end means one key, and a zero byte means no end. */
+/**
+ * Converts the key and range end of a request or permission to a span. An empty range end means a single key, and a
+ * zero byte means no upper bound.
+ */
 export function requestSpan(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined }): KeySpan {
   const { key, rangeEnd = EMPTY_BYTES } = range;
   if (rangeEnd.length === 0) return keySpan(key);
   return { from: key, to: rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd };
 }
 
-/** The parts of `span` that `others` cover, in order and without overlap. */
+/** Returns the parts of `span` that are covered by `others`, in key order and without overlap. */
 export function coveredParts(span: KeySpan, others: readonly KeySpan[]): KeySpan[] {
   const parts: KeySpan[] = [];
   let next = span.from;

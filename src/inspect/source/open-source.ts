@@ -20,9 +20,12 @@ import { DatabaseSource } from "./database-source.ts";
 import type { Source } from "./source.ts";
 
 export interface OpenOptions extends ArchiveOptions {
-  /** Of a data directory whose member had a `--wal-dir`. */
+  /** The WAL directory, for a data directory whose member ran with `--wal-dir`. */
   readonly walDir?: string | undefined;
-  /** Accepts a database that has lost data. `reportPath` is empty, or the file for the complete lists. */
+  /**
+   * If set, a database that has lost data is accepted. `reportPath` is the file for the complete loss report, or empty
+   * for none.
+   */
   readonly salvage?: { readonly entryCheck?: EntryCheck; readonly reportPath: string } | undefined;
 }
 
@@ -30,7 +33,10 @@ type FileOptions = OpenOptions & { readonly scratch: Scratch };
 
 const UNVERIFIED = "the database is damaged and has no checksums";
 
-/** `location` is a path or a backup URL. Temporary copies are unlinked as soon as they are open. Throws ToolError. */
+/**
+ * Opens `location`, which is a path or a backup URL. Temporary copies are unlinked as soon as they are open. Throws
+ * ToolError.
+ */
 export async function openSource(
   environment: ToolEnvironment,
   location: string,
@@ -59,7 +65,7 @@ function openSnapshotFile(
   { onProgress }: OpenOptions,
 ): Promise<Source> {
   return withUnpacked(environment, location, async (path) => {
-    // A damaged backup may be all that is left, so it can still be looked at.
+    // A damaged snapshot may be the only backup left, so open it anyway and mark it as damaged.
     const isDamaged = await verifySnapshot(environment.fileSystem, path).then(
       () => false,
       (error: unknown) => error instanceof ToolError || Promise.reject(error),
@@ -92,7 +98,8 @@ async function openDataDirectory(
     const isShort = (member.knownIndex ?? 0) > member.last.index;
     if ((loss !== undefined || (isShort && member.damage !== undefined)) && salvage === undefined)
       throw new ToolError(`cannot read all of ${goQuote(location)}: ${member.damage}`).withHint(SALVAGE_HINT);
-    // The WAL records the commit index late. A sole voter commits its whole log when it starts again.
+    // The commit index in the WAL lags behind the real one. A sole voter commits its whole log when it restarts, so all
+    // its entries count as committed.
     const isSoleVoter = members.length === 1;
     const entries = member.entries.filter(({ index }) => isSoleVoter || index <= commitIndex);
     const leftOut = member.entries.length - entries.length;

@@ -1,16 +1,16 @@
-/** Reads that are the same for every source. */
+/** Read functions that work on any source. */
 import { EtcdError } from "../../client/errors.ts";
 import { type KeySpan, keySpan } from "./key-span.ts";
 import type { EntriesOptions, Entry, ReadOptions, Source } from "./source.ts";
 
 export interface ScanOptions extends ReadOptions {
-  /** Called now and then with the number of keys read so far. */
+  /** Called periodically with the number of keys read so far. */
   readonly onProgress?: ((keys: number) => void) | undefined;
 }
 
 const PROGRESS_KEYS = 1000;
 
-/** A function to call for each key that was read. */
+/** Returns a function to call once per key read. That function reports progress every `PROGRESS_KEYS` keys. */
 export function progressCounter({ onProgress }: ScanOptions): () => void {
   let keys = 0;
   return () => {
@@ -18,7 +18,9 @@ export function progressCounter({ onProgress }: ScanOptions): () => void {
   };
 }
 
-/** The entries of several spans, with progress. Give a revision to read them all at the same one. */
+/**
+ * Yields the entries of several spans, and reports progress. Pass a revision to read all spans at the same revision.
+ */
 export async function* scan(
   source: Source,
   spans: readonly KeySpan[],

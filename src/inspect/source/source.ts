@@ -1,6 +1,6 @@
 /**
- * The one interface through which the inspection commands and the console read: a live cluster, a snapshot file, a
- * stopped data directory or a backup archive. A source never changes what it reads.
+ * The interface through which the inspection commands and the console read data. A source is a live cluster, a snapshot
+ * file, a stopped data directory or a backup archive. A source never modifies its data.
  *
  * All sources reject with the client's EtcdError for `Compacted`, `FutureRev`, `PermissionDenied` and `Aborted`, and
  * with ToolError for a file or archive that cannot be used. Calls may run concurrently.
@@ -17,52 +17,55 @@ export interface Cancellable {
 }
 
 export interface ReadOptions extends Cancellable {
-  /** Default: the source's newest. */
+  /** The revision to read. Default: the source's newest revision. */
   readonly revision?: number | undefined;
 }
 
 export interface EntriesOptions extends ReadOptions {
-  /** 0 or absent: all. The next page starts at `keyAfter()` of the last key, at the same revision. */
+  /**
+   * The maximum number of entries; 0 or absent means all. To read the next page, start at `keyAfter()` of the last key,
+   * at the same revision.
+   */
   readonly limit?: number | undefined;
-  /** Values stay empty, and leases may be missing. */
+  /** If true, values are left empty and lease IDs may be missing. */
   readonly keysOnly?: boolean | undefined;
 }
 
 export interface SourceView {
-  /** The newest revision. */
+  /** The source's newest revision. */
   readonly revision: number;
   /** The parts of the requested span that the user may read, in order. */
   readonly spans: readonly KeySpan[];
-  /** Permissions hide a part of the requested span. */
+  /** True if permissions hide part of the requested span. */
   readonly isPartial: boolean;
 }
 
-/** How far back one call of {@link Source.changes} reached. */
+/** How far back in history one call of {@link Source.changes} reached. */
 export interface Retention {
-  /** Changes before this revision were not reported; 0 if none is missing. */
+  /** Changes before this revision were not reported. 0 if no changes are missing. */
   readonly compactRevision: number;
-  /** An archive has older history: ask again with this revision. */
+  /** Set if a backup archive has older changes. To get them, call `changes()` again with this revision. */
   readonly earlierRevision?: number | undefined;
 }
 
-/** Bytes of keys and values, without the database's overhead. */
+/** The size of one key and its values, without the database's overhead. */
 export interface KeySize {
   readonly key: Uint8Array;
-  /** 0 for a deleted key. */
+  /** The size of the key and its current value. 0 for a deleted key. */
   readonly bytes: number;
-  /** Of the older versions and deletions that are still stored; 0 if the source cannot tell. */
+  /** The size of the key's older versions and deletions that are still stored. 0 if the source cannot determine it. */
   readonly historyBytes: number;
 }
 
 export interface LeaseInfo {
   readonly id: bigint;
   readonly grantedTtlSeconds: number;
-  /** Only a live cluster knows how long a lease has left. */
+  /** The remaining TTL. Undefined unless the source is a live cluster. */
   readonly ttlSeconds: number | undefined;
   readonly keys: readonly Uint8Array[];
 }
 
-/** Never includes password hashes. */
+/** The authentication state, users and roles. Never includes password hashes. */
 export interface AccessInfo {
   readonly isEnabled: boolean;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
@@ -71,23 +74,35 @@ export interface AccessInfo {
 
 export interface Source {
   readonly kind: "cluster" | "snapshot" | "data-dir" | "archive";
-  /** What the user should know about this source, such as a damaged WAL. */
+  /** Warnings to show the user about this source, such as a damaged WAL. */
   readonly warnings: readonly string[];
-  /** Set if a checksum or a record is wrong. Values may be wrong too, so they are never written back. */
+  /**
+   * Describes the damage if a checksum or record is invalid. Values from a damaged source may be wrong, so they are
+   * never written back to a cluster.
+   */
   readonly damage?: string | undefined;
-  /** The start of a scan. Rejects with `PermissionDenied` only if no part of the span may be read. */
+  /**
+   * Returns the newest revision and the readable parts of the span; call it before a scan. Rejects with
+   * `PermissionDenied` only if no part of the span is readable.
+   */
   view(span: KeySpan, options?: Cancellable): Promise<SourceView>;
-  /** In key order and at one revision, fetched in pages as the caller reads. */
+  /** Yields the entries in key order, all at one revision. Pages are fetched as the caller iterates. */
   entries(span: KeySpan, options?: EntriesOptions): AsyncIterable<Entry>;
   count(span: KeySpan, options?: ReadOptions): Promise<number>;
-  /** In key order. Sources other than a cluster also report history, and keys that have nothing else. */
+  /**
+   * Yields the keys' sizes in key order. Offline sources also report history sizes, and deleted keys that still have
+   * history.
+   */
   sizes(span: KeySpan, options?: ReadOptions): AsyncIterable<KeySize>;
-  /** Visits the retained puts and deletions up to a revision. The changes of each key come oldest first. */
+  /** Visits the retained puts and deletions up to a revision. The changes of each key are visited oldest first. */
   changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention>;
   leaseIds(options?: Cancellable): Promise<readonly bigint[]>;
   lease(id: bigint, options?: Cancellable): Promise<LeaseInfo | undefined>;
   access(options?: Cancellable): Promise<AccessInfo>;
-  /** Archives only: when revisions were applied, in Unix milliseconds. Unknown ones are left out. */
+  /**
+   * Returns when the revisions were applied, in Unix milliseconds, omitting unknown ones. Only backup archives
+   * implement this.
+   */
   timesOf?(revisions: readonly number[]): Promise<ReadonlyMap<number, number>>;
   close(): Promise<void>;
 }

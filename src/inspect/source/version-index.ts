@@ -1,25 +1,29 @@
 /**
- * Every version in a database's `key` bucket, sorted by key and then by revision. A member's own index cannot serve
- * here: it has no sizes, and pays for being writable. This one takes the key and about 50 bytes for each version.
+ * A read-only index of every version in a database's `key` bucket, sorted by key and then by revision. The member's own
+ * key index is unsuitable here: it stores no sizes, and being writable costs overhead. This index uses the key plus
+ * about 50 bytes per version. A row is one version, and a key's rank is its position among the sorted distinct keys.
  *
  *   row      0    1    2    3          as added, in order of revision
  *   key      b    a    b    a
- *   order    1    3    0    2          rows by key
- *   starts   0         2         4     where in `order` the rows of each key begin
+ *   order    1    3    0    2          rows sorted by key
+ *   starts   0         2         4     where in `order` the rows of each key start
  */
 import { latin1 } from "../../base/bytes.ts";
 import type { KeySpan } from "./key-span.ts";
 
-/** In place of a value's length. */
+/** Stored in place of the value length to mark a deletion. */
 export const DELETION = -1;
 
 const COLUMNS = 3;
 const CHUNK_ROWS = 1 << 14;
 
 export class VersionIndex {
-  /** By row, as latin1 text, which sorts as the bytes do. */
+  /** The key of each row, as a latin1 string, which sorts in byte order. */
   readonly #keys: string[] = [];
-  /** Revision, sub-revision and value length of each row. Chunks grow without a copy. */
+  /**
+   * The revision, sub-revision and value length of each row. They are stored in fixed-size chunks, so that growing
+   * needs no copy.
+   */
   readonly #chunks: Float64Array[] = [];
   #order = new Uint32Array(0);
   #starts = new Uint32Array(1);
@@ -31,7 +35,7 @@ export class VersionIndex {
     this.#keys.push(key);
   }
 
-  /** Call once, after the last {@link add}. */
+  /** Sorts the rows by key. Call it once, after the last {@link add}. */
   sort(): void {
     const keys = this.#keys;
     const order = new Uint32Array(keys.length).map((_, row) => row);
@@ -49,21 +53,21 @@ export class VersionIndex {
     return this.#keys.length === 0 ? 0 : this.revision(this.#keys.length - 1);
   }
 
-  /** The keys of a span have the ranks from `start` up to, but not including, `end`. */
+  /** Returns the ranks (positions in key order) of the span's keys, from `start` up to but not including `end`. */
   ranks({ from, to }: KeySpan): { start: number; end: number } {
-    // No real key is empty.
+    // Skip records with an empty key, which are not real keys.
     return {
       start: this.#rankOf(latin1(from) || "\0"),
       end: to === undefined ? this.#starts.length - 1 : this.#rankOf(latin1(to)),
     };
   }
 
-  /** A key's versions up to a revision, oldest first. */
+  /** Returns the rows of a key's versions up to a revision, oldest first. */
   rows(rank: number, revision: number): Uint32Array {
     return this.#order.subarray(this.#starts[rank], this.#endAt(rank, revision));
   }
 
-  /** A key's version at a revision; undefined if it does not exist then. */
+  /** Returns the row of a key's version at a revision, or undefined if the key did not exist at that revision. */
   liveRow(rank: number, revision: number): number | undefined {
     const end = this.#endAt(rank, revision);
     if (end === this.#starts[rank]) return undefined;
@@ -97,7 +101,7 @@ export class VersionIndex {
     return end;
   }
 
-  /** Of the first key that is not below this one. */
+  /** Returns the rank (position in key order) of the first key that is greater than or equal to `key`. */
   #rankOf(key: string): number {
     let low = 0;
     for (let high = this.#starts.length - 1; low < high; ) {

@@ -17,11 +17,14 @@ export interface ExportOptions extends ScanOptions {
 
 export interface Export {
   readonly revision: number;
-  /** Permissions hide some keys. */
+  /** True if permissions hide some keys. */
   readonly isPartial: boolean;
-  /** Of the keys that were read so far. */
+  /** Returns the number of keys read so far. */
   readonly count: () => number;
-  /** Read on demand, once. Only the last chunk has the end record, without which an import fails. */
+  /**
+   * The export's text. It is produced lazily and can be iterated once. The last chunk has the end record, without which
+   * an import fails.
+   */
   readonly chunks: AsyncIterable<string>;
 }
 
@@ -63,7 +66,7 @@ function fieldsOf({ key, value, lease }: Entry): Fields {
 
 function setBytes(fields: Fields, name: string, bytes: Uint8Array): void {
   const text = printableText(bytes);
-  // YAML has no place for a byte order mark or these noncharacters.
+  // YAML cannot contain a byte order mark or the noncharacters U+FFFE and U+FFFF.
   if (text === undefined || /[\ufeff\ufffe\uffff]/.test(text)) fields[`${name}Base64`] = base64(bytes);
   else fields[name] = text;
 }
@@ -79,7 +82,10 @@ function yamlRecord(fields: Fields): string {
   return `- ${lines.join("  ")}`;
 }
 
-/** Only forms that keep their bytes when an editor trims lines or adds blank ones between records. */
+/**
+ * Formats a string as a YAML scalar. It uses only styles that keep their value when an editor trims trailing spaces or
+ * adds blank lines between records.
+ */
 function yamlScalar(text: string): string {
   if (/^\/[\w./-]*$/.test(text)) return text;
   const isSafe = escapeControls(text) === text;
@@ -88,7 +94,9 @@ function yamlScalar(text: string): string {
   return `${text.endsWith("\n") ? "|" : "|-"}\n${text.trimEnd().replace(/^(?=.)/gm, "    ")}`;
 }
 
-/** Base64 tells a reader nothing, so a binary Kubernetes object follows in decoded form. */
+/**
+ * Returns a YAML comment with the decoded form of a binary Kubernetes object, because its base64 value is unreadable.
+ */
 function decodedComment(value: Uint8Array): string {
   if (printableText(value) !== undefined) return "";
   const decoded = decodeValue(value);

@@ -1,5 +1,5 @@
 /**
- * The text of an import file as people save it: UTF-8 or UTF-16, with or without a byte order mark, with any line ends.
+ * Decodes the text of an import file. Accepts UTF-8 or UTF-16, with or without a byte order mark, and any line endings.
  */
 import { TextDecoder } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -19,7 +19,9 @@ export function lineFeeds(text: string): number {
   return count;
 }
 
-/** Short chunks in which every line ends with a line feed, the last one too. Throws ToolError. */
+/**
+ * Yields the text in short chunks. Line endings are normalized to LF, and the last line gets one too. Throws ToolError.
+ */
 export async function* fileText(chunks: Chunks): AsyncIterable<string> {
   let decoder: FileDecoder | undefined;
   let start = Buffer.alloc(0);
@@ -34,7 +36,7 @@ export async function* fileText(chunks: Chunks): AsyncIterable<string> {
   yield decoder?.end() ?? `${start.toString()}\n`;
 }
 
-/** Every format starts with an ASCII character, so a zero byte reveals UTF-16. */
+/** Detects the file's encoding. Every import format starts with an ASCII character, so a zero byte indicates UTF-16. */
 function encodingOf(start: Uint8Array): string {
   const [first, second] = start;
   if (first === 0x1f && second === 0x8b)
@@ -48,7 +50,7 @@ function encodingOf(start: Uint8Array): string {
 
 class FileDecoder {
   readonly #strict: TextDecoder;
-  /** Shows where the strict one failed. */
+  /** A decoder that does not throw. Its replacement character shows where the strict decoder failed. */
   readonly #lenient: TextDecoder;
   #line = 1;
   #last = "\n";
@@ -58,7 +60,9 @@ class FileDecoder {
     this.#lenient = new TextDecoder(encoding);
   }
 
-  /** Without bytes, it checks that no character is incomplete. */
+  /**
+   * Decodes the next chunk. Called without bytes at the end of the file, it checks that the last character is complete.
+   */
   decode(bytes?: Uint8Array): string {
     const options = { stream: bytes !== undefined };
     const decoded = this.#lenient.decode(bytes, options);

@@ -1,6 +1,6 @@
 /**
- * An import file that was read to its end and checked. It is read once, so a pipe works, and later edits have no
- * effect.
+ * An import file that has been read completely and validated. The input is read only once, so it can be a pipe, and
+ * later edits of the file have no effect.
  */
 
 import { createHash } from "node:crypto";
@@ -16,13 +16,15 @@ import { rawRecords } from "./record-syntax.ts";
 import { type KeyRecord, RecordReader } from "./records.ts";
 
 export interface ImportFileOptions extends Pick<ScanOptions, "onProgress"> {
-  /** Every key must start with it. Default: the export's prefix. */
+  /**
+   * The prefix to replace with `toPrefix`. Every key must start with it. Default: the prefix in the export's header.
+   */
   readonly fromPrefix?: Uint8Array | undefined;
   /** Replaces `fromPrefix` in each key. */
   readonly toPrefix?: Uint8Array | undefined;
 }
 
-/** Finding duplicates among unsorted keys takes memory for each. */
+/** The maximum number of keys in an unsorted file. Detecting duplicates in such a file takes memory for every key. */
 const UNSORTED_KEYS_MAX = 1_000_000;
 
 export class ImportFile {
@@ -34,7 +36,9 @@ export class ImportFile {
 
   private constructor() {}
 
-  /** Rejects with a ToolError that names the line. The caller closes the result. */
+  /**
+   * Reads and validates a file. Rejects with a ToolError that names the invalid line. The caller must close the result.
+   */
   static async read(chunks: Chunks, options: ImportFileOptions = {}): Promise<ImportFile> {
     const file = new ImportFile();
     try {
@@ -50,12 +54,12 @@ export class ImportFile {
     return this.#reader.count;
   }
 
-  /** Undefined unless the file is an export. */
+  /** The exported prefix. Undefined unless the file was written by `export`. */
   get prefix(): Uint8Array | undefined {
     return this.#reader.prefix;
   }
 
-  /** The highest revision of its cluster that the file names; 0 if it names none. */
+  /** The highest revision of the source cluster that the file mentions, or 0 if it mentions none. */
   get revision(): number {
     return this.#reader.revision;
   }
@@ -64,7 +68,7 @@ export class ImportFile {
     return [...this.#reader.warnings, ...(this.#moveWarning === undefined ? [] : [this.#moveWarning])];
   }
 
-  /** In the file's order, with the new prefix. Each batch fits a transaction. */
+  /** Yields the records in file order, with the prefix already replaced. Each batch fits in one transaction. */
   batches(): AsyncIterable<readonly KeyRecord[]> {
     return this.#spool.batches();
   }

@@ -1,7 +1,7 @@
 /**
- * Plans and writes an import. Both passes compare the file with the cluster batch by batch, so memory does not grow
- * with the file, and a repeated import writes only the keys that still differ. No old revision is read: a compaction
- * does no harm.
+ * Plans and applies an import. Both passes compare the file with the cluster batch by batch, so memory use does not
+ * grow with the file, and a repeated import writes only the keys that still differ. Only the current revision is read,
+ * so a concurrent compaction is harmless.
  */
 
 import { equalBytes } from "../../base/bytes.ts";
@@ -25,7 +25,7 @@ import { storedObject } from "../undelete/stored-object.ts";
 import type { ImportFile } from "./import-file.ts";
 import type { KeyRecord } from "./records.ts";
 
-/** For keys that had a lease when they were exported: leave them out, or write them without it. */
+/** What to do with keys that had a lease when they were exported: skip them, or write them without a lease. */
 export const LEASE_POLICIES = ["skip", "detach"] as const;
 export type LeasePolicy = (typeof LEASE_POLICIES)[number];
 
@@ -33,29 +33,32 @@ export interface ImportItem {
   readonly action: "add" | "change" | "skip";
   readonly reason?: string | undefined;
   readonly key: Uint8Array;
-  /** The cluster's version. */
+  /** The key's current version in the cluster. */
   readonly before: Entry | undefined;
-  /** The file's key and value. It has no revisions yet. */
+  /** The key and value from the file. The entry's revisions are 0. */
   readonly after: Entry;
-  /** It had a lease when it was exported. */
+  /** True if the key had a lease when it was exported. */
   readonly isLeased: boolean;
 }
 
 type PassOptions = Omit<ScanOptions, "revision">;
 
 export interface ImportOptions extends PassOptions {
-  /** Default: `skip`. */
+  /** What to do with keys that had a lease. Default: `skip`. */
   readonly leases?: LeasePolicy | undefined;
-  /** Rejects with ConflictError if a key to be written has changed since this revision. */
+  /** If set, planning rejects with ConflictError if a key to be written has changed since this revision. */
   readonly unchangedSince?: number | undefined;
-  /** Called in the file's order for each key that differs. */
+  /** Called for each key that differs from the cluster, in file order. */
   readonly visit?: ((item: ImportItem) => void) | undefined;
 }
 
 export interface ImportPlan {
   readonly file: ImportFile;
   readonly leases: LeasePolicy;
-  /** When the comparison began; 0 for a file without keys. Later writes are never overwritten. */
+  /**
+   * The cluster's revision when the comparison started, or 0 for a file without keys. Keys written after this revision
+   * are never overwritten.
+   */
   readonly clusterRevision: number;
   readonly counts: Readonly<Record<ImportItem["action"] | "unchanged", number>>;
   readonly largestWrite: GuardedWrite | undefined;
@@ -84,7 +87,10 @@ export async function planImport(
   return { file, leases, clusterRevision, counts, largestWrite: tally.largestWrite, warnings };
 }
 
-/** The plan's file must still be open. Rejects with ToolError, which is a ConflictError if a key has changed. */
+/**
+ * Writes the plan's keys. The plan's file must still be open. Rejects with ToolError, or with its subclass
+ * ConflictError if a key has changed.
+ */
 export function applyImport(client: EtcdClient, plan: ImportPlan, options: PassOptions = {}): Promise<WriteResult> {
   const writer = new GuardedWriter(client, options);
   return writer.run(plan.counts.add + plan.counts.change, async () => {
@@ -110,7 +116,8 @@ async function* compared(
   for await (const batch of file.batches()) {
     const items: ImportItem[] = [];
     let revision = 0;
-    // Single keys: a range could hold any number of others, and the user may not be allowed to read them.
+    // Read the keys one by one. A range could contain any number of other keys, which the user may not be allowed to
+    // read.
     await withinLimits(batch, async (part) => {
       const { header, results } = await client
         .txn()

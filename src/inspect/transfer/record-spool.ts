@@ -1,6 +1,6 @@
 /**
- * Holds checked records between the passes of an import, in batches that fit a transaction. The first batches stay in
- * memory, and the others go to an unlinked temporary file.
+ * Holds validated records between the passes of an import, in batches that each fit in a transaction. The first batches
+ * stay in memory, and later ones spill to an unlinked temporary file.
  *
  *   record := line (6 bytes) | leased (1) | key length (4) | value length (4) | key | value
  */
@@ -17,13 +17,13 @@ const MEMORY_BYTES_MAX = 4 << 20;
 const HEADER_BYTES = 15;
 
 export class RecordSpool {
-  /** The bytes of each batch, or their length in the file. */
+  /** For each batch, its encoded bytes if it is in memory, or its length if it is in the temporary file. */
   readonly #batches: (Buffer | number)[] = [];
   #unfinished: KeyRecord[] = [];
   #bytes = 0;
   #file: FileHandle | undefined;
 
-  /** Rejects with FileError. */
+  /** Appends records. Rejects with FileError if the temporary file cannot be written. */
   async add(records: readonly KeyRecord[]): Promise<void> {
     const batches = [...txnBatches(this.#unfinished.concat(records))];
     this.#unfinished = batches.pop() ?? [];

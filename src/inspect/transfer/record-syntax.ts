@@ -1,4 +1,4 @@
-/** Cuts JSON or YAML into records and parses each alone, so that memory does not grow with the file. */
+/** Splits JSON or YAML into records and parses each one separately, so that memory use does not grow with the file. */
 import { parseDocument, visit } from "yaml";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isJsonObject, type ParsedJson, type ParsedJsonObject, parseBigJson } from "../../base/text/big-json.ts";
@@ -8,7 +8,10 @@ import { type Chunks, fileText, lineError, lineFeeds } from "./file-text.ts";
 export interface RawRecord {
   readonly line: number;
   readonly fields: ParsedJsonObject;
-  /** An element of `kvs` in the output of `get -w json`. The object around it follows, with that list empty. */
+  /**
+   * True for an element of `kvs` in the output of `get -w json`. The enclosing response object follows as a separate
+   * record, with an empty `kvs`.
+   */
   readonly isInResponse: boolean;
 }
 
@@ -19,7 +22,9 @@ interface Splitter {
 
 export const RECORD_LENGTH_MAX: number = 32 << 20;
 
-/** The records of each chunk, which must be consumed before the next. Throws ToolError. */
+/**
+ * Yields the records of each chunk. The caller must consume them before it requests the next chunk. Throws ToolError.
+ */
 export async function* rawRecords(chunks: Chunks): AsyncIterable<Iterable<RawRecord>> {
   let splitter: Splitter | undefined;
   let line = 1;
@@ -41,7 +46,7 @@ const TYPING_MISTAKES: readonly [RegExp, string][] = [
   [/[\u201c\u201d]/, "typographic quotes"],
 ];
 
-/** The text of a record that has begun. */
+/** Accumulates the text of a record that is not complete yet. */
 class Pending {
   readonly line: number;
   text = "";
@@ -59,26 +64,29 @@ class Pending {
     return lineError(this.line + lineFeeds(this.text.slice(0, offset)), terminalText(reason));
   }
 
-  /** Adds a likely cause, which parsers do not name. */
+  /** Returns a syntax error. Adds a likely typing mistake as the cause, because the parsers do not identify those. */
   syntaxError(reason: string, offset: number = 0): Error {
     const cause = TYPING_MISTAKES.find(([pattern]) => pattern.test(this.text))?.[1];
     return this.error(cause === undefined ? reason : `${reason}; the record has ${cause}`, offset);
   }
 }
 
-/** Takes objects one after another, on one line each or indented, also inside a list. */
+/** Splits a sequence of JSON objects. They may be one per line or pretty-printed, and may be wrapped in an array. */
 class JsonSplitter implements Splitter {
   #line: number;
   #isInString = false;
   #isEscaped = false;
-  /** The last character outside strings and white space. */
+  /** The last character that was neither whitespace nor inside a string. */
   #previous = "";
-  /** Of brackets within the record. */
+  /** The bracket nesting depth within the current record. */
   #depth = 0;
-  /** The parser would silently keep the last of two fields with one name. */
+  /**
+   * The number of fields in the current record. Used to detect duplicate names, of which the parser would silently keep
+   * the last.
+   */
   #fieldCount = 0;
   #record: Pending | undefined;
-  /** The record whose `kvs` are being read. */
+  /** The `get -w json` response whose `kvs` array is being read. */
   #response: Pending | undefined;
   #isInList = false;
 
@@ -110,7 +118,10 @@ class JsonSplitter implements Splitter {
     return [];
   }
 
-  /** False for white space, and after a string's opening quote. */
+  /**
+   * Tracks string state, and returns whether the character is JSON structure. False for whitespace, and for the
+   * characters of a string after its opening quote.
+   */
   #isStructure(character: string): boolean {
     if (this.#isInString) {
       if (character === "\n") throw lineError(this.#line, "a string is not closed: the line may be truncated");
@@ -139,7 +150,7 @@ class JsonSplitter implements Splitter {
       throw lineError(this.#line, `expected a JSON object, but found '${terminalText(character)}'`);
   }
 
-  /** Whether the record ends here, or one of its own fields starts a list. */
+  /** True if the character ends the record, or opens an array in one of the record's top-level fields. */
   #isBoundary(character: string): boolean {
     if (character === ":" && this.#depth === 1) this.#fieldCount++;
     if (character === "}" || character === "]") return --this.#depth === 0;
@@ -167,7 +178,7 @@ class JsonSplitter implements Splitter {
 
 const NOT_A_RECORD = 'expected a JSON object or a YAML list item with "key" and "value"';
 
-/** Takes a block list. An item ends where a line starts with a dash at the same indentation. */
+/** Splits a YAML block sequence. An item ends where the next line starts with a dash at the same indentation. */
 class YamlSplitter implements Splitter {
   #current: Pending;
   #record: Pending | undefined;
@@ -208,7 +219,9 @@ class YamlSplitter implements Splitter {
   }
 }
 
-/** Every scalar is a string, so `1.10` and `no` stay as they were typed. */
+/**
+ * Parses a record with YAML's failsafe schema. Every scalar is a string, so `1.10` and `no` stay as they were typed.
+ */
 function parseYaml(record: Pending): ParsedJson {
   const document = parseDocument(record.text, { schema: "failsafe", prettyErrors: false, logLevel: "error" });
   const [problem] = [...document.errors, ...document.warnings];
@@ -216,7 +229,8 @@ function parseYaml(record: Pending): ParsedJson {
     throw record.syntaxError(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
   visit(document, {
     Scalar(_, { anchor, type, value, range }): void {
-      // A password such as `&x9` or `#x9` would be written as an empty value, and its diff is masked.
+      // YAML reads an unquoted password such as `&x9` or `#x9` as an empty value. The user would not notice, because
+      // the diff of a secret is masked.
       if (anchor !== undefined || (type === "PLAIN" && value === ""))
         throw record.error("put text in quotes if it is empty or starts with & or #", range?.[0]);
     },

@@ -1,9 +1,10 @@
 /**
- * The meaning of an import file's records (docs/reference/export-format.md). No I/O.
+ * Interprets the records of an import file (docs/reference/export-format.md), without I/O. A file is an export, a
+ * hand-written list of keys, or the output of `get -w json`:
  *
- *   export    := header key* end
- *   typed     := key+
- *   get -w json := (kv* response)+
+ *   export       := header key* end
+ *   hand-written := key+
+ *   get -w json  := (kv* response)+
  */
 
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
@@ -28,20 +29,20 @@ const KEY_FIELDS: readonly string[] = ["key", "keyBase64", "value", "valueBase64
 const KV_FIELDS: readonly string[] = ["key", "value", "lease", "create_revision", "mod_revision", "version"];
 const SHOWN_LENGTH_MAX = 200;
 
-/** Its methods throw ToolError. */
+/** Validates a file's records in order, and extracts their keys. The methods throw ToolError for invalid records. */
 export class RecordReader {
   count = 0;
-  /** Of an export, once its header is read. */
+  /** The exported prefix. Set once an export's header has been read. */
   prefix: Uint8Array | undefined;
-  /** The highest revision of its cluster that the file names; 0 if it names none. */
+  /** The highest revision of the source cluster that the file mentions, or 0 if it mentions none. */
   revision = 0;
   readonly warnings: Set<string> = new Set();
   #lastLine = 0;
   #isEnded = false;
-  /** Of the current response of `get`. */
+  /** A summary of the key-value pairs in the current `get` response. */
   #kvs = { count: 0, hasValue: false };
 
-  /** Undefined for a record that is not a key. */
+  /** Validates a record and returns its key and value. Returns undefined for header, end and response records. */
   read(record: RawRecord): KeyRecord | undefined {
     const { line, fields } = record;
     if (this.#isEnded) throw lineError(line, "a record follows the end record; move it up, or import it separately");
@@ -62,7 +63,7 @@ export class RecordReader {
     return key;
   }
 
-  /** Call after the last record. */
+  /** Checks that the file is complete. Call it after the last record. */
   finish(): void {
     if (this.#lastLine === 0) throw new ToolError("the file has no records");
     if (this.prefix !== undefined && !this.#isEnded)
@@ -100,7 +101,7 @@ export class RecordReader {
     const { line, fields } = record;
     if ("format" in fields) throw lineError(line, "the output of get --decode lacks the stored bytes; use export");
     requireKnownFields(record, KV_FIELDS);
-    // Go leaves out an empty value.
+    // Go's JSON encoding omits the field if the value is empty.
     const value = "value" in fields ? base64Field(record, "value") : EMPTY_BYTES;
     this.revision = Math.max(this.revision, Number(shown(fields["mod_revision"])) || 0);
     this.#kvs.count++;
@@ -174,7 +175,10 @@ function textField({ line, fields }: RawRecord, name: string): string {
   );
 }
 
-/** A field as short, safe text. It is the same for JSON's numbers and YAML's strings. */
+/**
+ * Converts a field to short text that is safe to print. A JSON number and the equivalent YAML string produce the same
+ * text.
+ */
 function shown(value: ParsedJson | undefined): string {
   if (value === undefined || value === null) return "";
   if (typeof value === "object") return Array.isArray(value) && value.length === 0 ? "[]" : "(a list or an object)";

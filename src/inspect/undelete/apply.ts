@@ -1,4 +1,6 @@
-/** Writes a plan: the original bytes to the original keys, each only if it is still absent. */
+/**
+ * Applies an undelete plan. It writes the original bytes to the original keys, each only if the key is still absent.
+ */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -11,18 +13,23 @@ import type { Cancellable, Entry } from "../source/source.ts";
 import type { UndeletePlan } from "./plan.ts";
 
 export interface ApplyOptions extends Cancellable {
-  /** Writes the rest of a plan that has refusals. By default, such a plan is not written at all. */
+  /**
+   * If true, writes the other keys of a plan in which some keys were refused. By default, nothing of such a plan is
+   * written.
+   */
   readonly skipRefused?: boolean | undefined;
 }
 
 export interface UndeleteResult {
   restored: number;
-  /** Keys that somebody else created after the plan was made. They were left alone. */
+  /** Keys that another client created after the plan was made. They were not overwritten. */
   readonly appeared: Uint8Array[];
   transactions: number;
 }
 
-/** The checks are as old as the plan, so make the plan right before. Throws ToolError. */
+/**
+ * Writes the plan's keys. The safety checks are not repeated, so make the plan immediately before. Throws ToolError.
+ */
 export async function applyUndelete(
   client: EtcdClient,
   plan: UndeletePlan,

@@ -1,4 +1,4 @@
-/** Reads what the rules need to know of the live cluster. A denied read fails the whole plan. */
+/** Reads the state of the live cluster that the undelete rules need. If a read is denied, the whole plan fails. */
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { encryptionOf } from "../../kubernetes/decode.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
@@ -31,7 +31,10 @@ export async function readLiveState(
   return { objects, services, encryptions: await encryptionsInUse(cluster, wanted, options) };
 }
 
-/** An owner reference has a kind, not a resource. So this finds the keys with its name, and the UID decides later. */
+/**
+ * Finds the keys that may be the objects' owners. An owner reference has a kind but no resource name, so its key is
+ * unknown. This matches keys by object name, and the caller compares UIDs later.
+ */
 async function possibleOwners(
   cluster: Source,
   objects: readonly StoredObject[],

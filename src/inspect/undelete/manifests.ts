@@ -1,4 +1,7 @@
-/** A plan as objects for `kubectl apply`. They get new UIDs there, so whatever refers to the old ones is removed. */
+/**
+ * Converts an undelete plan to manifests for `kubectl apply`. Applied objects get new UIDs, so references to the old
+ * UIDs are removed.
+ */
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { type Document, valueAt, without } from "../../kubernetes/document.ts";
 import { inServedVersion } from "../../kubernetes/served-version.ts";
@@ -8,7 +11,7 @@ import { ADMISSION_WARNING, ALLOCATION_WARNING, type PlanItem } from "./rules.ts
 export interface Manifests {
   readonly objects: readonly Document[];
   readonly warnings: readonly string[];
-  /** Keys that would be needed but have no such form. */
+  /** Keys that should be restored but cannot be converted to a manifest. */
   readonly failures: readonly { readonly key: string; readonly reason: string }[];
 }
 
@@ -40,7 +43,10 @@ const UID_REFERENCES: ReadonlyMap<string | undefined, Paths> = new Map([
   ],
 ]);
 
-/** Refused keys are included: the API server checks them. Objects that controllers create again are not. */
+/**
+ * Returns the manifests for a plan. Refused keys are included, because the API server validates them. Objects that
+ * controllers recreate are omitted.
+ */
 export function manifestsOf(plan: UndeletePlan): Manifests {
   const items = plan.items.filter(({ action }) => action !== "skip");
   const uids = new Set(items.map(({ object }) => object.uid));
@@ -70,7 +76,10 @@ function manifestOf({ object, hasTakenAllocation }: PlanItem): Document {
   return paths.reduce<Document>(without, inServedVersion(decodeValue(object.entry.value).object!));
 }
 
-/** Controllers create these without an owner reference, and kubectl would race with them. */
+/**
+ * True for objects that controllers create without an owner reference. Applying them with kubectl would race with those
+ * controllers.
+ */
 function isGenerated(object: Document): boolean {
   const name = valueAt(object, "metadata", "name");
   switch (valueAt(object, "kind")) {
@@ -79,7 +88,8 @@ function isGenerated(object: Document): boolean {
     case "Endpoints":
       return valueAt(object, "metadata", "labels", "endpoints.kubernetes.io/managed-by") !== undefined;
     case "ServiceAccount": {
-      // Unless it was customised: an untouched one has only apiVersion, kind, a name and a namespace.
+      // A customized default ServiceAccount is kept. An unmodified one has only apiVersion, kind, and metadata with a
+      // name and a namespace.
       const fields = Object.keys(object!).length + Object.keys(valueAt(object, "metadata")!).length;
       return name === "default" && fields === 5;
     }

@@ -13,16 +13,19 @@ import { type StoredObject, storedObject } from "./stored-object.ts";
 
 export type Selection = { readonly key: Uint8Array } | { readonly prefix: Uint8Array } | { readonly namespace: string };
 
-/** `revision` is the source's. By default it is the last one before the most recent deletion began. */
+/**
+ * The inherited `revision` option is the revision of `source` to restore from. It defaults to the last revision before
+ * the most recent deletion started.
+ */
 export interface UndeleteOptions extends ScanOptions {
   readonly source: Source;
   /**
-   * The cluster that lacks the keys; it may be the source. Without one, all keys count as absent, and the plan must not
-   * be applied.
+   * The live cluster to restore into, which may be the same object as `source`. If undefined, all keys count as absent,
+   * and the plan must not be applied.
    */
   readonly cluster: Source | undefined;
   readonly selection: Selection;
-  /** The API servers' prefixes, each with a final slash. Default: detected. */
+  /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
   readonly roots?: readonly string[] | undefined;
 }
 
@@ -30,22 +33,22 @@ export interface UndeletePlan {
   /** The source's revision that the values are from. */
   readonly revision: number;
   readonly timeMs: number | undefined;
-  /** The selected keys that the cluster lacks, in the order of writing. */
+  /** The selected keys that the cluster lacks, in write order. */
   readonly items: readonly PlanItem[];
-  /** How many selected keys the cluster has. They stay as they are. */
+  /** How many of the selected keys exist in the cluster. They are left unchanged. */
   readonly existing: number;
   readonly warnings: readonly string[];
 }
 
-/** The keys of a selection. */
+/** The keys that a {@link Selection} covers. */
 interface Scope {
   readonly spans: readonly KeySpan[];
   readonly includes: (key: string) => boolean;
-  /** The keys whose deletion decides the revision. */
+  /** The keys whose deletion determines the revision to restore from. */
   readonly anchor: KeySpan;
 }
 
-/** A plan is held in memory. */
+/** Size limits for a plan, which is held in memory. */
 export const PLAN_KEYS_MAX = 500_000;
 export const PLAN_BYTES_MAX: number = 1 << 30;
 
@@ -77,7 +80,8 @@ async function restorePoint(
   if (revision !== undefined) return { revision, warnings: [] };
   const newest = { revision: search.revision, warnings: [] };
   if (source.kind !== "cluster" && (await hasIntactKey(source, anchor, search))) return newest;
-  // A namespace that exists again may still lack its contents: somebody created it, or an undelete was interrupted.
+  // A namespace that exists again may still lack its contents, because a user recreated it or an undelete was
+  // interrupted.
   const point = await beforeLastDeletion(source, anchor, { ...search, includesRecreated: "namespace" in selection });
   if (point === undefined || !("namespace" in selection) || search.isAbsent(rawText(anchor.from)))
     return point ?? newest;
@@ -102,7 +106,7 @@ async function readCandidates(
       existing++;
       continue;
     }
-    // Copies: a view would keep the whole response in memory.
+    // Copy the bytes: a subarray would keep the whole response buffer in memory.
     absent.push(storedObject({ ...entry, key: Buffer.from(entry.key), value: Buffer.from(entry.value) }, search.roots));
     bytes += entry.value.length;
     if (absent.length > PLAN_KEYS_MAX || bytes > PLAN_BYTES_MAX)

@@ -1,6 +1,7 @@
 /**
- * Chooses the one revision to restore from: the last one before the most recent deletion began. Kubernetes begins a
- * deletion by setting `deletionTimestamp`, so an object's last version is often the wrong one.
+ * Chooses the revision to restore from: the last one before the most recent deletion started. Kubernetes starts a
+ * deletion by setting `deletionTimestamp`, so an object's last version is often already terminating and must not be
+ * restored.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
@@ -18,13 +19,16 @@ export interface RestorePoint {
 export interface SearchOptions extends ScanOptions {
   readonly revision: number;
   readonly roots: readonly string[];
-  /** Whether the cluster lacks this key. */
+  /** Returns true if the live cluster lacks this key. */
   readonly isAbsent: (key: string) => boolean;
-  /** Also finds the deletion of a key that exists again. */
+  /** If true, also finds deletions of keys that have since been recreated. */
   readonly includesRecreated?: boolean;
 }
 
-/** Whether an absent key is intact at the revision, as in a snapshot from before the deletion. */
+/**
+ * True if some key that the cluster lacks is restorable and not terminating at the revision, as in a snapshot from
+ * before the deletion.
+ */
 export async function hasIntactKey(source: Source, span: KeySpan, options: SearchOptions): Promise<boolean> {
   for await (const entry of scan(source, [span], options)) {
     if (!options.isAbsent(rawText(entry.key))) continue;
@@ -35,13 +39,16 @@ export async function hasIntactKey(source: Source, span: KeySpan, options: Searc
   return false;
 }
 
-/** Undefined if the source retains no such revision. Throws ToolError if it cannot be told. */
+/**
+ * Finds the last revision before the most recent deletion in the span. Returns undefined if the source no longer has
+ * such a revision. Throws ToolError if encryption hides when the deletion started.
+ */
 export async function beforeLastDeletion(
   source: Source,
   span: KeySpan,
   options: SearchOptions,
 ): Promise<RestorePoint | undefined> {
-  // If nothing can be restored, the plan at least says why.
+  // A revision at which no key is restorable. It is returned as a last resort, so that the plan can explain why.
   let fallback: RestorePoint | undefined;
   for (let end: number | undefined = options.revision; end !== undefined; ) {
     const { deletions, earlierRevision } = await deletionStarts(source, span, { ...options, revision: end });
@@ -59,7 +66,7 @@ export async function beforeLastDeletion(
       fallback ??= { revision, warnings: [] };
     }
     end = earlierRevision;
-    // The deletion itself may lie in a gap, as between two scheduled snapshots.
+    // The deletion may have happened in a gap in the archive, such as between two scheduled snapshots.
     if (end !== undefined && (await hasIntactKey(source, span, { ...options, revision: end })))
       return { revision: end, warnings: [] };
   }
@@ -72,7 +79,10 @@ interface Deletion {
   readonly end: number;
 }
 
-/** Moves back over the deletions that were still under way, such as that of the namespace around a key. */
+/**
+ * Returns the restore point before `lastStart`. It moves back past the start of any deletions that were still in
+ * progress then, such as that of the namespace that contains a key.
+ */
 function pointBefore(lastStart: number, deletions: readonly Deletion[]): RestorePoint {
   let first = lastStart;
   for (const { start, end } of deletions.toSorted((a, b) => b.end - a.end))
@@ -109,7 +119,10 @@ async function deletionStarts(
   return { deletions: [...deletions], earlierRevision };
 }
 
-/** The last version of a namespace is always terminating, and would take its contents with it again. */
+/**
+ * Throws for an encrypted namespace, whose `deletionTimestamp` cannot be read. The last version of a namespace is
+ * always terminating, so restoring it would make Kubernetes delete its contents again.
+ */
 function requireVisibleDeletion({ path, encryption }: StoredObject): void {
   if (path?.resource === "namespaces" && encryption !== undefined)
     throw new ToolError(

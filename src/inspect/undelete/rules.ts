@@ -1,33 +1,39 @@
-/** Decides which deleted keys may be written back, and in which order. No I/O: the cluster's state is an argument. */
+/**
+ * Decides which deleted keys may be restored, and in which order. There is no I/O: the cluster's state is passed in. A
+ * candidate is a key that is being considered for restoring.
+ */
 import { containersOf, encryptionId, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
 
 /** The parts of the live cluster that the decisions depend on. */
 export interface LiveState {
-  /** By key: the candidates' namespaces, definitions and possible owners. */
+  /** The live namespaces, CustomResourceDefinitions and possible owners of the candidates, by key. */
   readonly objects: ReadonlyMap<string, StoredObject>;
   readonly services: readonly StoredObject[];
-  /** The values of `encryptionId()` that are in use. */
+  /** The encryption keys that live values use, as returned by `encryptionId()`. */
   readonly encryptions: ReadonlySet<string>;
-  /** For a revert: the candidates that must not replace their live version, with the reason. */
+  /** For a revert: the candidates that must not overwrite their live version, each with the reason. */
   readonly vetoes?: ReadonlyMap<StoredObject, string>;
-  /** For a revert: the live version that each candidate would replace. */
+  /** For a revert: the live version that each candidate would overwrite. */
   readonly replaced?: ReadonlyMap<StoredObject, StoredObject | undefined>;
 }
 
 export interface Verdict {
-  /** `skip`: there is no need to restore it. `refuse`: restoring it is unsafe. */
+  /** `skip` means that the key does not need restoring. `refuse` means that restoring it is unsafe. */
   readonly action: "restore" | "skip" | "refuse";
-  /** With `restore`: the checks that could not run. */
+  /** Why the key is skipped or refused. For `restore`, lists any checks that could not run. */
   readonly reason?: string;
 }
 
 export interface PlanItem extends Verdict {
   readonly object: StoredObject;
-  /** Another Service holds its cluster IP or node port. */
+  /** True if a live Service holds this Service's cluster IP or one of its node ports. */
   readonly hasTakenAllocation: boolean;
 }
 
-/** Resources in the order of writing, after their owners. All others, such as workloads, come last. */
+/**
+ * The order in which resources are written. An object's owners are always written before it. Unlisted resources, such
+ * as workloads, come last.
+ */
 const WRITE_ORDER: readonly string[] = [
   "customresourcedefinitions.apiextensions.k8s.io",
   "namespaces",
@@ -56,7 +62,9 @@ export const ALLOCATION_WARNING: string =
 
 const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
 
-/** One item for each absent key, in the order of writing. Without `live`, only values are checked. */
+/**
+ * Returns one plan item for each absent key, in write order. Without `live`, only the checks on the value itself run.
+ */
 export function decide(
   absent: readonly StoredObject[],
   live: LiveState | undefined,
@@ -75,14 +83,16 @@ function writeRank({ path }: StoredObject): number {
 }
 
 class Judge {
-  /** An object is decided after everything that it depends on, so this is also the order of writing. */
+  /**
+   * The decided items. An object is decided after all its dependencies, so the insertion order is also the write order.
+   */
   readonly items = new Map<StoredObject, PlanItem>();
   readonly #live: LiveState;
   readonly #byKey: ReadonlyMap<string, StoredObject>;
   readonly #byUid: ReadonlyMap<string, StoredObject>;
   readonly #liveByUid: ReadonlyMap<string, StoredObject>;
   readonly #holders: ReadonlyMap<string, StoredObject>;
-  /** The live and absent objects whose UID cannot be read, by name. */
+  /** The live and absent objects whose UID cannot be read, by object name. */
   readonly #unreadableByName = new Map<string, StoredObject[]>();
   readonly #undecided = new Set<StoredObject>();
 
@@ -129,7 +139,10 @@ class Judge {
     );
   }
 
-  /** No check has refused the object. Those that lacked a readable value are named, so that none passes silently. */
+  /**
+   * Returns the verdict for an object that no check refused. Its reason lists the checks that could not run because a
+   * value is unreadable, so that none passes silently.
+   */
   #restore(object: StoredObject): Verdict {
     const questions: [string, StoredObject | undefined, string][] = [
       ["for owners or a deletionTimestamp", object, "the value"],
@@ -171,7 +184,9 @@ class Judge {
     return undefined;
   }
 
-  /** The garbage collector keeps an object as long as one of its owners exists. */
+  /**
+   * One existing owner is enough: Kubernetes' garbage collector keeps an object as long as any of its owners exists.
+   */
   #checkOwners(object: StoredObject): Verdict | undefined {
     const verdicts = object.owners.map((owner) => {
       const name = `owner ${owner.kind} ${owner.name} (UID ${owner.uid})`;
@@ -183,7 +198,10 @@ class Judge {
     return verdicts.includes(undefined) ? undefined : verdicts[0];
   }
 
-  /** An unreadable object that may be this owner. A resource begins like its kind: NetworkPolicy, networkpolicies. */
+  /**
+   * Finds an unreadable object that may be this owner. Its resource is matched by the start of the kind's name, as in
+   * NetworkPolicy and networkpolicies.
+   */
   #unreadableOwner(object: StoredObject, { kind, name }: Owner): StoredObject | undefined {
     const stem = kind.toLowerCase().slice(0, -1);
     const namespaces = [undefined, object.path?.namespace];
@@ -216,7 +234,7 @@ class Judge {
   }
 }
 
-/** What writing these keys does not bring back, and what could not be checked. */
+/** Returns warnings about what restoring these keys does not bring back, and about checks that could not run. */
 export function warningsFor(items: readonly PlanItem[]): string[] {
   const restored = items.filter(({ action, object }) => action === "restore" && object.path);
   const objects = restored.map(({ object }) => object);

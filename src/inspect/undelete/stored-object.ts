@@ -1,4 +1,4 @@
-/** The facts about one stored key that decide whether it can be written back. */
+/** Extracts the facts about one stored key that determine whether it can be restored. */
 import { rawText } from "../../base/text/raw-text.ts";
 import {
   decodeValue,
@@ -21,21 +21,30 @@ export interface Owner {
 export interface StoredObject {
   readonly entry: Entry;
   readonly key: string;
-  /** Undefined for a key that does not belong to Kubernetes. */
+  /** The parsed Kubernetes key. Undefined if the key does not belong to Kubernetes. */
   readonly path: ObjectKey | undefined;
   readonly encryption: Encryption | undefined;
-  /** The API server wrote the value, whatever its key. A manifest that another program stored has no UID. */
+  /**
+   * True if the Kubernetes API server wrote the value, regardless of its key. A manifest stored by another program does
+   * not count, because it has no UID.
+   */
   readonly isFromApiServer: boolean;
-  /** Why the checks cannot look into what may be a Kubernetes object, to follow "the value is". */
+  /**
+   * Set if the value may be a Kubernetes object but cannot be inspected. The text completes the sentence "the value is
+   * ...".
+   */
   readonly unreadable: string | undefined;
-  /** The value is a Kubernetes object of a known kind. Otherwise the fields below are empty. */
+  /**
+   * True if the value is a Kubernetes object of a known kind. If false, the UID, owners and other object fields are
+   * empty.
+   */
   readonly isReadable: boolean;
-  /** Why decoding failed; undefined if it did not. */
+  /** Why decoding failed, or undefined if it did not fail. */
   readonly damage: string | undefined;
   readonly uid: string;
   readonly isTerminating: boolean;
   readonly owners: readonly Owner[];
-  /** What a Service holds exclusively, such as `cluster IP 10.0.0.7` and `node port 30080`. */
+  /** The addresses and ports that a Service holds exclusively, such as `cluster IP 10.0.0.7` and `node port 30080`. */
   readonly allocations: readonly string[];
   readonly isLoadBalancer: boolean;
 }
@@ -50,8 +59,8 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
   const hasHeader = hasKubernetesHeader(entry.value);
   const keyPath = parseObjectKey(key, roots);
   const unreadable = keyPath !== undefined || hasHeader ? unreadableReason(value) : undefined;
-  // Other programs use /registry too, and their values need no checks. A Service in an unknown format is not one of
-  // them.
+  // Other programs also store keys under /registry, and their values need no checks. But an unreadable value under the
+  // Services prefix is still treated as a Kubernetes Service.
   const isService = unreadable !== undefined && keyPath?.resourcePrefix.endsWith("/services/specs/") === true;
   const path = isReadable || hasHeader || damage !== undefined || isService ? keyPath : undefined;
   const metadata = isReadable ? valueAt(value.object, "metadata") : undefined;
@@ -73,7 +82,7 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
   };
 }
 
-/** Why a key is never restored, whatever the state of the cluster. */
+/** Returns the reason if this key is never restored, regardless of the cluster's state. */
 export function skipReason({ entry, key, path, owners }: StoredObject): string | undefined {
   if (key === "compact_rev_key") return "it belongs to the API server's compactor";
   if (path?.resource === "events") return "Events are not restored";
@@ -84,7 +93,10 @@ export function skipReason({ entry, key, path, owners }: StoredObject): string |
   return undefined;
 }
 
-/** The keys of the Namespace and the CustomResourceDefinition that must exist for an object, by their description. */
+/**
+ * Returns the Namespace and CustomResourceDefinition that must exist for an object, as a map from a description to the
+ * key.
+ */
 export function containersOf({ path }: StoredObject): ReadonlyMap<string, string> {
   const containers = new Map<string, string>();
   if (path === undefined) return containers;
@@ -99,7 +111,10 @@ export function containersOf({ path }: StoredObject): ReadonlyMap<string, string
   return containers;
 }
 
-/** The API server's encryption keys are configured for each resource, so a key in use elsewhere proves nothing. */
+/**
+ * Identifies an encryption key together with a resource. The API server's encryption keys are configured per resource,
+ * so a key that another resource uses proves nothing.
+ */
 export function encryptionId(resourcePrefix: string, { provider, keyName }: Encryption): string {
   return `${resourcePrefix} ${provider}:${keyName}`;
 }

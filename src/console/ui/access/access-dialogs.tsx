@@ -16,12 +16,15 @@ type Closable<Props = unknown> = Props & { onClose: () => void };
 interface ChangeProps {
   title: string;
   verb: string;
-  /** False while the form is incomplete. */
+  /** The change to submit, or false while the form is incomplete. */
   change: ParamsOf<"changeAccess"> | false;
   isDanger?: boolean;
 }
 
-/** The server holds back a change that would lock out the console, until the user has accepted its warning. */
+/**
+ * Confirms and submits an access change. The server rejects a change that would lock out the console until the user has
+ * accepted the warning.
+ */
 export function ChangeDialog({
   title,
   verb,
@@ -61,7 +64,8 @@ export function ChangeDialog({
 }
 
 export function AuthDialog(props: Closable<{ isEnabled: boolean }>): VNode {
-  // A refresh must not turn an open dialog into its opposite.
+  // Freeze the state at opening, so that a refresh cannot turn an "Enable" dialog into a "Disable" dialog or the
+  // reverse.
   const [isEnabled] = useState(props.isEnabled);
   const verb = `${isEnabled ? "Disable" : "Enable"} authentication`;
   const change = { action: isEnabled ? "disable" : "enable" };
@@ -85,7 +89,7 @@ export function AuthDialog(props: Closable<{ isEnabled: boolean }>): VNode {
   );
 }
 
-/** The password is empty until both fields agree. */
+/** Returns a password and its two input fields. The password is empty until both fields match. */
 function usePassword(): [password: string, fields: VNode] {
   const [password, setPassword] = useState("");
   const [repeated, setRepeated] = useState("");

@@ -1,4 +1,4 @@
-/** Access: users and roles, and leases with their keys. */
+/** The Access view: users, roles, and leases with their keys. */
 import { KeyRound, Plus, ShieldCheck, Trash, Users, X } from "lucide-preact";
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -103,7 +103,7 @@ function UserRoles({ name: user, roles }: User): VNode {
 }
 
 function UserActions({ name: user, roles, allRoles }: User & { allRoles: Access["roles"] }): VNode {
-  // The role root can be granted without having been added.
+  // The root role can be granted even if it was never added.
   const others = [...new Set([...allRoles.map(({ name }) => name), "root"])].filter((role) => !roles.includes(role));
   return (
     <div class="row actions">

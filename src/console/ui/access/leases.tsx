@@ -1,4 +1,4 @@
-/** Leases with their keys, and granting, renewing and revoking them. */
+/** Lists leases with their keys, and has the controls to grant, renew and revoke them. */
 import { Plus, Timer, TimerReset, Trash } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

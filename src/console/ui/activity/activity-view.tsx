@@ -1,4 +1,4 @@
-/** Activity: live changes and the hottest keys. It keeps a fixed number of changes, and no values. */
+/** The Activity view: live changes and the most written keys. It keeps a fixed number of changes, and no values. */
 import { Activity, Pause, Play } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

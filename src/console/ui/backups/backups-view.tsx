@@ -1,4 +1,4 @@
-/** Backups: what the archive can restore, and what to do with a chosen moment. */
+/** The Backups view: shows what the archive can restore, and the actions for a selected point in time ("moment"). */
 
 import { Archive, FolderOpen, GitCompare } from "lucide-preact";
 import type { VNode } from "preact";
@@ -17,7 +17,10 @@ import { Store, useStore } from "../state/store.ts";
 import { ComparisonCard } from "./comparison.tsx";
 import { restorableMs, Timeline } from "./timeline.tsx";
 
-/** It outlives the view, so that the user can browse a moment and come back to it. */
+/**
+ * The selected backup history and time. Stored outside the view, so that the selection survives a visit to the Keys
+ * view.
+ */
 const choice = new Store<{ history?: string; timeMs?: number }>({});
 
 export function BackupsView(): VNode {
@@ -38,7 +41,7 @@ function Catalog(backups: Backups): VNode {
   const chosen = useStore(choice);
   const histories = backups.histories
     .filter(({ periods }) => periods.length > 0)
-    // The time between scheduled snapshots is not a fault.
+    // The time between scheduled snapshots is expected, so do not show it as a gap.
     .map((each) => (each.kind === "log" ? each : { ...each, gaps: [] }));
   const heads = histories.filter(({ id }) => backups.heads.includes(id));
   const isForked = backups.heads.length > 1;
@@ -162,7 +165,7 @@ function MomentActions({
 }): VNode {
   const [comparedMs, setComparedMs] = useState<number>();
   const compareTitle = useSession().kind === "cluster" ? "Compare with now" : "Compare with the source";
-  // The default moment is the newest, which moves on with each refresh.
+  // Pins the selected moment. Otherwise it defaults to the newest, which advances with each refresh.
   const pin = (): void => choice.set(moment);
   const compare = (): void => {
     pin();
@@ -200,14 +203,14 @@ function MomentActions({
 }
 
 interface CandidatesProps {
-  /** Each has a restorable period. */
+  /** The backup histories to choose from. Each has at least one restorable period. */
   histories: readonly BackupHistory[];
   shown: string | undefined;
   chooseCommand: readonly string[];
   onShow: (id: string) => void;
 }
 
-/** The histories among which the user has to pick, because none of them continues the others. */
+/** Lists diverged backup histories. None of them continues the others, so the user has to pick one. */
 function Candidates({ histories, shown, chooseCommand, onShow }: CandidatesProps): VNode {
   return (
     <>

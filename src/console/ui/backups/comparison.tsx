@@ -1,4 +1,4 @@
-/** The keys that were removed, changed and added since a moment, with the diff of each. */
+/** Lists the keys that were removed, changed or added since a point in the backup, with the diff of each. */
 
 import { GitCompare } from "lucide-preact";
 import type { VNode } from "preact";

@@ -1,4 +1,4 @@
-/** The restorable periods and gaps of one history, with a slider and a field to pick a moment. */
+/** Shows the restorable periods and gaps of one backup history, with a slider and an input field to pick a time. */
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { BackupHistory, Period } from "../../protocol.ts";
@@ -11,7 +11,7 @@ interface Picker {
   onPick: (timeMs: number) => void;
 }
 
-/** The newest restorable time that is not after this one. */
+/** Returns the newest restorable time at or before `timeMs`. */
 export function restorableMs({ periods }: BackupHistory, timeMs: number): number | undefined {
   const period = periods.findLast(({ from }) => from.timeMs <= timeMs);
   return period && Math.min(timeMs, period.to.timeMs);
@@ -79,7 +79,7 @@ export function Timeline({
 
 function TimeField({ timeMs, onPick }: Picker): VNode {
   const ref = useRef<HTMLInputElement>(null);
-  // Setting the value while the user types would discard half-entered digits.
+  // Do not update the field while it has the focus: that would discard digits that the user is typing.
   useLayoutEffect(() => {
     if (document.activeElement !== ref.current) ref.current!.value = dateTimeText(timeMs);
   }, [timeMs]);

@@ -1,4 +1,4 @@
-/** CodeMirror as a viewer, a diff or an editor. Its colours are in styles/code.css. */
+/** Wraps CodeMirror as a viewer, a diff view or an editor. Its colours are in styles/code.css. */
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import { yaml } from "@codemirror/lang-yaml";
@@ -13,18 +13,21 @@ import type { ShownValue } from "../../protocol.ts";
 
 interface Props extends Pick<ShownValue, "text" | "language"> {
   label: string;
-  /** Shows the changes from this text. */
+  /** If set, shows a diff from this text to `text`. */
   original?: string | undefined;
-  /** Makes it editable. A new `text` is then an edit that the user can undo. */
+  /** If set, the text is editable. A change of the `text` prop is then applied as an edit that the user can undo. */
   onChange?: (text: string) => void;
 }
 
-/** Wrapped YAML would misrepresent its indentation. */
+/**
+ * The editor extensions for each language. YAML is not line-wrapped, because wrapping would misrepresent its
+ * indentation.
+ */
 const LANGUAGES = { yaml: yaml(), json: [json(), EditorView.lineWrapping], text: EditorView.lineWrapping };
 const LANGUAGE = new Compartment();
 const BASICS: Extension = [
   EditorView.cspNonce.of(document.querySelector<HTMLElement>("[nonce]")!.nonce ?? ""),
-  // By default, saving would turn CRLF into LF.
+  // Split lines only at LF. By default, CodeMirror would convert CRLF to LF in the saved value.
   EditorState.lineSeparator.of("\n"),
   lineNumbers(),
   highlightSpecialChars(),

@@ -14,7 +14,7 @@ export const TYPING_PAUSE_MS = 300;
 
 interface ButtonProps {
   icon?: LucideIcon;
-  /** The accessible name, if the text is absent or does not say enough. */
+  /** The accessible name, for a button whose text is missing or not descriptive enough. */
   label?: string;
   kind?: "primary" | "danger";
   disabled?: boolean;
@@ -63,7 +63,7 @@ export function Command({ words }: { words: readonly string[] }): VNode {
   );
 }
 
-/** Lines for a configuration file, whose indentation matters. */
+/** Shows lines for a configuration file with a copy button, preserving their indentation. */
 export function SettingLines({ lines }: { lines: readonly string[] }): VNode {
   const text = lines.map((line) => terminalText(line)).join("\n");
   return (
@@ -76,7 +76,7 @@ export function SettingLines({ lines }: { lines: readonly string[] }): VNode {
 
 interface ChoiceProps<Value extends string> {
   label: string;
-  /** Titles by value. */
+  /** Maps each value to its button title. */
   options: Readonly<Record<Value, string>>;
   value: NoInfer<Value>;
   onChange: (value: NoInfer<Value>) => void;
@@ -94,7 +94,7 @@ export function Choice<Value extends string>({ label, options, value, onChange }
   );
 }
 
-/** Reports its text when the user pauses. */
+/** A search field that calls `onChange` once the user pauses typing. */
 export function SearchBox({
   label,
   value,
@@ -131,10 +131,10 @@ export function SearchBox({
 interface DialogProps {
   title: string;
   isWide?: boolean;
-  /** Escape and Close ask first. */
+  /** True if there are unsaved changes. Escape and the Close button then ask for confirmation. */
   isDirty?: boolean;
   problem?: Problem | undefined;
-  /** The confirming button. */
+  /** The dialog's confirm button. */
   action?: ComponentChildren;
   onClose: () => void;
 }
@@ -144,14 +144,14 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
   useLayoutEffect(() => {
     const dialog = ref.current!;
     dialog.showModal();
-    // Returns the focus to the control that opened it.
+    // Closing the dialog returns the focus to the control that opened it.
     return () => dialog.close();
   }, []);
   const [isAsking, setAsking] = useState(false);
   const dismiss = (): void => (isDirty ? setAsking((was) => !was) : onClose());
   useLayoutEffect(() => {
     if (!isDirty) return undefined;
-    // Browsers let a page prevent only the first `cancel` event, so the key itself is intercepted.
+    // Intercept the Escape key itself, because browsers let a page prevent only the first `cancel` event.
     const onKeyDown = (event: KeyboardEvent): void => {
       if (event.key !== "Escape" || event.defaultPrevented || event.isComposing) return;
       event.preventDefault();
@@ -160,12 +160,12 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
     addEventListener("keydown", onKeyDown);
     return () => removeEventListener("keydown", onKeyDown);
   }, [isDirty]);
-  // Wide dialogs have an editor or a plan to be read first.
+  // Enter does not confirm wide dialogs, because they contain an editor or a plan that the user should read first.
   const confirmOnEnter = (event: KeyboardEvent): void => {
     if (isWide || event.key !== "Enter" || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
     ref.current!.querySelector<HTMLElement>(".end > .primary")?.click();
   };
-  // A dismissed file picker sends `cancel` too.
+  // Check the target, because dismissing a file picker also fires `cancel`.
   const onCancel = ({ target }: Event): unknown => target === ref.current && onClose();
   return (
     <dialog ref={ref} class={isWide ? "large" : ""} aria-label={title} onCancel={onCancel} onKeyDown={confirmOnEnter}>

@@ -1,4 +1,4 @@
-/** The inputs of dialogs. */
+/** Input fields for dialogs. */
 import type { VNode } from "preact";
 import { useId } from "preact/hooks";
 import { parseLongDuration } from "../../../base/text/quantities.ts";
@@ -49,7 +49,10 @@ export function TtlField(props: Omit<FieldProps, "label">): VNode {
   return <Field {...props} label="TTL" problem={isWrong && "Enter seconds, or 15m, 12h or 7d."} />;
 }
 
-/** Undefined unless the text is a positive number of whole seconds, or such a duration. */
+/**
+ * Parses a TTL given as seconds or as a duration such as `15m`. Returns undefined unless it is a positive whole number
+ * of seconds.
+ */
 export function ttlSecondsOf(text: string): number | undefined {
   const parsed = parseLongDuration(text.trim().replace(/^\d+$/, "$&s"));
   const seconds = parsed.ok ? Number(parsed.ns) / 1e9 : 0;

@@ -1,4 +1,4 @@
-/** Cards, badges, tables and other parts without state. */
+/** Cards, badges, tables and other stateless components. */
 import { CircleAlert, Info, TriangleAlert } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -79,7 +79,7 @@ export function CapNote({ of: { items, total } }: { of: Capped<unknown> }): VNod
   ) : null;
 }
 
-/** Stored text on one line, with control characters and invalid bytes escaped. */
+/** Shows a key or other stored text on one line, with control characters and invalid bytes escaped. */
 export function Name({ text }: { text: string }): VNode {
   return (
     <span class="name mono clip grow" title={terminalText(text)}>

@@ -1,4 +1,4 @@
-/** What a view shows instead of data: loading, empty, or a problem. */
+/** Placeholders that a view shows instead of data: loading, empty and error states. */
 import { Archive, CircleAlert, Lock, type LucideIcon, Unplug } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { terminalLines } from "../../../base/text/terminal-text.ts";
@@ -54,7 +54,7 @@ export function Loading({ keysRead }: Load<unknown>): VNode {
   );
 }
 
-/** A load that has no data. */
+/** Shows a spinner or an error for a request that has no data yet. */
 export function Pending({ load }: { load: Load<unknown> }): VNode {
   if (load.problem === undefined)
     return (

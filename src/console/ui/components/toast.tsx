@@ -1,4 +1,4 @@
-/** A short confirmation at the bottom of the page. */
+/** A short confirmation message at the bottom of the page. */
 import type { VNode } from "preact";
 import { Store, useStore } from "../state/store.ts";
 

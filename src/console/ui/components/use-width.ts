@@ -1,4 +1,4 @@
-/** Follows the width of an element, for drawings that need pixels. */
+/** A hook that tracks an element's width, for charts that need a size in pixels. */
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 

@@ -1,5 +1,5 @@
 /**
- * The diff of a key, and the controls for how a value shows. A revealed secret is masked again when its view closes.
+ * The diff view of a key, and the display options for values. A revealed secret is masked again when its view closes.
  */
 
 import { Eye, EyeOff } from "lucide-preact";
@@ -47,7 +47,10 @@ export function DisplayControls({
   );
 }
 
-/** Give it a `key` that changes with the parameters. Its children are further buttons. */
+/**
+ * Loads and shows the diff of a key. Give this component a `key` prop that changes with `params`, so that its display
+ * options reset. `children` are extra toolbar buttons.
+ */
 export function Diff<Name extends "change" | "compareKey" | "planDiff">({
   call,
   params,

@@ -1,4 +1,4 @@
-/** A list or tree that renders only its visible rows. It is one tab stop; arrow keys move within it. */
+/** A list or tree that renders only its visible rows. It is a single tab stop, and the arrow keys move within it. */
 import {
   defaultRangeExtractor,
   elementScroll,
@@ -23,9 +23,11 @@ const STEPS: Readonly<Record<string, number>> = {
 interface Props<Item> {
   label: string;
   items: readonly Item[];
-  /** Scrolled into view when it changes. */
+  /** The index of the selected item, which is scrolled into view when it changes. */
   selected?: number;
-  /** Makes the list a tree. `isOpen` is undefined for a leaf. */
+  /**
+   * If set, the list is a tree. Returns an item's level and whether it is expanded; `isOpen` is undefined for a leaf.
+   */
   nodeOf?: (item: Item) => { level: number; isOpen: boolean | undefined };
   onOpen: (item: Item) => void;
   children: (item: Item) => ComponentChildren;
@@ -100,7 +102,7 @@ export function VirtualList<Item>({ label, items, selected = -1, nodeOf, onOpen,
   );
 }
 
-/** TanStack Virtual's adapter for Preact. The active row is always rendered, because screen readers follow it. */
+/** Adapts TanStack Virtual to Preact. The active row is always rendered, because screen readers refer to it. */
 function useVirtualizer(
   ref: RefObject<HTMLDivElement | null>,
   { count, active }: Record<"count" | "active", number>,

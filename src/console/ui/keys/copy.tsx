@@ -1,4 +1,4 @@
-/** Copying and renaming a key or a prefix. */
+/** The dialog that copies or renames a key or a prefix. */
 import { CopyPlus } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

@@ -1,4 +1,4 @@
-/** Deleting a key or a prefix. */
+/** The dialog that deletes a key or a prefix. */
 import { Trash } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

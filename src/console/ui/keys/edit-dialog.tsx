@@ -15,7 +15,10 @@ import { navigate } from "../state/route.ts";
 const LANGUAGES = { text: "Text", json: "JSON", yaml: "YAML" };
 type Language = keyof typeof LANGUAGES;
 
-/** Without `current`, it creates a key, and `name` is a suggestion. A refused edit stays in the editor. */
+/**
+ * Edits a key. Without `current`, it creates a key, and `name` is the suggested name. If saving fails, the text stays
+ * in the editor.
+ */
 export function EditDialog({
   name,
   current,

@@ -1,4 +1,6 @@
-/** Export: the output of `etcdctl export` as a download. Only a complete export becomes a file. */
+/**
+ * The export dialog, which downloads the same output as `etcdctl export`. A file is saved only if the export completes.
+ */
 import { Download } from "lucide-preact";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -18,7 +20,7 @@ interface Props {
 
 const FORMATS = { json: "JSON Lines", yaml: "YAML" };
 const EXTENSIONS = { json: "jsonl", yaml: "yaml" };
-/** Browsers do not tell when they have opened a download's URL. */
+/** How long to keep a download's object URL. Browsers do not signal when they have opened it. */
 const URL_KEPT_MS = 60_000;
 
 export function ExportButton(props: Props): VNode {

@@ -1,4 +1,4 @@
-/** Import: a file is uploaded and checked, and then planned as by `etcdctl import`. */
+/** The import dialog. It uploads and validates a file, and then shows the same plan as `etcdctl import`. */
 import { Upload } from "lucide-preact";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -36,7 +36,8 @@ function ImportDialog({ onClose }: { onClose: () => void }): VNode {
     detachesLeases,
     ...((to !== from || from !== (upload.prefix ?? "")) && { from, to }),
   };
-  // Otherwise a corrected file of the same name would not be read again.
+  // Clear the file input on each click. Otherwise, choosing a corrected file with the same name would not read it
+  // again.
   const forget = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
     currentTarget.value = "";
     setFile(undefined);

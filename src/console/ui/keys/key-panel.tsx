@@ -1,4 +1,4 @@
-/** One key: its metadata, its decoded value, and its history as diffs. */
+/** The panel for one key: its metadata, its decoded value, and its history as diffs. */
 
 import { Clock, FileX, Link, Pencil } from "lucide-preact";
 import type { VNode } from "preact";

@@ -1,4 +1,7 @@
-/** The lazy tree, or the results of a search. Each unread page is a row that loads when it scrolls into view. */
+/**
+ * The lazily loaded key tree, or the results of a search. Each page that is not loaded yet is a placeholder row, which
+ * loads the page when it scrolls into view.
+ */
 
 import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen, Inbox, SearchX } from "lucide-preact";
 import type { VNode } from "preact";
@@ -21,7 +24,7 @@ interface Props {
   selection: Selection;
 }
 
-/** Without a child, it stands for the next page of its parent. */
+/** A row of the tree. A row without `child` is the placeholder for the next page of its parent folder. */
 interface Row {
   parent: string;
   level: number;
@@ -29,12 +32,12 @@ interface Row {
   isOpen: boolean | undefined;
 }
 
-/** By prefix. Search results are the root's children. */
+/** The loaded listings, by folder prefix. Search results are stored as the children of the root. */
 type Listings = ReadonlyMap<string, Listing>;
-/** Whether a folder is open, if the user or a link said so. */
+/** Whether each folder is expanded, for the folders that the user toggled or a link opened. */
 type Toggles = ReadonlyMap<string, boolean>;
 
-/** Folders stay open across refreshes and revisions, but their contents are read again. */
+/** The key tree. Folders stay expanded across refreshes and revision changes, but their contents are reloaded. */
 export function KeyTree(props: Props): VNode {
   const { key, prefix = "" } = props.selection;
   const [toggles, setToggles] = useState<Toggles>(new Map());
@@ -112,7 +115,10 @@ function* rowsOf(listings: Listings, toggles: Toggles, parent: string, level: nu
   if (!isComplete) yield { parent, level, isOpen: undefined };
 }
 
-/** The selected row, or else the unread page or the nearest folder that holds it: scrolling there loads more. */
+/**
+ * Returns the index of the selected row. If that row is not loaded yet, returns the placeholder row or nearest folder
+ * that contains it, so that scrolling there loads more.
+ */
 function selectedIndex(rows: readonly Row[], { key, prefix = "" }: Selection, folders: Listings | undefined): number {
   const target = key ?? prefix;
   return rows.findLastIndex(({ parent, child, isOpen }) => {

@@ -1,4 +1,4 @@
-/** Keys: the tree or the deleted keys on the left, and the selection on the right. */
+/** The Keys view: the key tree or the deleted keys on the left, and the selected key or folder on the right. */
 
 import { Folder, KeyRound, Plus, Trash } from "lucide-preact";
 import type { VNode } from "preact";

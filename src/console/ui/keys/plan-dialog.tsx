@@ -29,7 +29,7 @@ type PlanCall = "revertPlan" | "importPlan" | "copyPlan";
 interface Props<Name extends PlanCall> {
   verb: keyof typeof DONE;
   call: Name;
-  /** Undefined while the options are incomplete. */
+  /** The parameters of the planning call. Undefined while the user's options are incomplete. */
   params: ParamsOf<Name> | undefined;
   onDone?: () => void;
   onClose: () => void;

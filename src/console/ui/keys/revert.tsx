@@ -1,4 +1,4 @@
-/** Revert: the plan of `etcdctl revert` for a key or a prefix. */
+/** The revert dialog, which shows the same plan as `etcdctl revert` for a key or a prefix. */
 import { RotateCcw } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -25,7 +25,7 @@ export function RevertButton({ children = "Revert", ...props }: Parent<Props>): 
 }
 
 function RevertDialog({ onClose, ...props }: Props & { onClose: () => void }): VNode {
-  // A refresh may move the selection behind the dialog.
+  // Freeze the props at opening, because a refresh may change the selection while the dialog is open.
   const [{ moment, selection }] = useState(props);
   const { key } = selection;
   const [prefix, setPrefix] = useState(selection.prefix ?? "");

@@ -1,4 +1,4 @@
-/** Undelete: the plan of `etcdctl undelete`, and a button that writes it. */
+/** The undelete dialog: shows the same plan as `etcdctl undelete`, with a button that applies it. */
 import { Undo2 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -47,7 +47,8 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
   });
   const paramsOf = (name: keyof Selection) => ({ ...moment, [name]: texts[name] });
   const narrow = useRead("undeletePlan", texts[chosen ?? given] ? paramsOf(chosen ?? given) : undefined);
-  // An object cannot come back without its namespace. If that is deleted too, the dialog opens on the namespace.
+  // A Kubernetes object cannot be restored without its namespace. If the namespace was deleted too, the dialog selects
+  // the whole namespace instead.
   const mayWiden = chosen === undefined && (narrow.data?.refused ?? 0) > 0 && Boolean(texts.namespace);
   const wide = useRead("undeletePlan", mayWiden ? paramsOf("namespace") : undefined);
   const isWidened = mayWiden && wide.data !== undefined && restoresNamespace(wide.data, texts.namespace!);

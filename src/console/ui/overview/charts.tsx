@@ -19,7 +19,10 @@ interface ChartProps {
   note: string;
   reading: keyof Readings;
   format: (value: number) => string;
-  /** Drawn as a dashed line once the values reach a tenth of it. Before that, it would flatten them. */
+  /**
+   * A limit to draw as a dashed line. It is hidden until the values reach a tenth of it, because it would flatten the
+   * curves.
+   */
   limit?: number | undefined;
 }
 
@@ -33,7 +36,7 @@ export function Charts(overview: Overview): VNode {
   const quota = quotaOf(overview.health.members);
   const has = (reading: keyof Readings): boolean =>
     overview.samples.some(({ members }) => Object.values(members).some((each) => each[reading] !== null));
-  // Older versions of etcd do not measure whole requests.
+  // Older versions of etcd have no request latency metric, so show the apply latency instead.
   const onlyApply = has("applyMs") && !has("latencyMs");
   const time = { overview, note: "99th percentile", format: (ms: number) => `${Number(ms.toPrecision(3))} ms` };
   return (
@@ -110,7 +113,7 @@ function plotOptions(lineCount: number, format: ChartProps["format"]): Omit<uPlo
   const color = (name: string): string =>
     getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
   const axis = { stroke: color("muted"), font: "11px Inter, sans-serif", ticks: { show: false } };
-  // A measurement between two gaps has no line, so it needs a point.
+  // A measurement with a gap on both sides has no line segment, so draw it as a point.
   const isolated = ({ data }: uPlot, series: number): number[] =>
     Array.from(data[series]!).flatMap((value, i, all) =>
       value !== null && all[i - 1] === null && (all[i + 1] ?? null) === null ? i : [],

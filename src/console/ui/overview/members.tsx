@@ -1,4 +1,4 @@
-/** The member table, and under `etcd dev` the controls of each process. */
+/** The member table. Under `etcd dev`, it also has controls for each member's process. */
 import { Eraser, Play, Power, Unplug } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -33,7 +33,10 @@ const TONES: Readonly<Record<string, Tone>> = {
   "catching up": "warn",
 };
 
-/** In the order of their colours. A process keeps its row while it is no member, so that it can be started again. */
+/**
+ * Returns the member table's rows, whose order determines their chart colours. An `etcd dev` process keeps its row
+ * while it is not a member, so that the user can start it again.
+ */
 export function memberRows({ health, processes = [] }: Overview): Row[] {
   const own = processes.map((process) => ({
     name: process.name,
@@ -139,7 +142,10 @@ export function Members(overview: Overview): VNode {
   );
 }
 
-/** etcd-ts has a release of its own, beside the version of etcd that it reports. */
+/**
+ * Shows the product and its version. For etcd-ts this is its own release, and the tooltip has the etcd version that it
+ * reports.
+ */
 function Version({ member, unlisted }: Row): VNode {
   const version = member?.state?.version;
   const product = unlisted === undefined ? member?.product : "etcd-ts";

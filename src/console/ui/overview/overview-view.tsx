@@ -1,4 +1,4 @@
-/** Overview: the cluster's health at a glance, or the facts of an offline source. */
+/** The Overview view: a summary of the cluster's health, or basic facts about an offline source. */
 
 import { HardDrive } from "lucide-preact";
 import type { VNode } from "preact";
@@ -167,7 +167,7 @@ const STATES = {
   stopped: { tone: "bad", text: "Stopped" },
 } as const;
 
-/** The copy of a member with --follow. Doctor's findings say why it has stopped or lags. */
+/** Shows the replication status of a standby (--follow). Doctor's findings explain why it has stopped or lags. */
 function Following(follow: Follow): VNode {
   const { lagSeconds, lastEqual: equal, snapshot } = follow;
   const { tone, text } = STATES[follow.state];

@@ -1,4 +1,7 @@
-/** The database file of a live member: its parts, and with etcd-ts the history and growth of each resource. */
+/**
+ * Shows what a live member's database file consists of. For etcd-ts, also shows the history size and growth of each
+ * resource.
+ */
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { DatabaseFile } from "../../protocol.ts";

@@ -1,4 +1,4 @@
-/** Space: what fills the database, as a treemap and as tables. */
+/** The Space view: shows what fills the database, as a treemap and as tables. */
 import { ChevronRight, Inbox } from "lucide-preact";
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";

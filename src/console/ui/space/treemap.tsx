@@ -1,4 +1,4 @@
-/** A treemap of groups. Keyboards and screen readers use the table below it, which has the same links. */
+/** A treemap of key groups. Keyboard and screen reader users use the table below it, which has the same links. */
 
 import { hierarchy, treemap } from "d3-hierarchy";
 import type { VNode } from "preact";
@@ -10,7 +10,10 @@ import { bytesText, counted } from "../format.ts";
 
 export interface Group extends Usage {
   label: string;
-  /** The groups of a family are adjacent and share a colour. */
+  /**
+   * Groups with the same family, such as one resource in several namespaces, are drawn next to each other in one
+   * colour.
+   */
   family: string;
   link?: string;
 }

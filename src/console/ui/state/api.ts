@@ -5,12 +5,12 @@ export type Outcome<T> = { readonly result: T } | { readonly problem: Problem };
 
 interface CallOptions<Name extends CallName> {
   readonly signal?: AbortSignal;
-  /** Sent instead of the parameters. */
+  /** A file to send as the request body instead of the parameters. */
   readonly file?: Blob;
   readonly onEvent?: (event: EventOf<Name>) => void;
 }
 
-/** Never rejects. */
+/** Makes one API call. Never rejects: a failure is returned as a problem. */
 export async function call<Name extends CallName>(
   name: Name,
   params: ParamsOf<Name>,
@@ -29,7 +29,7 @@ export async function call<Name extends CallName>(
       onEvent?.(line.event);
     }
   } catch {
-    // A failed request and a truncated response mean the same to the user.
+    // A failed request and a truncated response are both reported as "disconnected" below.
   }
   return { problem: { kind: "disconnected", message: "The console process does not respond." } };
 }
@@ -44,7 +44,7 @@ async function* lines(response: Response): AsyncIterable<string> {
   }
 }
 
-/** Such a problem may end by itself, so reads are retried. */
+/** True for a problem that may resolve by itself, so that reads should be retried. */
 export function isTransient({ kind }: Problem): boolean {
   return kind === "disconnected" || kind === "unreachable" || kind === "no-quorum";
 }

@@ -1,4 +1,6 @@
-/** Hooks for calls: reads that follow their parameters and reconnect, and writes that run once. */
+/**
+ * Hooks for API calls. Reads rerun when their parameters change, and retry after connection problems. Writes run once.
+ */
 
 import { type Context, createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
@@ -8,7 +10,7 @@ import { call, isTransient } from "./api.ts";
 import { Store, useStore } from "./store.ts";
 
 export interface Load<T> {
-  /** The last result stays during a refresh and during a transient problem. */
+  /** The last result. It is kept during a refresh and during a transient problem. */
   readonly data?: T | undefined;
   readonly problem?: Problem | undefined;
   readonly keysRead?: number;
@@ -16,7 +18,7 @@ export interface Load<T> {
 
 interface ReadOptions<Name extends CallName> {
   readonly pollMs?: number;
-  /** For parameters that change with each keystroke. */
+  /** Debounces the read, for parameters that change with each keystroke. */
   readonly delayMs?: number;
   readonly onEvent?: (event: EventOf<Name>) => void;
 }
@@ -30,12 +32,12 @@ export function useSession(): Session {
   return useContext(SessionContext)!;
 }
 
-/** Repeats all reads on the page. */
+/** Reruns all reads on the page. */
 export function refresh(): void {
   refreshes.set(refreshes.value + 1);
 }
 
-/** Without parameters, nothing is read. */
+/** Runs a read call and returns its state. Does nothing while `params` is undefined. */
 export function useRead<Name extends CallName>(
   name: Name,
   params: ParamsOf<Name> | undefined,
@@ -79,7 +81,10 @@ export interface Write<Name extends CallName> {
   readonly run: (params: ParamsOf<Name>) => void;
 }
 
-/** A write is never retried. The page refreshes after it, so that a conflict shows the new state too. */
+/**
+ * Returns a function that runs a write call, and its state. A write is never retried. The page refreshes afterwards
+ * even on failure, so that the user sees the new state after a conflict.
+ */
 export function useWrite<Name extends CallName>(name: Name, onDone?: (result: ResultOf<Name>) => void): Write<Name> {
   const [state, setState] = useState<Omit<Write<Name>, "run">>({ isBusy: false });
   const [closed] = useState(() => new AbortController());
@@ -89,7 +94,7 @@ export function useWrite<Name extends CallName>(name: Name, onDone?: (result: Re
     const outcome = await call(name, params);
     setState({ isBusy: false, problem: "problem" in outcome ? outcome.problem : undefined });
     if ("result" in outcome) onDone?.(outcome.result);
-    // The refresh may remove the dialog along with its key or lease.
+    // Report a conflict in a toast too, because the refresh may remove the dialog along with its key or lease.
     else if (outcome.problem.kind === "conflict") toast(`Failed: ${outcome.problem.message}`);
     else if (closed.signal.aborted) toast(`Not confirmed: ${outcome.problem.message}`);
     refresh();

@@ -1,4 +1,7 @@
-/** The page's location, such as `#/keys?key=/a/b`. Keys are percent-encoded by byte, so any key has a link. */
+/**
+ * Parses and builds the page's location, such as `#/keys?key=/a/b`. Keys are percent-encoded byte by byte, so binary
+ * keys can be linked too.
+ */
 import { latin1, latin1Bytes } from "../../../base/bytes.ts";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 import type { Moment } from "../../protocol.ts";
@@ -15,7 +18,10 @@ takeToken();
 export const route: Store<Route> = new Store(currentRoute());
 addEventListener("hashchange", () => (takeToken() ? location.reload() : route.set(currentRoute())));
 
-/** Moves the token out of the address, so that copied links lack it. A cookie would go to every port of this host. */
+/**
+ * Moves the access token from the URL to localStorage, so that copied links do not contain it. A cookie would be sent
+ * to every port of this host.
+ */
 function takeToken(): boolean {
   const token = /^#token=(\w+)/.exec(location.hash)?.[1];
   if (token === undefined) return false;
@@ -37,7 +43,7 @@ export function href(view: string, query: Query = {}): string {
   return `#/${view}${pairs.length === 0 ? "" : "?"}${pairs.join("&")}`;
 }
 
-/** Changes some parameters of the current view. */
+/** Changes some query parameters of the current view. */
 export function navigate(changes: Query): void {
   history.pushState(null, "", href(route.value.view, { ...route.value.query, ...changes }));
   route.set(currentRoute());

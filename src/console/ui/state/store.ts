@@ -1,4 +1,4 @@
-/** A value outside the component tree that components can follow. */
+/** An observable value outside the component tree. Components subscribe to it with `useStore()`. */
 import { useLayoutEffect, useState } from "preact/hooks";
 
 export class Store<T> {

@@ -1,4 +1,4 @@
-/** Light or dark: the system's setting, until the user chooses. */
+/** The light or dark theme. It follows the system setting until the user chooses one. */
 import { Store } from "./store.ts";
 
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
