@@ -21,7 +21,7 @@ test("formatting YAML keeps scalars, quotes, comments, anchors, tags and documen
   assert.deepEqual(formatted("# only\n", "yaml"), { text: "# only\n" });
 });
 
-test("formatting returns the same data for arbitrary documents", () => {
+test("formatting preserves the data of arbitrary documents", () => {
   const property = fc.property(fc.jsonValue(), (value) => {
     assert.deepEqual(formatted(JSON.stringify(value), "json"), { text: JSON.stringify(value, undefined, 2) });
     const yaml = stringify(value, { indent: 5 });
@@ -31,7 +31,7 @@ test("formatting returns the same data for arbitrary documents", () => {
   fc.assert(property, { seed: 85, numRuns: 200 });
 });
 
-test("invalid text is named and not formatted", () => {
+test("invalid text is reported and not formatted", () => {
   assert.match(syntaxProblem('{"a":1,}', "json")!, /^Not valid JSON/);
   assert.match(syntaxProblem("a: 1\na: 2\n", "yaml")!, /unique at line 2/);
   assert.deepEqual(formatted("a: *b", "yaml"), { problem: "Not valid YAML: the alias *b has no anchor before it" });

@@ -11,7 +11,10 @@ import { failure, type MemberSurvey } from "./survey.ts";
 const TIMEOUT = failure("timeout", "timed out");
 const CONNECTED = ["1", "2", "3"].map((id) => `etcd_network_active_peers{Remote="${id}"} 1`).join("\n");
 
-/** Member 1 leads. Without a metrics page, a member accepts connections and does not respond. */
+/**
+ * Builds a surveyed member; member 1 is the leader. Without `page` (its metrics), the member accepts connections but
+ * does not respond.
+ */
 function memberOf(id: string, page?: string): MemberSurvey {
   const url = `http://m${id}:2379`;
   const status = StatusResponse.create({ leader: 1n });
@@ -29,7 +32,10 @@ function laggingMember(page = ""): MemberSurvey {
   return { ...member, lagEntries: 9000, endpoint: { ...member.endpoint!, readFailure: TIMEOUT } };
 }
 
-/** Each sample has the commit index, the third member's index, and the leader's state for it. */
+/**
+ * A fake prober. Each sample has the commit index, the third member's index, and the leader's progress state for that
+ * member.
+ */
 function proberOf(...samples: (readonly [commit: number, index: number, state?: string])[]): PositionProber {
   let sample = samples[0]!;
   return {
@@ -58,7 +64,7 @@ etcd_ts_catch_up_database_bytes{member="3"} 8e+08
 etcd_ts_catch_up_bytes_per_second{member="3"} 2e+07
 etcd_ts_catch_up_remaining_seconds{member="3"} 30`;
 
-test("a member that its leader reports is catching up, whether it is silent, has never started or fails reads", async () => {
+test("a member is catching up if its leader reports so, even if it is unresponsive, has never started or fails reads", async () => {
   const unstarted = { ...memberOf("3"), clientUrls: [], endpoint: undefined };
   for (const third of [memberOf("3"), unstarted, laggingMember()]) {
     const report = await reportOf(RECEIVING, third);
@@ -72,11 +78,11 @@ test("a member that its leader reports is catching up, whether it is silent, has
   }
 });
 
-test("a follower of a stock leader reports on itself", async () => {
+test("under a stock etcd leader, catch-up progress comes from the follower's own metrics", async () => {
   assert.ok(codesOf(await reportOf("go_info 1", laggingMember(RECEIVING))).includes("member-catching-up"));
 });
 
-test("a member that does not gain is lagging, with the remedy for its cause", async () => {
+test("a member whose lag does not shrink is reported as lagging, with the remedy for the cause", async () => {
   const report = await reportOf(
     `${RECEIVING}\netcd_ts_catch_up_not_gaining{cause="snapshots",member="3"} 1`,
     memberOf("3"),
@@ -85,7 +91,7 @@ test("a member that does not gain is lagging, with the remedy for its cause", as
   assert.match(report.findings[1]!.remedy[0]!.text, /one snapshot after another/);
 });
 
-test("a member that is behind and takes nothing adds no fault tolerance, although its peers are connected", async () => {
+test("a lagging member that makes no progress adds no fault tolerance, although it is connected to its peers", async () => {
   const silent = memberOf("3");
   const third = { ...silent, endpoint: { ...silent.endpoint!, statusFailure: failure("refused", "closed") } };
   const still =
@@ -96,13 +102,13 @@ test("a member that is behind and takes nothing adds no fault tolerance, althoug
   assert.match(reportText(stalled), /2 of 3 voters available.*m3 +3 +behind/s);
 });
 
-test("nobody is told to add a member while a learner is catching up", async () => {
+test("doctor does not advise adding a member while a learner is catching up", async () => {
   const text = reportText(await reportOf(RECEIVING, { ...memberOf("3"), isLearner: true }));
   assert.match(text, /Let m3 catch up/);
   assert.doesNotMatch(text, /Add a third/);
 });
 
-test("among stock members, two samples tell one that gains from one that does not, or stands still", async () => {
+test("with stock etcd, two samples show whether a member is catching up, too slow or stalled", async () => {
   const found = async (third: MemberSurvey, ...samples: Parameters<typeof proberOf>): Promise<string> =>
     (await reportOf("go_info 1", third, proberOf(...samples))).findings
       .flatMap(({ memberId, summary }) => (memberId === "3" ? summary.replace("member m3 ", "") : []))

@@ -10,7 +10,7 @@ import { diagnose } from "./report.ts";
 import type { Page } from "./socket-probes.ts";
 import { failure, type MemberSurvey, type PortSurvey, type Probe, type Survey } from "./survey.ts";
 
-/** A member, as its responses show it. The first one leads. */
+/** Describes a fake member and its responses. The first member of a cluster is the leader. */
 interface Staged {
   readonly version: string;
   readonly isOurs?: boolean;
@@ -22,7 +22,7 @@ interface Staged {
   readonly status?: Partial<StatusResponse>;
   readonly revision?: number;
   readonly args?: readonly string[];
-  /** Replace the usual pages. An object is sent as JSON, a number as a status. */
+  /** Overrides for the default HTTP pages. An object is sent as JSON, and a number as a status code. */
   readonly pages?: Readonly<Record<string, object | string | number>>;
   readonly rsaBits?: number;
   readonly hash?: MemberSurvey["hash"];
@@ -129,7 +129,7 @@ async function assess(cluster: readonly Staged[], changes: Partial<Survey> = {})
   };
 }
 
-test("a healthy cluster gets the steps for a follower, and the way back for its release", async () => {
+test("a healthy cluster gets the steps to migrate a follower, and the rollback advice for its release", async () => {
   for (const [version, wayBack] of [
     ["3.5.26", /no direct way back to etcd 3\.5/],
     ["3.6.17", /can go back to etcd 3\.6 until the last one/],
@@ -147,7 +147,7 @@ test("a healthy cluster gets the steps for a follower, and the way back for its 
   }
 });
 
-test("each obstacle blocks the migration, and no step follows", async () => {
+test("each obstacle blocks the migration, and no steps are printed", async () => {
   const keys = { node: { dir: true, nodes: [{ dir: true, nodes: [{ key: "/a/b" }] }] } };
   const cases: [string, Staged[]][] = [
     ["version-too-old", three("3.4.37")],
@@ -170,7 +170,7 @@ test("each obstacle blocks the migration, and no step follows", async () => {
   }
 });
 
-test("what only resembles an obstacle is none", async () => {
+test("setups that only resemble an obstacle do not block the migration", async () => {
   const downgraded = { storageVersion: "3.7.0", downgradeInfo: { enabled: true, targetVersion: "3.7.0" } };
   for (const cluster of [
     three("3.6.17", { rsaBits: 2048, revision: 2 ** 53 - 1 }),
@@ -184,14 +184,14 @@ test("what only resembles an obstacle is none", async () => {
   }
 });
 
-test("refused flags are a warning, since they are changed when the member is replaced", async () => {
+test("unsupported flags are only a warning, because they are changed when the member is replaced", async () => {
   const { status, exit, codes, text } = await assess(three("3.6.17", { args: ["--old", "--password=secret"] }));
   assert.deepEqual([status, exit, codes], ["possible", "warning", ["flags-refused"]]);
   assert.match(text, /m1: --old .* Next steps:/);
   assert.doesNotMatch(text, /secret/);
 });
 
-test("a check whose evidence is missing does not pass, and the exit code shows it", async () => {
+test("a check that lacks its data does not pass, and the exit code shows that", async () => {
   const variables = (cmdline: string[], id: string) => ({ "/debug/vars": { cmdline, "raft.status": { id } } });
   const cases: [string, Partial<Staged>][] = [
     ["command-lines", { pages: { "/debug/vars": 404 } }],
@@ -215,12 +215,12 @@ test("a check whose evidence is missing does not pass, and the exit code shows i
   assert.equal((await assess(three("3.5.37", { pages: { [V2]: 401 } }))).status, "incomplete");
 });
 
-test("what no client can see is never passed", async () => {
+test("a check of something that no client can see is never reported as passed", async () => {
   const { status, passed } = await assess(three("3.5.37", { args: ["--config-file", "etcd.yaml"], rsaBits: 2048 }));
   assert.deepEqual([status, passed], ["possible", ["health", "revision"]]);
 });
 
-test("while a member is not seen, nothing passes, no step is given, and the migration is not done", async () => {
+test("while a member cannot be surveyed, no check passes, no step is printed, and the migration is not done", async () => {
   for (const { status, passed, steps } of [
     await assess(three("3.6.17"), { hasMemberList: false }),
     await assess([OURS, OURS, OURS], { hasMemberList: false }),
@@ -234,7 +234,7 @@ test("while a member is not seen, nothing passes, no step is given, and the migr
   }
 });
 
-test("the leader is replaced last, after it has handed over to a migrated voter", async () => {
+test("the leader is replaced last, after it has transferred leadership to a migrated voter", async () => {
   const { migrated, commands, text } = await assess([{ version: "3.6.17" }, { ...OURS, isLearner: true }, OURS, OURS]);
   assert.deepEqual(migrated, ["2", "3", "4"]);
   assert.equal(commands[0], "--endpoints=http://m1:2379 move-leader 3");
@@ -242,7 +242,7 @@ test("the leader is replaced last, after it has handed over to a migrated voter"
   assert.equal((await assess([OURS, OURS, OURS])).status, "done");
 });
 
-test("the steps announce an outage, send kubeadm's members to its guide, and guess no member's program", async () => {
+test("the steps announce an outage, point kubeadm users to their guide, and do not guess which server a member runs", async () => {
   for (const count of [1, 2])
     assert.match((await assess(three("3.7.1").slice(0, count))).text, /The cluster is unavailable meanwhile/);
   const kubeadm = await assess([{ version: "3.6.17", args: ["--cert-file=/etc/kubernetes/pki/etcd/server.crt"] }]);
@@ -253,7 +253,7 @@ test("the steps announce an outage, send kubeadm's members to its guide, and gue
   for (const { text } of [kubeadm, unknown]) assert.doesNotMatch(text, /Stop etcd/);
 });
 
-test("a follower does not pass for a migrated cluster", async () => {
+test("a standby is not mistaken for a migrated cluster", async () => {
   const { status, exit, text, steps } = await assess([{ ...OURS, follows: true }]);
   assert.deepEqual([status, exit, steps], ["incomplete", "warning", []]);
   assert.match(text, /m1 is a standby; run this check at its source/);

@@ -70,7 +70,7 @@ test("parseMetrics() reads escapes, exponents and infinity, and ignores other li
   });
 });
 
-test("a slow disk is a finding, and a few stalls are not", () => {
+test("doctor reports a slow disk, but not a few stalls", () => {
   const syncs = (fast: number, medium: number, all: number): MemberSurvey =>
     member("1", buckets("etcd_disk_wal_fsync_duration_seconds", { 0.032: fast, 0.512: medium, "+Inf": all }));
   assert.deepEqual(codes(syncs(5, 30, 40)), []);
@@ -81,7 +81,7 @@ test("a slow disk is a finding, and a few stalls are not", () => {
   assert.deepEqual(finding!.remedy[1]!.command, ["etcdctl", "--endpoints=http://m1:2379", "move-leader", "2"]);
 });
 
-test("a member that waits for a core is short of CPU, and its disk and round trips are not blamed", () => {
+test("a member that waits for a CPU core is reported as short of CPU, not for a slow disk or slow round trips", () => {
   const slow =
     buckets("etcd_disk_wal_fsync_duration_seconds", { 0.032: 100, 0.512: 1000, "+Inf": 1000 }) +
     buckets("etcd_network_peer_round_trip_time_seconds", { 0.2048: 2, "+Inf": 10 }, 'To="2",');
@@ -97,7 +97,7 @@ test("a member that waits for a core is short of CPU, and its disk and round tri
   assert.match(report(waiting(0.4, 80)).findings[0]!.remedy[0]!.text, /its CPU limit/);
 });
 
-test("slow round trips name the peer", () => {
+test("the finding for slow round trips names the slow peer", () => {
   const trips = (fast: number): MemberSurvey =>
     member("1", buckets("etcd_network_peer_round_trip_time_seconds", { 0.2048: fast, "+Inf": 10 }, 'To="2",'));
   assert.deepEqual(codes(trips(8)), []);
@@ -105,7 +105,7 @@ test("slow round trips name the peer", () => {
   assert.deepEqual([finding!.code, finding!.remedy[0]!.command!.at(-1)], ["slow-peer", "m2"]);
 });
 
-test("the age of the backup is that of the member that shipped last", () => {
+test("the backup's age is taken from the member that uploaded last", () => {
   const shipped = (id: string, ms: number): MemberSurvey =>
     member(id, `etcd_ts_backup_restorable_timestamp_seconds ${ms / 1000}\n`);
   assert.deepEqual(codes(shipped("1", 0), shipped("2", NOW_MS - 70_000)), []);
@@ -126,7 +126,7 @@ function backingUp(
   );
 }
 
-test("a member whose own archive is stale or failing is named, although another has a recent one", () => {
+test("doctor reports a member whose own archive is stale or failing, even if another member has a recent one", () => {
   const found = (state: Parameters<typeof backingUp>[1]): string[] =>
     report(backingUp("1", {}), backingUp("2", state)).findings.map(
       (each) => `${each.code} ${each.memberId}: ${each.summary}`,
@@ -140,7 +140,7 @@ test("a member whose own archive is stale or failing is named, although another 
   );
 });
 
-test("a member that stands by, has recovered, has just started or lacks a leader has no stale backup", () => {
+test("no stale backup is reported for a member that is idle, has recovered, has just started or has no leader", () => {
   const status = (state: Parameters<typeof backingUp>[1]) =>
     report(backingUp("1", {}), backingUp("2", state), backingUp("3", { ships: 0 })).checks.at(-1)!.status;
   const passed = status({});
@@ -152,7 +152,7 @@ test("a member that stands by, has recovered, has just started or lacks a leader
   assert.equal(status({ failures: 9, failingSeconds: 90, more: "etcd_server_has_leader 0\n" }), "incomplete");
 });
 
-test("a first backup that has failed is a finding at once, also after a restart", () => {
+test("a failed first backup is reported immediately, even after a restart", () => {
   const started = (failures: number): MemberSurvey =>
     member(
       "1",
@@ -163,14 +163,14 @@ test("a first backup that has failed is a finding at once, also after a restart"
   assert.deepEqual(codes(started(1)), ["backup-stale"]);
 });
 
-test("a mostly empty file is defragmented without discarding history", () => {
+test("for a mostly empty database file, doctor advises defragmentation without compaction", () => {
   assert.deepEqual(codes(member("1", "", { sizeBytes: 5e7, sizeInUseBytes: 1e6 })), []);
   assert.deepEqual(codes(member("1", "", { sizeBytes: 5e8, sizeInUseBytes: 1e6 })), ["fragmented"]);
   const [finding] = report(member("1", "", { sizeBytes: 1.9e9, sizeInUseBytes: 1e6 })).findings;
   assert.deepEqual([finding!.code, ...finding!.remedy.map(({ command }) => command![2])], ["quota-near", "defrag"]);
 });
 
-test("a short-lived peer certificate is reported only near its end", () => {
+test("a short-lived peer certificate is reported only shortly before it expires", () => {
   const withLeft = (hours: number): MemberSurvey => {
     const notAfterMs = NOW_MS + hours * HOUR_MS;
     const times = { notBeforeMs: notAfterMs - 24 * HOUR_MS, notAfterMs };
@@ -184,7 +184,7 @@ test("a short-lived peer certificate is reported only near its end", () => {
   assert.deepEqual(codes(withLeft(25)), ["certificate-invalid"]);
 });
 
-test("a firewall in front of the client is no failure of the cluster", () => {
+test("a firewall between doctor and a member is not reported as a cluster failure", () => {
   const shielded = (id: string): MemberSurvey => ({ ...member(id), peerPorts: [closed(`http://m${id}:2380`)] });
   assert.deepEqual(codes(shielded("1"), shielded("2")), []);
   const endpoint = { ...member("1").endpoint!, state: undefined, port: closed("http://m1:2379") };
@@ -192,7 +192,7 @@ test("a firewall in front of the client is no failure of the cluster", () => {
   assert.deepEqual([findings.map(({ code }) => code), quorum!.tolerance], [["client-url-unreachable"], 1]);
 });
 
-test("hashes are compared only from the same compaction, and only a majority names the odd member", () => {
+test("hashes are compared only at the same compaction revision, and a member is blamed only if a majority agrees", () => {
   const hashed = (id: string, hash: number, compactRevision = 1): MemberSurvey => ({
     ...member(id),
     hash: { ok: true, value: { hash, compactRevision, revision: 9 } },
@@ -201,8 +201,8 @@ test("hashes are compared only from the same compaction, and only a majority nam
   assert.equal(report(hashed("1", 7), hashed("2", 8)).findings[0]!.summary, "the members' data differs");
 });
 
-test("under CORRUPT, only a majority's hash has a member replaced, and only equal hashes clear the alarm", () => {
-  /** One hash for each voter; 0 for one that is down. */
+test("with a CORRUPT alarm, doctor advises a replacement only if a majority agrees, and disarming only if all hashes match", () => {
+  /** Takes one hash for each voter, or 0 for a voter that is down. */
   const advice = (memberId: string, ...hashes: number[]): string[] => {
     const members = hashes.map((hash, at): MemberSurvey => {
       const up = member(String(at + 1), "", { alarms: [{ memberId, type: "CORRUPT" }] });
@@ -227,12 +227,12 @@ test("under CORRUPT, only a majority's hash has a member replaced, and only equa
   assert.deepEqual(advice("replaced", 7, 7, 7), ["alarm"]);
 });
 
-test("a difference that the members found is reported without hashing", () => {
+test("a hash mismatch that the members detected is reported even if doctor requests no hashes", () => {
   assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 0")), []);
   assert.deepEqual(codes(member("1", "etcd_ts_maintenance_hash_mismatch 1")), ["compaction-hash-mismatch"]);
 });
 
-test("a member that could not come back after losing its data is named", () => {
+test("doctor reports a member that could not rejoin after losing its data", () => {
   const risky = (reason: string, value = 1): MemberSurvey =>
     member("1", `etcd_ts_maintenance_rejoin_risk{reason="${reason}"} ${value}`);
   assert.deepEqual(codes(risky("initial-cluster", 0)), []);
@@ -246,7 +246,7 @@ test("a member that could not come back after losing its data is named", () => {
   ]);
 });
 
-test("a replacement gets a login if there are users, unless the members' usual flags have one", () => {
+test("the replacement command includes a login if the cluster has users, unless the members' flags already have one", () => {
   const lastFlag = (metrics: string): string | undefined => {
     const errors = ["etcdserver: this member's disk is damaged: db: page 4"];
     const { findings } = report(member("1", metrics, { errors }), member("2", metrics), member("3", metrics));
@@ -260,7 +260,7 @@ test("a replacement gets a login if there are users, unless the members' usual f
   assert.equal(lastFlag(`${checked}etcd_ts_maintenance_join_needs_root 1`), "--join-replace");
 });
 
-test("a damaged disk is one finding, from the status or from the metric, and its remedy uses another member", () => {
+test("a damaged disk produces one finding, from the status or the metric, and its remedy uses another member's endpoint", () => {
   const errors = ["etcdserver: this member's disk is damaged: db: page 4"];
   const [finding, ...others] = report(member("1", "", { errors })).findings;
   assert.deepEqual([finding!.code, finding!.evidence, others], ["disk-damaged", ["db: page 4"], []]);
@@ -269,7 +269,7 @@ test("a damaged disk is one finding, from the status or from the metric, and its
   assert.deepEqual(codes(member("1", 'etcd_ts_disk_damaged{part="wal"} 0')), []);
 });
 
-test("the text fits 100 columns and has no control characters, whatever the names are", () => {
+test("the text report fits in 100 columns and has no control characters, whatever the names are", () => {
   const name = `it's $(x) \x1b[2J\n${"n".repeat(200)}`;
   const state = { alarms: [{ memberId: "1", type: "CORRUPT" }], errors: [name], version: name };
   const diagnosed = report({ ...member("1", "", state), name });
@@ -280,13 +280,15 @@ test("the text fits 100 columns and has no control characters, whatever the name
   for (const line of reportText(diagnosed).split("\n")) assert.match(line, /^\P{Cc}{0,100}$/u);
 });
 
-test("a shell reads a wrapped command as the original words", { skip: process.platform === "win32" && "no sh" }, () => {
+test("a shell parses a line-wrapped command into the original words", {
+  skip: process.platform === "win32" && "no sh",
+}, () => {
   const words = ["", "a b", `--name=${"it's $HOME; ".repeat(30)}`, "x".repeat(300), "last"];
   const printed = execFileSync("sh", ["-c", wrappedCommand(["printf", "%s|", ...words], "    ")], { encoding: "utf8" });
   assert.equal(printed, `${words.join("|")}|`);
 });
 
-test("a peer that stock etcd reports as active is confirmed only by its traffic to the leader", async () => {
+test("a peer that stock etcd reports as active counts as up only if the leader receives traffic from it", async () => {
   const stock = (bytes: number, isLeader = 1): string =>
     `go_info 1\netcd_server_is_leader ${isLeader}\netcd_network_peer_received_bytes_total{From="3"} ${bytes}`;
   const hidden = (id: string): MemberSurvey => {
@@ -308,7 +310,7 @@ test("a peer that stock etcd reports as active is confirmed only by its traffic 
   assert.deepEqual(await outcome(hidden("1"), ""), [3, "incomplete"]);
 });
 
-test("remedies take the form of their member's configuration, and a note says once where that is unknown", () => {
+test("remedies name options the way the member is configured, and a single note says if that is unknown", () => {
   const risk = 'etcd_ts_maintenance_rejoin_risk{reason="credentials"} 1\n';
   const configured = (labels: string): string => `${risk}etcd_ts_maintenance_configured_by{${labels}} 1\n`;
   const reportOf = (...metrics: string[]): Report => {
@@ -326,7 +328,7 @@ test("remedies take the form of their member's configuration, and a note says on
   assert.equal(reportText(reportOf(risk, risk, risk)).match(/Note: Options are shown as flags/g)?.length, 1);
 });
 
-test("cannot-rejoin asks for credentials that exist", () => {
+test("the remedy for cannot-rejoin asks only for credentials that exist", () => {
   const commands = (method: string, user = ""): string[] => {
     const metrics = `etcd_ts_maintenance_rejoin_risk{reason="credentials"} 1
 etcd_ts_maintenance_root_login{method="${method}",new_user="${user}"} 1`;
@@ -343,7 +345,7 @@ etcd_ts_maintenance_root_login{method="${method}",new_user="${user}"} 1`;
   ]);
 });
 
-test("a join needs no help until it is held up for 30 s, and a member that serves may be firewalled", () => {
+test("a join counts as stuck only after being blocked for 30 s, and an unreachable member that serves may be firewalled", () => {
   const silent = (changes: Partial<MemberSurvey>): MemberSurvey => {
     const own = member("1");
     const refusal = failure("refused", "connection refused");
@@ -360,14 +362,14 @@ test("a join needs no help until it is held up for 30 s, and a member that serve
   assert.match(reportText(report(silent({}))), /client-url-unreachable.*firewall/s);
 });
 
-test("a damaged member that is repairing itself is left alone", () => {
+test("doctor advises waiting for a damaged member that is repairing itself", () => {
   const damaged = member("1", 'etcd_ts_disk_damaged{part="database"} 1\n');
   const activity = { kind: "repairing", step: "it is replacing its damaged database", stepSeconds: 1 } as const;
   assert.match(reportText(report(damaged)), /--join-replace/);
   assert.doesNotMatch(reportText(report({ ...damaged, activity })), /--join-replace|Stop it/);
 });
 
-test("the report says which members are etcd, and which are which release of etcd-ts", () => {
+test("the report shows which members run etcd and which run etcd-ts, with the release", () => {
   const members = [member("1", "go_info 1\n"), member("2", 'etcd_ts_build_info{version="1.2.3"} 1\n')] as const;
   const text = reportText(report(...members, member("3", "etcd_ts_disk_damaged 0\n")));
   assert.match(text, /\nRunning etcd: m1\nRunning etcd-ts 1\.2\.3: m2\nRunning etcd-ts: m3\n/);

@@ -1,4 +1,4 @@
-/** Which values count as secrets. */
+/** Tests which values count as secrets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../base/bytes.ts";
@@ -7,7 +7,7 @@ import { isSecret, masked } from "./masking.ts";
 
 const decoded = (object: object) => decodeValue(utf8(JSON.stringify(object)));
 
-test("a kubeconfig is judged by its key, and an API object by its kind", () => {
+test("isSecret() classifies a kubeconfig by its key, and an API object by its kind", () => {
   const kubeconfig = decoded({ apiVersion: "v1", kind: "Config", users: [{ user: { token: "hunter2" } }] });
   assert.equal(isSecret("/ci/token", kubeconfig), true);
   assert.doesNotMatch(JSON.stringify(masked(kubeconfig)), /hunter2/);

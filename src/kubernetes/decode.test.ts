@@ -21,7 +21,7 @@ const DEPLOYMENT = protobufValue(
     2: message({ 1: 0, 5: 0 }),
   }),
 );
-/** {"a": "b", "c": the bytes 01 02, "d": [1.5, null]} */
+/** The CBOR encoding of {"a": "b", "c": the bytes 01 02, "d": [1.5, null]}. */
 const CBOR = Buffer.from("d9d9f7a3416141624163d6420102416482f93e00f6", "hex");
 
 test("omitempty drops zero scalars, keeps pointers to zero and structs, and int64 stays exact", () => {
@@ -40,7 +40,7 @@ test("omitempty drops zero scalars, keeps pointers to zero and structs, and int6
   });
 });
 
-test("unknown kinds and fields show by number, also in an inlined message", () => {
+test("unknown kinds and fields are shown by field number, also in an inlined message", () => {
   const cake = decodeValue(
     protobufValue(UNKNOWN, message({ 1: message({ 1: "x" }), 2: [1, -2], 3: Uint8Array.of(255) })),
   );
@@ -52,7 +52,7 @@ test("unknown kinds and fields show by number, also in an inlined message", () =
   assert.deepEqual(pod.notes, ["unknown fields are shown by number"]);
 });
 
-test("CBOR, JSON, encrypted values, text and binary are told apart", () => {
+test("decodeValue() distinguishes CBOR, JSON, encrypted, text and binary values", () => {
   assert.deepEqual(decodeValue(CBOR), { format: "cbor", object: { a: "b", c: "AQI=", d: [1.5, null] }, notes: [] });
   assert.equal(valueAt(decodeValue(Buffer.from('{"n":9007199254740993}')).object, "n"), 9007199254740993n);
   assert.deepEqual(decodeValue(Buffer.from("k8s:enc:kms:v2:vault:\0:")), {
@@ -65,7 +65,7 @@ test("CBOR, JSON, encrypted values, text and binary are told apart", () => {
   assert.deepEqual(decodeValue(Uint8Array.of(255, 0)), { format: "binary", hex: "ff00", notes: [] });
 });
 
-test("a value that is damaged or beyond a limit gets a note", () => {
+test("a value that is damaged or exceeds a limit is returned with a note", () => {
   const nested = Array.from({ length: 200 }).reduce<Buffer>((inner) => message({ 2: inner }), message({ 1: 1 }));
   const cases: [Uint8Array, RegExp][] = [
     [DEPLOYMENT.subarray(0, 40), /invalid protobuf/],
@@ -79,7 +79,7 @@ test("a value that is damaged or beyond a limit gets a note", () => {
   for (const [bytes, note] of cases) assert.match(decodeValue(bytes).notes.join(), note);
 });
 
-test("JSON and YAML are sorted, exact and free of control characters", () => {
+test("JSON and YAML output has sorted fields, exact integers and no control characters", () => {
   const document = { z: ["on", "<\u009b"], 9: 2n ** 60n, 10: {} };
   assert.equal(toYaml(document), '"10": {}\n"9": 1152921504606846976\nz:\n- "on"\n- "<\\u009b"\n');
   assert.equal(
@@ -88,7 +88,7 @@ test("JSON and YAML are sorted, exact and free of control characters", () => {
   );
 });
 
-test("keys name their resource, namespace and object", () => {
+test("parseObjectKey() extracts the resource, namespace and name", () => {
   const parts = (key: string): unknown => {
     const path = parseObjectKey(key);
     return path && [path.resource, path.namespace, path.name];
@@ -104,7 +104,7 @@ test(`mutated values decode or get a note (SEED=${seed})`, () => {
   checkMutations(new Prng(seed), [DEPLOYMENT, CBOR, Buffer.from(jsonValue("Cake/a", {}, { n: [1, 2.5] }))], 2000);
 });
 
-test("a removed field is left out if it is empty, and a newer one never is", () => {
+test("an empty field that Kubernetes has removed is omitted, but an empty newer field is kept", () => {
   const metadata = (fields: Record<number, string | number>): unknown => {
     const value = protobufValue(
       { apiVersion: "v1", kind: "ConfigMap" },

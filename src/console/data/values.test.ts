@@ -9,7 +9,7 @@ function shown(key: string, value: Uint8Array, display: { raw?: boolean; reveal?
   return valueDiff({ before: undefined, after }, display).after!.text;
 }
 
-test("a compressed Secret is decoded and masked, also as raw bytes, and cannot be edited", () => {
+test("a compressed Secret is decoded and masked, also in raw mode, and cannot be edited", () => {
   const secret = compressed(jsonValue("Secret/a", {}, { data: { key: "hidden" } }));
   assert.match(shown("/a", secret), /key: •+\n/);
   assert.match(shown("/a", secret, { raw: true }), /^•+$/);
@@ -17,6 +17,6 @@ test("a compressed Secret is decoded and masked, also as raw bytes, and cannot b
   assert.equal(editableText(secret), undefined);
 });
 
-test("a frame that cannot be read is shown with the cause", () => {
+test("a compressed value that cannot be read is shown with the cause", () => {
   assert.match(shown("/a", frame(7)), /^# not decoded: compressed with the unknown algorithm 7\n# binary/);
 });

@@ -6,7 +6,7 @@ import type { MemberSurvey } from "../../doctor/survey.ts";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
 import { EventLog } from "./event-log.ts";
 
-test("each election, alarm and repair is listed once, and silence is no event", () => {
+test("each election, alarm and repair is listed once, and an unresponsive member produces no event", () => {
   const log = new EventLog();
   let atMs = 0;
   const see = ({ leader = 1n, errors = [] as string[], metrics = "", responds = true }): string[] => {

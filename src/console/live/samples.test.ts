@@ -12,6 +12,6 @@ test("percentileMs() interpolates among the new observations only", () => {
   assert.equal(percentileMs({ before, after: buckets(1000, 1000, 1001) }, 0.99), 20);
 });
 
-test("percentileMs() has no value for an idle, restarted or silent member", () => {
+test("percentileMs() returns null for an idle, restarted or unresponsive member", () => {
   for (const after of [before, buckets(5, 5, 5), buckets()]) assert.equal(percentileMs({ before, after }, 0.99), null);
 });

@@ -57,7 +57,7 @@ function listed(...members: MemberSurvey[]): Report {
   return diagnose({ atMs: 0, clusterId: "1", hasMemberList: true, members, endpoints }, undefined, SERVER_OPTIONS);
 }
 
-/** No member serves, so there is no member list. */
+/** Builds a report for a cluster in which no member is serving, so there is no member list. */
 function unlisted(...activities: Partial<Activity>[]): Report {
   const all = activities.map((each, at) => {
     const name = "abc"[at]!;
@@ -71,7 +71,7 @@ function unlisted(...activities: Partial<Activity>[]): Report {
 const textOf = (report: Report): string => reportText(report).replace(/\s+/g, " ");
 const firstCode = ({ findings }: Report): string => findings[0]!.code;
 
-test("a member needs no help only beside a quorum, and while nothing holds it up", () => {
+test("doctor says that a member needs no help only if the cluster has a quorum and nothing blocks the member", () => {
   assert.match(textOf(listed(up("a"), up("b"), down("c", {}))), /needs no help/);
   const held = listed(up("a"), up("b"), down("c", BLOCKED));
   assert.match(textOf(held), /held up for 1s: no way/);
@@ -86,7 +86,7 @@ test("a member needs no help only beside a quorum, and while nothing holds it up
     assert.doesNotMatch(textOf(report), /needs no help/);
 });
 
-test("members without usable data that leave no quorum are sent to a recovery, with the backup", () => {
+test("doctor advises a recovery that uses the backup if too few members have usable data for a quorum", () => {
   const survivor = up("a", { hasLeader: false });
   const wiped = listed(survivor, down("b", { data: "none" }), down("c", { data: "unusable" }));
   assert.match(textOf(wiped), /b has no data - c cannot use its data.*recover .*--member=a .*--backup-url=BACKUP_URL/);
@@ -103,11 +103,11 @@ test("members without usable data that leave no quorum are sent to a recovery, w
   for (const report of curable) assert.doesNotMatch(textOf(report), /majority-lost/);
 });
 
-test("where all that respond are empty, doctor names the restore, and the log of one that does not listen", () => {
+test("if all responding members are empty, doctor suggests a restore, and reading the log of a member that is not listening", () => {
   assert.match(textOf(unlisted(EMPTY, EMPTY)), /Unless this is a new cluster.*Restoring a backup.*read its log first/);
 });
 
-test("a member that a restore has left out is told to run its line", () => {
+test("doctor advises running the restore command on a member that a restore left out", () => {
   const restored = { kind: "waiting", data: "restored", ...BLOCKED, nextStep: "run the lines" } as const;
   assert.match(textOf(unlisted(restored, EMPTY, EMPTY)), /advice: run the lines.*restored on a.*run the line that/);
   assert.match(textOf(listed(up("a"), up("b"), down("c", restored))), /advice: run the lines/);
@@ -117,14 +117,14 @@ test("a member that a restore has left out is told to run its line", () => {
   assert.doesNotMatch(textOf(old("1")), /foreign-member/);
 });
 
-test("without a quorum, the data of damaged members is saved before any is stopped", () => {
+test("without a quorum, doctor advises saving the data of damaged members before stopping any member", () => {
   const damaged = (name: string) => up(name, { hasLeader: false, metrics: 'etcd_ts_disk_damaged{part="wal"} 1\n' });
   const report = listed(down("a"), damaged("b"), damaged("c"));
   assert.equal(firstCode(report), "disk-damaged");
   assert.match(textOf(report), /Stop no member before you have saved the data of b, c.*stop all members/);
 });
 
-test("a member that is down needs no join flags where its peers have auto", () => {
+test("a member that is down needs no join flags if its peers use --initial-cluster-state=auto", () => {
   const metrics = 'etcd_ts_maintenance_configured_by{form="file",path="/e.yaml"} 1\n';
   const text = (isAuto: boolean): string =>
     textOf(listed(up("a", { isAuto, metrics }), up("b", { isAuto, metrics }), down("c")));
@@ -133,7 +133,7 @@ test("a member that is down needs no join flags where its peers have auto", () =
   assert.doesNotMatch(text(true), /join-replace|In \/e.yaml: It/);
 });
 
-test("a join certificate that no port presents is checked too", () => {
+test("doctor checks the join certificate for expiry, although no port presents it", () => {
   const text = (notAfterMs: number): string => {
     const member = up("a");
     const own = {
@@ -147,7 +147,7 @@ test("a join certificate that no port presents is checked too", () => {
   assert.doesNotMatch(text(1e10), /join certificate/);
 });
 
-test("a member that refuses the survey's last call is a finding", () => {
+test("doctor reports a member that becomes unreachable before the survey's last request", () => {
   assert.match(
     textOf(listed(up("a"), up("b"), { ...up("c"), hash: REFUSED })),
     /c became unreachable while doctor ran/,

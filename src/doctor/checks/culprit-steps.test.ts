@@ -28,7 +28,7 @@ function advice(name: string, stored: readonly Stored[]): Record<"evidence" | "c
   return { evidence: groupEvidence(culprit), commands: commands.slice(1) };
 }
 
-test("Helm's history is told from the other Secrets of its namespace, and only listed", () => {
+test("Helm release Secrets are grouped apart from other Secrets in their namespace, and the remedy only lists them", () => {
   const history = many(20, (i) => secret(`sh.helm.release.v1.app.v${i}`, "helm.sh/release.v1"));
   assert.deepEqual(advice("/registry/secrets/", [secret("db-password", "Opaque"), ...history]), {
     evidence: [
@@ -39,7 +39,7 @@ test("Helm's history is told from the other Secrets of its namespace, and only l
   });
 });
 
-test("a resource has the name and the scope that its objects show, under any prefix", () => {
+test("a resource's name and namespace come from its stored objects, under any key prefix", () => {
   for (const [prefix, apiVersion, kind, namespace, listed] of [
     ["/registry/persistentvolumes/", "v1", "PersistentVolume", undefined, "persistentvolumes"],
     ["/registry/prod/minions/", "v1", "Node", undefined, "nodes"],
@@ -59,7 +59,7 @@ test("a resource has the name and the scope that its objects show, under any pre
   }
 });
 
-test("values that are text, encrypted, another key's object or hostile name no Kubernetes resource", () => {
+test("text, encrypted, misplaced or malicious values are not attributed to a Kubernetes resource", () => {
   for (const value of [
     () => utf8("text"),
     () => utf8("k8s:enc:aescbc:v1:key:..."),
@@ -74,7 +74,7 @@ test("values that are text, encrypted, another key's object or hostile name no K
   }
 });
 
-test("a name prefix ends where the generated part begins", () => {
+test("namePrefix() strips the generated suffix of a name", () => {
   for (const marked of [
     "web-|5d4f8c7b9-xwkzp",
     "pvc-|0b1c2d3e-aaaa-4bcd-8123-0123456789ab",
@@ -85,14 +85,14 @@ test("a name prefix ends where the generated part begins", () => {
     assert.equal(namePrefix(marked.replace("|", "")), marked.split("|")[0]);
 });
 
-test("a sample stands for the keys of its group", () => {
+test("a key group's size is extrapolated from its sampled values", () => {
   const keys = Array.from({ length: 100 }, (_, i) => `/a/b/log-${i}`);
   assert.deepEqual(keyGroups("/a/b/", keys, [{ key: keys[7]!, bytes: 10, object: undefined }]), [
     { prefix: "/a/b/log-", keys: 100, bytes: 1000, object: undefined },
   ]);
 });
 
-test("values that could not be read are counted, with the cause", () => {
+test("the evidence counts the values that could not be decoded, and gives the cause", () => {
   const value = {
     groups: [],
     listedKeys: 9,

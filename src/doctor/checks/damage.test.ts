@@ -20,7 +20,7 @@ function findingsOf(...members: MemberSurvey[]) {
   return [...checkDamage({ atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members }, () => ["etcdctl"])];
 }
 
-test("a damaged member is to be replaced only while an intact voter responds", () => {
+test("doctor advises replacing a damaged member only if an intact voter responds", () => {
   const textWith = (third: Parameters<typeof surveyed>[1]): string =>
     JSON.stringify(findingsOf(surveyed("a", "damaged"), surveyed("b", "damaged"), surveyed("c", third))[0]);
   assert.match(textWith("intact"), /--join-replace/);
@@ -30,7 +30,7 @@ test("a damaged member is to be replaced only while an intact voter responds", (
   for (const third of ["damaged", "down"] as const) assert.doesNotMatch(textWith(third), /--join/);
 });
 
-test("a damaged member is not to be replaced while the quorum needs it", () => {
+test("doctor advises against replacing a damaged member that the quorum needs", () => {
   for (const more of [[], [surveyed("c", "down")]]) {
     const text = JSON.stringify(findingsOf(surveyed("a", "damaged"), surveyed("b", "intact"), ...more));
     assert.match(text, /Do not stop or empty a/);
@@ -38,7 +38,7 @@ test("a damaged member is not to be replaced while the quorum needs it", () => {
   }
 });
 
-test("the last step for a damaged only member needs neither a snapshot nor a backup", () => {
+test("the last remedy step for a damaged single member needs neither a snapshot nor a backup", () => {
   const [finding] = findingsOf(surveyed("m", "damaged"));
   assert.ok(finding !== undefined && "remedy" in finding, "there is a finding");
   const { text, command } = finding.remedy.at(-1)!;

@@ -51,13 +51,13 @@ const codes = (each: EndpointSurvey): string[] => report(each).findings.map(({ c
 const advice = ({ findings }: Report): string =>
   findings.flatMap(({ remedy }) => remedy.map(({ text }) => text)).join();
 
-test("only a follower has the follow check", () => {
+test("the follow check runs only for a standby", () => {
   assert.doesNotMatch(JSON.stringify(report(endpoint(undefined))), /follow/);
   const { status, checks } = report(endpoint({}));
   assert.deepEqual([status, checks[0]!.name, checks[0]!.status], ["healthy", "follow", "passed"]);
 });
 
-test("a follower that lags or is cut off is a warning, with the reason", () => {
+test("a standby that lags or is disconnected gets a warning with the reason", () => {
   assert.deepEqual(codes(endpoint({ lagSeconds: 30 })), []);
   assert.deepEqual(codes(endpoint({ lagSeconds: 31 })), ["follower-lagging"]);
   const { status, findings } = report(endpoint({ state: "connecting", problem: "connection refused", lagSeconds: 99 }));
@@ -67,7 +67,7 @@ test("a follower that lags or is cut off is a warning, with the reason", () => {
   );
 });
 
-test("without a login, the metrics tell the state of a follower", () => {
+test("without a login, a standby's state comes from its metrics", () => {
   const denied = failure("denied", "user name is empty");
   const metrics = (state: string): string =>
     `etcd_ts_follow_state{state="${state}"} 1\netcd_ts_follow_lag_seconds 60\n`;
@@ -80,7 +80,7 @@ test("without a login, the metrics tell the state of a follower", () => {
   );
 });
 
-test("a backup is stale only if the follower's lag does not explain its age", () => {
+test("a standby's backup is stale only if replication lag does not explain its age", () => {
   const backup = (ageSeconds: number, lagSeconds: number): EndpointSurvey =>
     endpoint({ lagSeconds }, `etcd_ts_backup_restorable_timestamp_seconds ${NOW_MS / 1000 - ageSeconds}\n`);
   assert.deepEqual(codes(backup(3650, 3600)), ["follower-lagging"]);
@@ -89,7 +89,7 @@ test("a backup is stale only if the follower's lag does not explain its age", ()
   assert.deepEqual(codes(backup(301, 2)), ["backup-stale"]);
 });
 
-test("nobody is told to delete keys for a follower's sake", () => {
+test("doctor does not advise deleting keys to free space or memory on a standby", () => {
   const memory = "etcd_ts_memory_limit_bytes 100\netcd_ts_memory_needed_bytes 95\n";
   const full = { sizeBytes: 1.9e9, sizeInUseBytes: 1.9e9 };
   assert.deepEqual(codes(endpoint({}, memory, full)), ["quota-near", "memory-low"]);
@@ -97,19 +97,19 @@ test("nobody is told to delete keys for a follower's sake", () => {
   assert.doesNotMatch(advice(report(endpoint({}, memory, full))), /delete keys/);
 });
 
-test("a damaged follower takes a new copy before anybody restores it", () => {
+test("for a damaged standby, doctor advises a new copy before a restore", () => {
   const [finding] = report(endpoint({}, 'etcd_ts_disk_damaged{part="database"} 1\n')).findings;
   assert.match(finding!.remedy[0]!.text, /takes a new copy/);
 });
 
-test("among the endpoints, neither a follower nor its source is to be stopped", () => {
+test("if the endpoints include a standby and its source, doctor advises stopping neither", () => {
   const foreign = { id: "2", clusterId: "5" };
   assert.match(advice(report(endpoint(undefined), endpoint(undefined, "", foreign))), /Stop it/);
   assert.match(advice(report(endpoint({}), endpoint(undefined, "", foreign))), /^A standby is a cluster of its own/);
   assert.match(advice(report(endpoint(undefined), endpoint({}, "", foreign))), /^A standby is a cluster of its own/);
 });
 
-test("during a first copy doctor shows the progress, and advises no recovery", () => {
+test("during a standby's first copy, doctor shows the progress and advises no recovery", () => {
   const snapshot = { receivedBytes: 3e6, totalBytes: 1e7 };
   const copying = report(endpoint({ state: "copying", snapshot }, "", { hasLeader: false, errors: [NO_COPY] }));
   assert.deepEqual(

@@ -24,13 +24,13 @@ function resultsOf(page: string | undefined): string[] {
 const needing = (mebibytes: number): string[] =>
   resultsOf(`etcd_ts_memory_limit_bytes ${1000 * 2 ** 20}\netcd_ts_memory_needed_bytes ${mebibytes * 2 ** 20}`);
 
-test("a member that needs more than 90% of its memory is a warning, and more than all of it critical", () => {
+test("a member gets a warning above 90% of its memory limit, and a critical finding above 100%", () => {
   assert.deepEqual(needing(900), []);
   assert.match(needing(930).join(), /^warning: member m.* needs 93% of its memory limit. Raise .* to 1550 MiB/);
   assert.match(needing(1200).join(), /^critical: .* 120% .* to 2000 MiB/);
 });
 
-test("a member whose watches and connections near their bound is a warning, also below its memory limit", () => {
+test("a member gets a warning when watches and connections approach their limit, even below its memory limit", () => {
   const crowded = (mebibytes: number): string[] =>
     resultsOf(
       Object.entries({ limit: 600, needed: 400, clients: mebibytes, clients_limit: 200 })
@@ -41,7 +41,7 @@ test("a member whose watches and connections near their bound is a warning, also
   assert.match(crowded(185).join(), /^warning: .* little memory left for new watches .* to 1000 MiB/);
 });
 
-test("a member without these metrics passes, and one without any is skipped", () => {
+test("the memory check passes a member without memory metrics, and skips one without any metrics", () => {
   assert.deepEqual(resultsOf("go_info 1"), []);
   assert.match(resultsOf(undefined).join(), /skipped.*no metrics from m/);
 });

@@ -25,7 +25,7 @@ function member(id: string, page: string): MemberSurvey {
   };
 }
 
-test("a member that large packets do not reach is one finding, with every member that has seen it", () => {
+test("a member that large packets do not reach gets one finding, which names every peer that noticed", () => {
   const lost = 'etcd_ts_network_peer_large_packets_lost{To="3"} 1';
   const members = [member("1", lost), member("2", lost), member("3", "go_info 1")];
   const results = checkPeers({ atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members }, () => []);

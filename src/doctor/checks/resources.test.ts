@@ -29,7 +29,7 @@ function resource(name: string, liveBytes: number, historyBytes: number, isRefus
 const commands = ({ remedy }: Finding): string[] =>
   remedy.flatMap(({ command }) => command?.slice(0, 3).join(" ") ?? []);
 
-test("a restriction names no Kubernetes resource from its key alone, and asks for no compaction", () => {
+test("a quota restriction does not infer a Kubernetes resource from the key alone, and advises no compaction", () => {
   const restricted = (...args: Parameters<typeof resource>): Finding[] =>
     findings(1e8, "etcd_ts_quota_restricted 1", resource(...args), resource("/registry/pods/", 1e7, 0));
   const [live, ...others] = restricted("/registry/minions/", 9e7, 0, true);
@@ -40,7 +40,7 @@ test("a restriction names no Kubernetes resource from its key alone, and asks fo
   assert.deepEqual(commands(restricted("/registry/--all/", 9e7, 0, true)[0]!), ["etcdctl du /registry/--all/"]);
 });
 
-test("a resource that is blamed for its size alone is not called the cause", () => {
+test("doctor does not present a resource as the cause if it is blamed for its size alone", () => {
   const [finding] = findings(
     1e8,
     "etcd_ts_quota_restricted 1",
@@ -52,7 +52,7 @@ test("a resource that is blamed for its size alone is not called the cause", () 
   assert.deepEqual(commands(finding!), ["etcdctl du", "etcdctl du /registry/a.io/widgets/"]);
 });
 
-test("under NOSPACE and a restriction, both findings begin by clearing the alarm", () => {
+test("with both NOSPACE and a quota restriction, both remedies start by clearing the alarm", () => {
   const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 1e8, dbSizeQuota: 1e8 }));
   const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
   const metrics = { ok: true, value: parseMetrics(`etcd_ts_quota_restricted 1\n${resource("/a/b/", 9e7, 0, true)}`) };
@@ -64,7 +64,7 @@ test("under NOSPACE and a restriction, both findings begin by clearing the alarm
   ]);
 });
 
-test("the cure for NOSPACE does not clear a CORRUPT alarm", () => {
+test("the remedy for NOSPACE does not clear a CORRUPT alarm", () => {
   const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 1e8, dbSizeQuota: 1e8 }));
   const state = { ...status, alarms: ["NOSPACE", "CORRUPT"].map((type) => ({ type, memberId: "2" })) };
   for (const restricted of [0, 1]) {
@@ -78,7 +78,7 @@ test("the cure for NOSPACE does not clear a CORRUPT alarm", () => {
   }
 });
 
-test("growth is a warning when the quota is less than six hours away", () => {
+test("doctor warns if the database is forecast to reach its quota within six hours", () => {
   const growing = (seconds: number): string[] =>
     findings(1e7, resource("/a/b/", 1e7, 0), `etcd_ts_quota_forecast_seconds{resource="/a/b/"} ${seconds}`).map(
       ({ summary }) => summary,
@@ -87,7 +87,7 @@ test("growth is a warning when the quota is less than six hours away", () => {
   assert.deepEqual(growing(6 * 3600), []);
 });
 
-test("a nearly full database names its largest resources, and a nearly full prefix is a warning", () => {
+test("doctor names the largest resources of a nearly full database, and warns of a nearly full prefix quota", () => {
   assert.match(findings(9e7, resource("/a/b/", 8e7, 0))[0]!.evidence[1]!, /^\/a\/b\/ holds .* 60 kB a minute$/);
   const codes = (used: number): string[] =>
     findings(
@@ -98,7 +98,7 @@ test("a nearly full database names its largest resources, and a nearly full pref
   assert.deepEqual([codes(90), codes(91)], [[], ["prefix-quota-near"]]);
 });
 
-test("where the members drop no history at the quota, doctor does not say to wait, and prints the compaction", () => {
+test("if the members do not compact at the quota, doctor prints the compaction command instead of advising to wait", () => {
   const restricted = (historyBytes: number): Finding =>
     findings(
       1e8,
@@ -111,7 +111,7 @@ test("where the members drop no history at the quota, doctor does not say to wai
   assert.doesNotMatch(JSON.stringify(restricted(0)), /Then wait/);
 });
 
-/** The commands for NOSPACE on a file of 80 MB. `metric` says whether the disk is full. */
+/** Returns the remedy commands for NOSPACE with an 80 MB database file. `metric` says whether the disk is full. */
 function noSpaceAdvice(metric: string, dbSizeQuota: number, historyBytes: number, dbSizeInUse = 8e7): string[] {
   const status = stateFromStatus(StatusResponse.create({ leader: 1n, dbSize: 8e7, dbSizeInUse, dbSizeQuota }));
   const state = { ...status, alarms: [{ type: "NOSPACE", memberId: "1" }] };
@@ -121,13 +121,13 @@ function noSpaceAdvice(metric: string, dbSizeQuota: number, historyBytes: number
   return commands(finding as Finding).map((command) => command.split(" ")[1]!);
 }
 
-test("a full disk gets the compaction only for history, and the defragmentation for that or for free pages", () => {
+test("for a full disk, doctor advises compaction only with much history, and defragmentation with history or free pages", () => {
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 7e7), ["-h", "compaction", "defrag"]);
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 0, 1e6), ["-h", "defrag"]);
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 2e8, 0), ["-h"]);
 });
 
-test("the member's report decides between the disk and the quota, and without one both are named", () => {
+test("the member's disk-full metric decides whether NOSPACE is blamed on the disk or the quota; without it, both are named", () => {
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 1", 9e7, 0), ["-h"]);
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 0", 9e7, 0), ["defrag", "alarm"]);
   assert.deepEqual(noSpaceAdvice("etcd_ts_disk_full 0", 9e7, 7e7), ["compaction", "defrag", "alarm"]);

@@ -26,7 +26,7 @@ async function write(values: Readonly<Record<string, string | undefined>>): Prom
 
 beforeEach(() => client.delete({ prefix: "" }));
 
-test("a prefix goes back in one transaction, and newer keys are deleted only on request", async () => {
+test("a prefix is reverted in one transaction, and newer keys are deleted only on request", async () => {
   const revision = await write({ a: "1", b: "1", c: "1" });
   await write({ a: "2", b: undefined, d: "2" });
   assert.deepEqual(actions(await plan({ revision })), ["change a", "add b", "skip d"]);
@@ -36,7 +36,7 @@ test("a prefix goes back in one transaction, and newer keys are deleted only on 
   assert.deepEqual(await state(), { a: "1", b: "1", c: "1" });
 });
 
-test("a write after the plan stops the whole transaction", async () => {
+test("a write after planning aborts the whole revert transaction", async () => {
   const revision = await write({ a: "1", b: "1" });
   await write({ a: "2", b: "2" });
   const planned = await plan({ revision });
@@ -46,7 +46,7 @@ test("a write after the plan stops the whole transaction", async () => {
   assert.deepEqual(await state(), { a: "2", b: "3" });
 });
 
-test("a key keeps its lease, and the value of another lease does not return", async () => {
+test("a reverted key keeps its lease, and a value that had a different lease is not restored", async () => {
   const lease = await client.lease(600);
   await client.put("a", "1", { lease });
   const { revision } = (await client.put("leader", "1", { lease: await client.lease(600) })).header;
@@ -56,7 +56,7 @@ test("a key keeps its lease, and the value of another lease does not return", as
   assert.equal((await client.get("a"))?.lease, lease.id);
 });
 
-test("the version that a compaction kept can be reverted to", async () => {
+test("a key can be reverted to the version that a compaction kept", async () => {
   const lost = await write({ a: "0" });
   const revision = await write({ a: "1" });
   await client.compact(await write({ b: "1" }));
@@ -67,7 +67,7 @@ test("the version that a compaction kept can be reverted to", async () => {
   assert.deepEqual(await state(), { a: "1", b: "1" });
 });
 
-test("a damaged source neither writes nor deletes", async () => {
+test("a revert from a damaged source neither writes nor deletes keys", async () => {
   const revision = await write({ a: "1" });
   await write({ a: "2", b: "2" });
   const source = Object.assign(new ClusterSource(client), { damage: "wrong checksum" });
@@ -76,7 +76,7 @@ test("a damaged source neither writes nor deletes", async () => {
 
 const service = (metadata: object = {}, clusterIP: string = "10.0.0.7"): string =>
   jsonValue("Service/web", metadata, { spec: { clusterIP } });
-/** The earlier value, the current one, and the reason for the refusal. */
+/** Each case has the earlier value, the current value, and the expected reason for refusing the revert. */
 const CASES: Record<string, [string | undefined, string, RegExp?]> = {
   "a Service that holds its own address": [service(), service({ labels: { a: "b" } })],
   "a Service with another address": [service(), service({}, "10.0.0.8"), /allocator/],
@@ -99,7 +99,7 @@ for (const [name, [earlier, current, reason]] of Object.entries(CASES)) {
   });
 }
 
-test("compressed objects are checked, and an unreadable one is replaced only if it was not created again", async () => {
+test("revert checks compressed objects, and overwrites an unreadable object only if it was not recreated", async () => {
   const key = "/registry/minions/a";
   const earlier = compressed(jsonValue("Node/a"));
   const { revision } = (await client.put(key, earlier)).header;

@@ -28,7 +28,7 @@ async function read(input: string | Chunks, options?: ImportFileOptions): Promis
   return Object.fromEntries(batches.flat().map(({ key, value }) => [rawText(key), rawText(value)]));
 }
 
-test("a file is read as people save it, wherever its chunks end", async () => {
+test("an import file is read in any supported encoding and line ending, wherever its chunks are split", async () => {
   const records: unknown[] = JSONL.trim()
     .split("\n")
     .map((line) => JSON.parse(line));
@@ -55,12 +55,12 @@ const RESPONSE = {
   count: 2,
 };
 
-test("the output of get -w json is read, also after jq", async () => {
+test("the output of get -w json can be imported, also after processing with jq", async () => {
   for (const text of [JSON.stringify(RESPONSE), JSON.stringify(RESPONSE, null, 2), JSON.stringify(RESPONSE.kvs)])
     assert.deepEqual(await read(text), { a: "1", b: "" });
 });
 
-test("a file that is truncated at any byte is refused", async () => {
+test("a file that is truncated at any byte is rejected", async () => {
   for (const bytes of [JSONL, YAML, JSON.stringify(RESPONSE)].map((text) => utf8(text.trim()))) {
     for (let length = 0; length < bytes.length; length++)
       await assert.rejects(read([bytes.subarray(0, length)]), { name: "ToolError" }, `at ${length}`);
@@ -71,7 +71,7 @@ test("YAML values stay as they were typed", async () => {
   assert.deepEqual(await read("  - key: a\n    value: 1.10\n  - {key: b, value: no}"), { a: "1.10", b: "no" });
 });
 
-test("an error names its line", async () => {
+test("an error in an import file names its line", async () => {
   const cases: [string | Chunks, RegExp][] = [
     [`${A}\n{"key":"b","value":1}`, /line 3: "value" must be a string/],
     [`${A}{"key":"b"}`, /line 2: .*no "value"/],
@@ -101,14 +101,14 @@ test("an error names its line", async () => {
   for (const [input, message] of cases) await assert.rejects(read(input), message);
 });
 
-test("the prefix is replaced only if all keys have it", async () => {
+test("a prefix is replaced only if all keys start with it", async () => {
   const toPrefix = utf8("/new/");
   assert.equal((await read(JSONL, { toPrefix }))["/new/leader"], "node-1");
   await assert.rejects(read(JSONL, { toPrefix, fromPrefix: utf8("/config/a") }), /line 3: .*does not start with/);
   await assert.rejects(read(A, { toPrefix }), /does not name the prefix/);
 });
 
-test("a file beyond the memory limit comes back from disk", async () => {
+test("a file beyond the memory limit is spooled to disk and read back", async () => {
   const pairs = Array.from({ length: 20 }, (_, i) => [`k${i}`, String(i % 10).repeat(400_000)]);
   assert.deepEqual(
     await read(pairs.map(([key, value]) => utf8(JSON.stringify({ key, value })))),

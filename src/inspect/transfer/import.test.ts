@@ -16,7 +16,7 @@ import { exportKeys } from "./export.ts";
 import { applyImport, type ImportOptions, type ImportPlan, planImport } from "./import.ts";
 import { ImportFile, type ImportFileOptions } from "./import-file.ts";
 
-// Below the default, so that batches must be split.
+// A transaction limit below etcd's default, so that batches must be split.
 const etcd = await startEtcd({ config: { maxTxnOps: 100 } });
 const client = new EtcdClient({ endpoints: etcd.clientUrl });
 after(async () => {
@@ -55,7 +55,7 @@ test("an export has the documented format", async () => {
   assert.equal(await exported("/config/", "yaml"), fixture("yaml"));
 });
 
-test("export and import return arbitrary keys and values exactly", async () => {
+test("arbitrary keys and values survive an export and import unchanged", async () => {
   const syntax = fc.constantFrom(
     ..."a/ \n\n\n\t\r'\"\\#:|>{}[],&*!%~\u00a0\u0085\u2028\u202e\ufeff\ufffd".split(""),
     "- ",
@@ -90,7 +90,7 @@ test("export and import return arbitrary keys and values exactly", async () => {
   await fc.assert(roundTrip, { seed: 20_270_102, numRuns: 30 });
 });
 
-test("an import stops at a newer write, and repeating it writes only the rest", async () => {
+test("an import stops at a key that changed after planning, and repeating it writes only the remaining keys", async () => {
   const text = Array.from({ length: 300 }, (_, i) => record(`/many/${100 + i}`, "file")).join("");
   const first = await plan(text);
   await client.put("/many/250", "newer");
@@ -103,7 +103,7 @@ test("an import stops at a newer write, and repeating it writes only the rest", 
   assert.deepEqual(await applyImport(client, await plan(text)), { written: 0, transactions: 0 });
 });
 
-test("leased keys are skipped or detached, and a live key keeps its lease", async () => {
+test("an import skips leased keys or drops their lease, and an existing key keeps its lease", async () => {
   const toPrefix = utf8("/leased/");
   const lease = await client.lease(600);
   await client.put("/leased/app", "old", { lease });
@@ -165,7 +165,7 @@ test("the plan warns if it writes the API server's own records", async () => {
   assert.equal(await warnings("9"), "");
 });
 
-test("an export shows a compressed object, and an import names the frames that cannot be read", async () => {
+test("an export decodes a compressed object, and an import warns of compressed values that cannot be read", async () => {
   await client.put("/packed/good", compressed(jsonValue("Pod/good")));
   await client.put("/packed/newer", frame(7));
   const text = await exported("/packed/", "yaml");

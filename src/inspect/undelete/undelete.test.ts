@@ -38,7 +38,7 @@ beforeEach(async () => {
   await client.compact(await put({ "namespaces/shop": jsonValue("Namespace/shop") }));
 });
 
-test("a namespace returns from before its deletion began, owners first, in one transaction", async () => {
+test("a namespace is restored to its state before the deletion started, owners first, in one transaction", async () => {
   const objects = {
     "configmaps/shop/owned": jsonValue("ConfigMap/owned", ownedBy("ReplicaSet/web-1")),
     "replicasets/shop/web-1": jsonValue("ReplicaSet/web-1", ownedBy("Deployment/web")),
@@ -80,7 +80,9 @@ const SERVICE = {
 const ENCRYPTED = "k8s:enc:aesgcm:v1:old:y";
 const packedService = (clusterIP: string): Uint8Array => compressed(service({ clusterIP }));
 const PACKED_SERVICE = { "services/specs/shop/web": packedService("10.0.0.7") };
-/** What was deleted, what the cluster has now, and the reason for the refusal. */
+/**
+ * Each case has the deleted objects, the cluster's current objects, and the expected reason for refusing the undelete.
+ */
 const CASES: Record<string, [Values, Values, RegExp?]> = {
   "a terminating namespace": [{ "namespaces/old": jsonValue("Namespace/old", TERMINATING) }, {}, /deletionTimestamp/],
   "an object without its namespace": [
@@ -171,7 +173,7 @@ for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
   });
 }
 
-/** What was deleted, what the cluster has now, and the check that cannot run. */
+/** Each case has the deleted objects, the cluster's current objects, and the check that cannot run. */
 const UNCHECKED: Record<string, [Values, Values, RegExp]> = {
   "an encrypted Secret": [SECRET, { "secrets/x/y": ENCRYPTED }, /not checked for owners .* is encrypted/],
   "an object in an encrypted namespace": [SERVICE, { "namespaces/shop": ENCRYPTED }, /namespace shop .* encrypted/],
@@ -189,7 +191,7 @@ for (const [name, [deleted, live, check]] of Object.entries(UNCHECKED)) {
   });
 }
 
-test("an export gives up a taken cluster IP, and names what it cannot export", async () => {
+test("exported manifests drop a cluster IP that is taken, and keys that cannot be exported are listed", async () => {
   const revision = await put({ ...SERVICE, ...SECRET });
   await remove({ ...SERVICE, ...SECRET });
   await put({ "services/specs/x/y": service({ clusterIP: "10.0.0.7" }) });
@@ -218,7 +220,7 @@ test("leased keys and allocator records are skipped, and volumes, load balancers
   assert.match(planned.warnings.join(), /admission.*volumes.*load balancers.*Jobs/);
 });
 
-test("a large prefix takes several transactions, and leaves earlier deletions and newer keys alone", async () => {
+test("undeleting a large prefix takes several transactions, and leaves earlier deletions and newer keys alone", async () => {
   await Promise.all(Array.from({ length: 200 }, (_, i) => client.put(`app/${i}`, "x".repeat(15_000))));
   await client.delete("app/0");
   await client.delete({ prefix: "app/" });
@@ -230,7 +232,7 @@ test("a large prefix takes several transactions, and leaves earlier deletions an
   assert.equal((await client.get("app/7"))?.value, "newer");
 });
 
-test("another --etcd-prefix is detected, and an encrypted namespace needs a revision", async () => {
+test("undelete detects a custom --etcd-prefix, and needs an explicit revision for an encrypted namespace", async () => {
   await client.delete({ prefix: "" });
   const revision = await put(
     { "namespaces/kube-system": "k8s:enc:kms:v2:a:x", "namespaces/shop": "k8s:enc:kms:v2:a:y" },
@@ -241,7 +243,7 @@ test("another --etcd-prefix is detected, and an encrypted namespace needs a revi
   assert.deepEqual(actions(await plan({ namespace: "shop" }, revision)), ["restore /tenant/namespaces/shop"]);
 });
 
-test("writing a Service back warns that its node port is not reserved; its export and a headless one do not", async () => {
+test("restoring a Service warns that its node port is not reserved, but exporting it or restoring a headless one does not", async () => {
   const services = {
     "services/specs/shop/web": service({ ports: [{ nodePort: 30080 }] }),
     "services/specs/shop/headless": service({ clusterIP: "None" }),
@@ -255,7 +257,7 @@ test("writing a Service back warns that its node port is not reserved; its expor
   assert.doesNotMatch((await planned("headless")).warnings.join(), /node port/);
 });
 
-test("the default prefix is not preferred to another API server's, beside it or below it", async () => {
+test("the default prefix is not preferred over another API server's prefix, whether that is separate or nested", async () => {
   const landmarks = { "namespaces/kube-system": "a", "namespaces/default": "b" };
   await put({ "configmaps/namespaces/kube-system": "no landmark" });
   assert.equal((await plan({ namespace: "shop" })).existing, 1);
