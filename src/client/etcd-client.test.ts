@@ -44,7 +44,7 @@ test("a key is written, read and deleted, as text and as bytes", async () => {
   assert.equal(await client.get("a"), undefined);
 });
 
-test("what is neither text nor bytes is refused, and leaves what is written after it alone", async () => {
+test("a value that is neither text nor bytes is rejected, and does not affect later writes", async () => {
   const parsed = JSON.parse('{"port":5,"tags":{},"none":null}');
   for (const value of [parsed.port, parsed.tags, parsed.missing])
     await assert.rejects(client.put("a", value), TypeError);
@@ -75,7 +75,7 @@ test("ranges take prefixes, bounds, limits and orders", async () => {
   assert.equal(await client.count({ prefix: "b" }), 3);
 });
 
-test("entries gives every key once, as of one revision, by stream and by pages", async () => {
+test("entries() yields every key once at one revision, both streamed and paged", async () => {
   const operations = Array.from({ length: 100 }, (_, i) => op.put(`k/${String(i).padStart(3, "0")}`, "v"));
   await client
     .txn()
@@ -85,7 +85,7 @@ test("entries gives every key once, as of one revision, by stream and by pages",
     const keys: string[] = [];
     for await (const kv of client.entries({ prefix: "k/" }, { by, pageSize: 7 })) {
       keys.push(kv.key);
-      // Comes after the revision that is read.
+      // This write comes after the revision being read.
       if (keys.length === 3) await client.put(`k/${by}`, "late");
     }
     assert.equal(keys.filter((key) => /\d{3}$/.test(key)).length, 100, by);
@@ -97,7 +97,7 @@ test("entries gives every key once, as of one revision, by stream and by pages",
   }
 });
 
-test("a transaction decides by its conditions and gives the results of the branch that ran", async () => {
+test("a transaction evaluates its conditions and returns the results of the branch that ran", async () => {
   const transaction = client
     .txn()
     .if(compare.missing("k"))
@@ -121,15 +121,15 @@ test("a transaction decides by its conditions and gives the results of the branc
   assert.equal((await client.get("other"))?.value, "2");
 });
 
-test("a transaction that is awaited without commit is refused, not lost", async () => {
+test("awaiting a transaction without commit() throws", async () => {
   await assert.rejects(async () => await (client.txn().then(op.put("k", "1")) as unknown as Promise<void>), TypeError);
 });
 
-test("a condition with a relation that does not exist is refused; it would compare for equality", () => {
+test("a condition with an unknown operator is rejected", () => {
   assert.throws(() => compare.version("k", ">=" as "=", 1), /not with >=/);
 });
 
-test("a put with a lease that was not awaited is refused; the key would stay for ever", async () => {
+test("a put with a lease promise that was not awaited is rejected", async () => {
   const lease = client.lease(10);
   await assert.rejects(client.put("k", "1", { lease: lease as unknown as Lease }), TypeError);
   await (await lease).revoke();
@@ -161,7 +161,7 @@ test("a namespace sees its own keys only, in every call", async () => {
   assert.equal((await client.get("zzz"))?.value, "outside");
 });
 
-test("refusals have etcd's kinds and codes", async () => {
+test("server errors have etcd's kinds and codes", async () => {
   assert.equal(await kindOf(client.put("", "1")), "EmptyKey");
   assert.equal(await kindOf(client.get("a", { revision: 1_000_000 })), "FutureRev");
   assert.equal(await kindOf(client.put("a", "1", { lease: 12345n })), "LeaseNotFound");
@@ -176,13 +176,13 @@ test("refusals have etcd's kinds and codes", async () => {
   assert.deepEqual([error?.kind, error?.code], ["Compacted", GrpcCode.OutOfRange]);
 });
 
-test("a call ends by its signal, its timeout and the end of the client", async () => {
+test("a call fails when its signal fires, its timeout passes, or the client closes", async () => {
   assert.equal(await kindOf(client.get("a", { signal: AbortSignal.abort() })), "Aborted");
   const held = await client.lock("held", { ttlSeconds: 10 });
   assert.equal(await kindOf(client.lock("held", { signal: AbortSignal.timeout(30) })), "Aborted");
   assert.equal(await kindOf(client.lock("held", { timeoutMs: 30 })), "CallTimeout");
   assert.equal(await kindOf(client.lock("held", { wait: false })), "Locked");
-  // Nobody stands in the line any more.
+  // The lock's queue is empty again.
   assert.equal(await client.count({ prefix: "held/" }), 1);
   await held.release();
   const nowhere = new EtcdClient({ endpoints: "127.0.0.1:1", timeoutMs: 80 });
@@ -196,7 +196,7 @@ test("a call ends by its signal, its timeout and the end of the client", async (
   assert.throws(() => new EtcdClient({ endpoints: "http://" }), TypeError);
 });
 
-test("a snapshot that is given up while it begins does not go on, whenever that is", async () => {
+test("a snapshot that is aborted at any point during its start does not continue", async () => {
   for (let turns = 0; turns < 20; turns++) {
     const given = new AbortController();
     const first = kindOf(client.maintenance.snapshot({ signal: given.signal }).next());
@@ -206,7 +206,7 @@ test("a snapshot that is given up while it begins does not go on, whenever that 
   }
 });
 
-test("a lease is kept alive until it is revoked, and its end is told", async () => {
+test("a lease is kept alive until it is revoked, and then reports its loss", async () => {
   const lease = await client.lease(2);
   await client.put("leased", "1", { lease });
   await delay(2600);
@@ -230,7 +230,7 @@ test("a lease is kept alive until it is revoked, and its end is told", async () 
   assert.equal(await kindOf(other.keepAliveOnce()), "LeaseNotFound");
 });
 
-test("a lock has one holder at a time, in the order of the line, with growing revisions", async () => {
+test("a lock has one holder at a time, in queue order, with growing revisions", async () => {
   let holders = 0;
   let last = 0;
   const order: number[] = [];
@@ -261,7 +261,7 @@ test("a waiter whose lease ends does not get the lock", async () => {
   await held.release();
 });
 
-test("who waits for a lock or an office when the client is closed hears that", async () => {
+test("closing the client rejects waiting lock() and campaign() calls with ClientClosed", async () => {
   const held = await client.lock("closing");
   const leadership = await client.election("closing-too").campaign("a");
   const closing = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -272,7 +272,7 @@ test("who waits for a lock or an office when the client is closed hears that", a
   await Promise.all([held.release(), leadership.resign()]);
 });
 
-test("who gives up while joining the line for a lock, or an election, on a lease that goes on, leaves no place behind", async () => {
+test("aborting while joining a lock or election with the caller's lease leaves no key", async () => {
   const lease = await client.lease(10);
   const election = client.election("given up");
   for (let i = 0; i < 32; i++) {
@@ -283,7 +283,7 @@ test("who gives up while joining the line for a lock, or an election, on a lease
       (held) => ("release" in held ? held.release() : held.resign()),
       (error: unknown) => assert.ok(error instanceof EtcdError && error.kind === "Aborted", String(error)),
     );
-    // Before the request is sent, while it is under way, and after the answer.
+    // Abort before the request is sent, while it is in flight, and after the response.
     for (let turn = 0; turn < i / 4; turn++) await new Promise((resolve) => setImmediate(resolve));
     stop.abort();
     await ended;
@@ -349,7 +349,7 @@ test("STM: concurrent increments are all counted, whatever the isolation", async
   assert.equal(await kindOf(conflict), "Conflict");
 });
 
-test("maintenance and cluster answer for a member", async () => {
+test("the maintenance and cluster clients report on a member", async () => {
   const [endpoint] = client.endpoints;
   const status = await client.maintenance.status({ endpoint });
   assert.ok(status.dbSize > 0 && status.leader !== 0n);
@@ -365,7 +365,7 @@ test("maintenance and cluster answer for a member", async () => {
   assert.equal((await client.syncEndpoints()).length, 1);
 });
 
-test("an interval of 0 for taking the members' URLs is never, not all the time", async () => {
+test("a syncIntervalMs of 0 disables the endpoint sync", async () => {
   class CountingClock extends NodeClock {
     repeating = 0;
     override setRepeating(periodMs: number, callback: () => void): Timer {

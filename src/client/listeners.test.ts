@@ -1,4 +1,4 @@
-/** Listeners that throw or end what they listen to, and many of them. */
+/** Tests listeners that throw or cancel their own source, and signals with many listeners. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { servedClient } from "../../test/support/served-client.ts";
@@ -10,7 +10,7 @@ import type { Watcher } from "./watch/watcher.ts";
 
 const { etcd, client } = await servedClient();
 
-/** What would have been uncaught exceptions from now on. */
+/** Collects the exceptions that would be uncaught from here on. */
 function uncaught(t: TestContext): unknown[] {
   const thrown: unknown[] = [];
   const { queueMicrotask } = globalThis;
@@ -26,7 +26,7 @@ function uncaught(t: TestContext): unknown[] {
   return thrown;
 }
 
-test("a listener that throws takes no event from itself or from others", async (t) => {
+test("a listener that throws causes no lost events for itself or other listeners", async (t) => {
   const thrown = uncaught(t);
   const failing = client.watch({ prefix: "t/" });
   const other = client.watch({ prefix: "t/" });
@@ -49,7 +49,7 @@ test("a listener that throws takes no event from itself or from others", async (
   await failing.cancel();
 });
 
-test("a watch that fails is an uncaught error when its listeners hear of events alone, but not when it was ended", async (t) => {
+test("a failed watch with only event listeners raises an uncaught error, but a cancelled one does not", async (t) => {
   const thrown = uncaught(t);
   const { header } = await client.put("u", "1");
   await client.put("u", "2");
@@ -70,7 +70,7 @@ test("a watch that fails is an uncaught error when its listeners hear of events 
   assert.deepEqual(await ended({ signal: stop.signal }, () => stop.abort()), []);
 });
 
-test("close() closes the connections, whatever those throw who hear of it", async (t) => {
+test("close() closes the connections even if listeners throw", async (t) => {
   const thrown = uncaught(t);
   const own = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await own.lease(10);
@@ -85,7 +85,7 @@ test("close() closes the connections, whatever those throw who hear of it", asyn
   assert.equal(thrown.length, 2);
 });
 
-test("a watch that is ended by one of its listeners tells nothing more", async () => {
+test("a watch that one of its listeners cancels emits no more events", async () => {
   const watcher = client.watch({ prefix: "c/" });
   await watcher.established;
   const told: string[] = [];
@@ -100,7 +100,7 @@ test("a watch that is ended by one of its listeners tells nothing more", async (
   assert.deepEqual(told, ["c/1"]);
 });
 
-test("any number of calls may stand on the signal of one lock", async (t) => {
+test("any number of calls can share the signal of one lock", async (t) => {
   const warn = t.mock.method(process, "emitWarning", () => undefined);
   const lock = await client.lock("many", { ttlSeconds: 10 });
   await Promise.all(Array.from({ length: 20 }, () => client.get("a", { signal: lock.signal })));
@@ -108,7 +108,7 @@ test("any number of calls may stand on the signal of one lock", async (t) => {
   await lock.release();
 });
 
-test("any number of lists, snapshots and waiting locks may stand on one signal", async (t) => {
+test("any number of scans, snapshots and waiting locks can share one signal", async (t) => {
   const warn = t.mock.method(process, "emitWarning", () => undefined);
   const controller = new AbortController();
   const { signal } = controller;
@@ -124,7 +124,7 @@ test("any number of lists, snapshots and waiting locks may stand on one signal",
   assert.equal(warn.mock.callCount(), 0);
 });
 
-test("calls and watches of one signal share a listener, which is gone after the last one", async (t) => {
+test("calls and watches on one signal share a listener, which is removed after the last one", async (t) => {
   const controller = new AbortController();
   const { signal } = controller;
   const added = t.mock.method(signal, "addEventListener");
@@ -139,7 +139,7 @@ test("calls and watches of one signal share a listener, which is gone after the 
   assert.deepEqual([added.mock.callCount(), removed.mock.callCount()], [2, 1]);
 });
 
-test("locks and offices leave nothing on signals that outlive them", async () => {
+test("locks and elections leave nothing on signals that outlive them", async () => {
   const { signal } = new AbortController();
   const lease = await client.lease(60);
   const first = await client.lock("k", { lease, signal });

@@ -1,4 +1,4 @@
-/** Keys that pass between a namespace and what is outside of it. */
+/** Tests how keys are translated between a namespace and the whole key space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
@@ -19,7 +19,7 @@ test("a nested transaction stays in its namespace", async () => {
   assert.equal(await client.count("other"), 1);
 });
 
-test("a client with a namespace names the keys of a lease as it names all others", async () => {
+test("a client with a namespace strips the prefix from a lease's keys", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   await using app = new EtcdClient({ endpoints: etcd.clientUrl, namespace: "app/" });
@@ -29,7 +29,7 @@ test("a client with a namespace names the keys of a lease as it names all others
   assert.equal(keys.map((key) => Buffer.from(key)).join(), "mine");
 });
 
-test("a range to the zero byte goes to the last key, as in etcd, also in a namespace", async () => {
+test("a range that ends at a zero byte extends to the last key, as in etcd, also in a namespace", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const key of ["a/1", "a/2", "b"]) await client.put(key, "");
@@ -37,7 +37,7 @@ test("a range to the zero byte goes to the last key, as in etcd, also in a names
   assert.equal((await client.namespace("a/").range({ from: "2", to: "\0" })).count, 1);
 });
 
-test("in a namespace a range begins and ends there, and previous values have its keys", async () => {
+test("a range stays within its namespace, and previous values have the prefix stripped", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const key of ["a", "b/1", "b/2", "c"]) await client.put(key, "");

@@ -1,4 +1,4 @@
-/** What programs pass by mistake is refused at the call, and does no harm later. */
+/** Tests that mistaken arguments are rejected at the call instead of causing harm later. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
@@ -6,7 +6,7 @@ import { EtcdClient } from "./etcd-client.ts";
 import { KeyPrefix } from "./kv/key-range.ts";
 import { op } from "./kv/operation.ts";
 
-test("a watch begins at a whole number, and a lease is kept by a bigint", async () => {
+test("a watch's start revision must be an integer, and a lease ID must be a bigint", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const startRevision of [Number.NaN, 2n as unknown as number])
@@ -14,21 +14,21 @@ test("a watch begins at a whole number, and a lease is kept by a bigint", async 
   for (const id of JSON.parse('["7", 7]')) assert.throws(() => client.leases.keepAlive(id, 60), TypeError);
 });
 
-test("a view of anything but bytes is refused", async () => {
+test("a typed array of anything but bytes is rejected", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const view of [Float32Array.of(1.5, 300), new DataView(new ArrayBuffer(2))])
     await assert.rejects(client.put("a", view as unknown as Uint8Array), TypeError);
 });
 
-test("a branch of a transaction is given once", async () => {
+test("each branch of a transaction can be set only once", async () => {
   await using client = new EtcdClient();
   const transaction = client.txn().then(op.put("a", "")).else(op.put("b", ""));
   assert.throws(() => transaction.then(op.put("c", "")), TypeError);
   assert.throws(() => transaction.else(op.put("c", "")), TypeError);
 });
 
-test("a time or a count that is no number is refused by its name", async () => {
+test("a time or count that is not a number is rejected with its name", async () => {
   const wrong = { timeoutMs: "5000", dialTimeoutMs: 0, attemptsMax: Number.NaN, syncIntervalMs: -1 };
   for (const [name, value] of Object.entries(wrong))
     assert.throws(() => void new EtcdClient({ [name]: value }).close(), new RegExp(`^TypeError: ${name} `));
@@ -44,13 +44,13 @@ test("a time or a count that is no number is refused by its name", async () => {
   assert.throws(() => client.leases.keepAlive(7n, undefined as never), /^TypeError: ttlSeconds /);
 });
 
-test("a misspelt option of the client is refused: it would talk to another cluster, or outside its namespace", () => {
+test("a misspelled client option is rejected", () => {
   for (const name of ["hosts", "endpoint", "prefix", "username"])
     assert.throws(() => void new EtcdClient({ [name]: "a" }).close(), new TypeError(`unknown option ${name}`));
   assert.throws(() => void new EtcdClient("10.0.0.1:2379" as never).close(), /^TypeError: .*\{ endpoints \}/);
 });
 
-test("a misspelt word is not taken for another one", async () => {
+test("a misspelled option value is rejected instead of being read as another one", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const calls = {
@@ -65,7 +65,7 @@ test("a misspelt word is not taken for another one", async () => {
     await assert.rejects(async () => call(), new RegExp(`^TypeError: ${name} must be one of `));
 });
 
-test("a password is text: null does not make a user whom the empty password lets in", async () => {
+test("a password must be a string, so null does not create a user with an empty password", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   await assert.rejects(client.auth.addUser("a", null as never), /^TypeError: password /);
@@ -76,7 +76,7 @@ test("a password is text: null does not make a user whom the empty password lets
   assert.throws(() => new EtcdClient({ auth: { user: "a", password: "b" } as never }), /^TypeError: auth.username /);
 });
 
-test("a call about a member, an alarm or a lease that names none does not succeed", async () => {
+test("a call that fails to identify its member, alarm or lease is rejected", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   await assert.rejects(client.maintenance.defragment(etcd.clientUrl as never), /^TypeError: .*\{ endpoint \}/);
@@ -84,7 +84,7 @@ test("a call about a member, an alarm or a lease that names none does not succee
   await assert.rejects(client.leases.revoke(undefined as never), /^TypeError: the ID of a lease /);
 });
 
-test("a range with a word that would be passed over is refused: it would cover more keys than were meant", () => {
+test("a key selector with an unknown or conflicting field is rejected", () => {
   for (const selector of [
     { from: "a", until: "c" },
     { prefix: "a", from: "a5" },

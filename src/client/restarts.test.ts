@@ -1,7 +1,6 @@
 /**
- * A client beside a server that stops and comes back again and again, under a writer, watchers, a lease and a lock with
- * somebody waiting for it: nothing acknowledged is lost, nothing is told twice or left out, nobody holds the lock
- * twice, nothing stays open at the end.
+ * Restarts a server repeatedly under a client with a writer, watchers, a lease and a contended lock. No acknowledged
+ * write may be lost, no event repeated or skipped, the lock never has two holders, and no handle stays open.
  */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -18,7 +17,7 @@ import { EtcdClient } from "./etcd-client.ts";
 const RESTARTS = 10;
 const WRITES_BETWEEN = 40;
 
-/** What keeps a process alive, by kind. */
+/** The handles that keep the process alive, by kind. */
 function openHandles(): string[] {
   return process
     .getActiveResourcesInfo()
@@ -70,7 +69,7 @@ test("restarts of the server leave no gap, no duplicate, no lost write and no op
           await client.put(key, "x");
           acknowledged.push(key);
         } catch (error) {
-          // The connection broke under it: it may have taken effect, or not.
+          // The connection broke during the write, so it may or may not have taken effect.
           assert.ok(error instanceof EtcdError, String(error));
           assert.ok(error.kind === "ConnectionLost" || error.kind === "Stopped", `${error.kind}: ${error.message}`);
           unknown.push(key);
@@ -130,7 +129,7 @@ test("restarts of the server leave no gap, no duplicate, no lost write and no op
   await until(() => openHandles().length <= before.length, "all handles are closed");
 });
 
-test("a single renewal of a lease waits for a member that is away, no longer than the client's timeout", async () => {
+test("keepAliveOnce() waits for a member that is down, up to the client's timeout", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
@@ -151,7 +150,7 @@ test("a single renewal of a lease waits for a member that is away, no longer tha
   }
 });
 
-test("a snapshot waits for a member that is away, no longer than its signal and the client's timeout say", async () => {
+test("a snapshot waits for a member that is down, until its signal fires or the client's timeout passes", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
@@ -183,7 +182,7 @@ function isLate(error: unknown): false {
   return false;
 }
 
-test("a lock or an office that could not be given up while the server was away can be given up afterwards", async () => {
+test("a lock or leadership that could not be released during an outage can be released afterwards", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-restarts-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
@@ -199,7 +198,7 @@ test("a lock or an office that could not be given up while the server was away c
     await Promise.all(ends.map((end) => assert.rejects(end(), { kind: "CallTimeout" })));
     assert.ok(!lock.isHeld);
     etcd = await startEtcd({ dataDir, port });
-    // The connection may take longer to come back than one call waits.
+    // Reconnecting may take longer than one call's timeout.
     for (const end of ends) for (let done = false; !done; ) done = await end().then(() => true, isLate);
     assert.equal(await client.count({ prefix: "" }), 0);
   } finally {

@@ -1,4 +1,4 @@
-/** What is kept for later does not change with the buffer that it was given in. */
+/** Tests that the client copies bytes that it keeps, so that callers can reuse their buffers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../server/index.ts";
@@ -20,7 +20,7 @@ test("a software transaction may read and write all its keys through one buffer"
   assert.equal(kvs.map(({ key, value }) => `${key}=${value}`).join(), "a=a,b=b");
 });
 
-test("a watch and a namespace keep their keys", async () => {
+test("a watch and a namespace copy their keys", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const buffer = Buffer.from("a");
@@ -44,7 +44,7 @@ test("a prefix may be a Buffer, whose slice() makes no copy", async () => {
   assert.deepEqual([await client.count({ prefix }), prefix.toString()], [2, "a"]);
 });
 
-test("conditions, operations and entries() are about the keys that they were given", async () => {
+test("conditions, operations and entries() copy their keys", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const key of ["a", "b", "c"]) await client.put(key, key);
@@ -60,7 +60,7 @@ test("conditions, operations and entries() are about the keys that they were giv
   assert.deepEqual([succeeded, read.join(), await client.count({ from: "a", to: "c" })], [true, "c=c,d=d", 1]);
 });
 
-test("a put in a transaction keeps the lease that its options had", async () => {
+test("a put in a transaction keeps its lease when the options object changes later", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const options = { lease: 0n };
@@ -74,7 +74,7 @@ test("a put in a transaction keeps the lease that its options had", async () => 
   assert.deepEqual([(await client.get("a"))?.lease, (await client.get("b"))?.lease], [0n, 0n]);
 });
 
-test("a campaign tells the value that it was called with", async () => {
+test("a campaign publishes the value that it was called with", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const election = client.election("chair");

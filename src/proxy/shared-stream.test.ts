@@ -9,7 +9,7 @@ import { SharedStream, type StreamOwner } from "./shared-stream.ts";
 const UNAVAILABLE: CallStatus = { code: GrpcCode.Unavailable, message: "gone", trailers: [], unprocessed: false };
 const DENIED: CallStatus = { code: GrpcCode.PermissionDenied, message: "denied", trailers: [], unprocessed: false };
 
-/** A cluster that opens every stream, and an owner that notes what it hears. */
+/** A fake cluster that accepts every stream, and an owner that records its callbacks. */
 function world(): {
   clock: HandClock;
   stream: SharedStream;
@@ -45,7 +45,7 @@ function world(): {
   return { clock, stream, calls, heard, owner: state, settle: () => new Promise((resolve) => setImmediate(resolve)) };
 }
 
-test("a stream that breaks is opened again after pauses that double, until a message comes", async () => {
+test("a broken stream is reopened with a doubling delay, until a message arrives", async () => {
   const { clock, stream, calls, heard, settle } = world();
   stream.send(new Uint8Array(1));
   await settle();
@@ -66,7 +66,7 @@ test("a stream that breaks is opened again after pauses that double, until a mes
   assert.equal(heard.join(), "open,open,open,open,open,message 7");
 });
 
-test("a stream that nobody needs when it breaks waits for the next message to be sent", async () => {
+test("a stream that breaks while it is not needed is reopened at the next send", async () => {
   const { clock, stream, calls, owner, settle } = world();
   stream.send(new Uint8Array(1));
   await settle();
@@ -78,7 +78,7 @@ test("a stream that nobody needs when it breaks waits for the next message to be
   assert.equal(calls.length, 2);
 });
 
-test("a refusal by the cluster ends a stream for good", async () => {
+test("a rejection by the cluster closes a stream permanently", async () => {
   const { clock, stream, calls, heard, settle } = world();
   stream.send(new Uint8Array(1));
   await settle();
@@ -88,7 +88,7 @@ test("a refusal by the cluster ends a stream for good", async () => {
   assert.deepEqual([calls.length, heard.join()], [1, "open,refused denied"]);
 });
 
-test("a stream closed while it was being opened is cancelled, and its owner hears nothing", async () => {
+test("a stream closed while it was being opened is cancelled, and its owner gets no callback", async () => {
   const { stream, calls, heard, settle } = world();
   stream.send(new Uint8Array(1));
   stream.close();
@@ -96,7 +96,7 @@ test("a stream closed while it was being opened is cancelled, and its owner hear
   assert.deepEqual([calls[0]!.cancelled, heard.length], [true, 0]);
 });
 
-test("a stream that was left for another one is not heard any more", async () => {
+test("messages from a replaced stream are ignored", async () => {
   const { clock, stream, calls, heard, settle } = world();
   stream.wake();
   await settle();
@@ -120,7 +120,7 @@ test("a stream that was replaced is cancelled", async () => {
   );
 });
 
-test("a stream that asks for a leader on its own still goes with the token of its clients", (t) => {
+test("a stream that adds the require-leader flag still sends its clients' token", (t) => {
   const open = t.mock.fn((..._args: unknown[]) => new Promise<GrpcClientCall>(() => undefined));
   const upstream = { clock: new HandClock(), endpoints: ["a", "b"], open, hasOtherFor: () => false };
   const scope = new CallScope({ token: "alice", requireLeader: false });

@@ -1,4 +1,4 @@
-/** Streams whose clients ask faster than they are answered. */
+/** Tests back-pressure on clients that send requests faster than they get responses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeCall, HandClock } from "../../test/support/fake-call.ts";
@@ -32,7 +32,7 @@ function openStream(methods: ReadonlyMap<string, GrpcMethod>, path: string): Fak
   return call;
 }
 
-test("who asks for watches that the cluster does not answer is read no further until it does", async () => {
+test("the proxy stops reading a client's watch requests until the cluster responds", async () => {
   const waiting: ((reply: RangeResponse) => void)[] = [];
   const kv = { range: () => new Promise((resolve) => waiting.push(resolve)) } as unknown as KvLayer;
   const start: StartWatch = (_request, listener) => {
@@ -57,7 +57,7 @@ test("who asks for watches that the cluster does not answer is read no further u
   assert.equal(call.receiving, true);
 });
 
-test("who renews leases and does not read the answers is read no further until it does", async () => {
+test("the proxy stops reading a client's keep-alives until the client reads the responses", async () => {
   let listener: CallListener | undefined;
   const upstream = {
     clock: new HandClock(),

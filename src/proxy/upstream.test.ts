@@ -27,7 +27,7 @@ function upstreamOf(t: TestContext, clock = new HandClock(), syncIntervalMs = 0)
   return upstream;
 }
 
-test("a write goes to the next endpoint only when it has certainly not been done", (t) => {
+test("a write goes to the next endpoint only if it certainly had no effect", (t) => {
   const upstream = upstreamOf(t);
   for (const unprocessed of [false, true]) {
     const error = new GrpcError({ code: GrpcCode.Unavailable, message: "gone", trailers: [], unprocessed });
@@ -36,21 +36,21 @@ test("a write goes to the next endpoint only when it has certainly not been done
   }
 });
 
-test("nothing is sent for a client that has gone", async (t) => {
+test("nothing is sent for a client that has disconnected", async (t) => {
   const call = new FakeCall();
   call.cancel();
   const asked = upstreamOf(t).unary(KVService.put.path, new Uint8Array(0), CallScope.of(call));
   await assert.rejects(asked, { code: GrpcCode.Canceled });
 });
 
-test("a member far away has twenty seconds for its connection, as grpc-go gives it", async (t) => {
+test("the dial timeout is twenty seconds, as in grpc-go", async (t) => {
   const clock = new HandClock();
   const dials = t.mock.method(GrpcChannel, "startDialling").mock;
   await assert.rejects(upstreamOf(t, clock).unary(KVService.put.path, new Uint8Array(0), ownScope()));
   assert.equal(dials.calls[0]!.arguments[0].dialTimeoutMs, 20_000);
 });
 
-test("a sync takes the voters that have started, and keeps its endpoints when there is none", async (t) => {
+test("an endpoint sync adopts the started voters, and keeps the endpoints if there are none", async (t) => {
   const clock = new HandClock();
   const upstream = upstreamOf(t, clock, 1000);
   const members = [

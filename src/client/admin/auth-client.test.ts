@@ -22,12 +22,12 @@ test("a user loses a role that is revoked or deleted", async () => {
   await assert.rejects(auth.deleteUser("ann"), { kind: "UserNotFound" });
 });
 
-test("keys that are no selector reject a change of permissions, and do not throw", async () => {
+test("a permission change with an invalid key selector rejects instead of throwing", async () => {
   await assert.rejects(auth.grantPermission("role", "read", 7 as never), TypeError);
   await assert.rejects(auth.revokePermission("role", 7 as never), TypeError);
 });
 
-test("root turns authentication off, and goes on with its client", async (t) => {
+test("root can disable authentication and keep using the same client", async (t) => {
   const root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
   t.after(() => root.close());
   await auth.addUser("root", "secret");

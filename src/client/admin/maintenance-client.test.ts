@@ -12,7 +12,7 @@ function enveloped(message: Uint8Array): Buffer {
   return Buffer.concat([head, message]);
 }
 
-test("snapshot() has a deadline for its size, and releases the member when nobody reads it", async (t) => {
+test("snapshot() derives its deadline from the database size, and is canceled when it is not read", async (t) => {
   let open: { stream: ServerHttp2Stream; timeout: unknown } | undefined;
   const server = createServer(({ url, headers, stream }, response) => {
     response.setHeader("content-type", "application/grpc");

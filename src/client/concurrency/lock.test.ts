@@ -1,4 +1,4 @@
-/** When the holder of a lock or an office learns that it may have lost it. */
+/** Tests when the holder of a lock or leadership learns that it may have lost it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -12,7 +12,7 @@ import { Queue } from "./queue.ts";
 
 const { etcd, client } = await servedClient();
 
-/** A client whose time passes, and whose leases are looked at, only when the test says so. */
+/** A client whose clock advances, and whose leases are checked, only when the test says so. */
 async function holderOfTest(t: TestContext) {
   const hand = new HandClock();
   const clock = new NodeClock();
@@ -23,7 +23,7 @@ async function holderOfTest(t: TestContext) {
   return { hand, proxy, holder };
 }
 
-test("a holder that is cut off hears of it when the time of its lease has passed, and renews it no more", async (t) => {
+test("a disconnected lock holder is notified when the lease TTL passes, and stops renewing", async (t) => {
   const { hand, proxy, holder } = await holderOfTest(t);
   const held = [await holder.lock("door"), await holder.election("chair").campaign("one")];
   proxy.freeze();
@@ -33,7 +33,7 @@ test("a holder that is cut off hears of it when the time of its lease has passed
   for (const { signal, lease } of held) assert.deepEqual([signal.reason?.kind, lease.isEnded], ["LeaseLost", true]);
 });
 
-test("a holder on the caller's lease hears of it too; its place goes once the cluster is back, and the lease stays", async (t) => {
+test("a disconnected holder with the caller's lease is notified, its key is deleted after the outage, and the lease stays", async (t) => {
   const { hand, proxy, holder } = await holderOfTest(t);
   const lease = await holder.lease(60);
   const lock = await holder.lock("gate", { lease });
@@ -47,7 +47,7 @@ test("a holder on the caller's lease hears of it too; its place goes once the cl
   await lock.release();
 });
 
-test("a lock is given only on a lease that certainly lives: a waiter's that was uncertain is renewed first", async (t) => {
+test("a waiter's uncertain lease is renewed before it gets the lock", async (t) => {
   const { hand, holder } = await holderOfTest(t);
   const first = await client.lock("hatch");
   const lease = await holder.lease(60);
@@ -64,7 +64,7 @@ test("a lock is given only on a lease that certainly lives: a waiter's that was 
   assert.equal((await client.lock("lid", { lease: adopted })).isHeld, true);
 });
 
-test("the signal of a lock on the caller's lease aborts with its release, and that of another holder with the lease", async () => {
+test("the signal of a lock on the caller's lease aborts on release, and another holder's aborts when the lease ends", async () => {
   const lease = await client.lease(60);
   const [first, second] = [await client.lock("flap", { lease }), await client.lock("flap", { lease })];
   await first.release();
@@ -73,14 +73,14 @@ test("the signal of a lock on the caller's lease aborts with its release, and th
   assert.equal(second.signal.reason, lease.error);
 });
 
-test("a lock is not given on a renewal that leaves its lease uncertain, as a late answer does", async (t) => {
+test("a lock is not granted after a late renewal response that leaves the lease uncertain", async (t) => {
   await using lease = await client.lease(60);
   const renewals = t.mock.method(lease, "keepAliveOnce").mock;
   t.mock.getter(lease, "isCertain", () => renewals.callCount() >= 2);
   assert.equal((await client.lock("shutter", { lease })).isHeld, true);
 });
 
-test("a lock whose lease ends just as its turn comes has a signal that says so", async (t) => {
+test("a lock whose lease ends just as it is acquired has an aborted signal", async (t) => {
   const first = await client.lock("latch");
   const lease = await client.lease(60);
   t.mock.method(Queue.prototype, "waitForHead", async () => lease.release());
@@ -88,13 +88,13 @@ test("a lock whose lease ends just as its turn comes has a signal that says so",
   await first.release();
 });
 
-test("a lease keeps nothing of the locks that were released on it", async () => {
+test("a lease retains no state for locks that were released", async () => {
   await using lease = await client.lease(60);
   await (await client.lock("bolt", { lease })).release();
   assert.deepEqual([lease.holders.size, lease.places.size], [0, 0]);
 });
 
-test("a leader that was told of its loss proclaims nothing, also while the cluster still has its key", async (t) => {
+test("a leader that was notified of its loss cannot proclaim, even while its key still exists", async (t) => {
   const { hand, holder } = await holderOfTest(t);
   const leadership = await holder.election("throne").campaign("one");
   hand.advance(60_000);

@@ -1,4 +1,4 @@
-/** Places in line for a lock that stand on a lease of the caller. */
+/** Tests lock queue keys that are attached to a lease supplied by the caller. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
@@ -10,7 +10,7 @@ import { EtcdError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Transaction } from "../kv/transaction.ts";
 
-test("the timeout of a lock on the caller's lease holds while the server is away; the place goes later, the lease stays", async () => {
+test("a lock on the caller's lease times out during an outage, its key is deleted later, and the lease stays", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const holder = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -42,11 +42,11 @@ test("the timeout of a lock on the caller's lease holds while the server is away
   }
 });
 
-test("two places on one lease that are given up while the server is away go both before the line is joined again, however long it takes", async () => {
+test("two queue keys on one lease that are abandoned during an outage are both deleted before the next join", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const holder = new EtcdClient({ endpoints: etcd.clientUrl });
-  // Shorter than the server is away.
+  // Shorter than the outage.
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 2000 });
   const patient = { timeoutMs: 10_000 };
   try {
@@ -73,7 +73,7 @@ test("two places on one lease that are given up while the server is away go both
   }
 });
 
-test("who gives up a lock before the answer to joining has come leaves no place on a lease that goes on", async () => {
+test("aborting a lock before the join response arrives leaves no key on the caller's lease", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const other = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -96,7 +96,7 @@ test("who gives up a lock before the answer to joining has come leaves no place 
   }
 });
 
-test("who gives up while joining a line where somebody else stands with the same lease does not take that place away", async () => {
+test("aborting a join does not delete the key that another call with the same lease uses", async () => {
   const etcd = await startEtcd();
   await using holder = new EtcdClient({ endpoints: etcd.clientUrl });
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -114,7 +114,7 @@ test("who gives up while joining a line where somebody else stands with the same
   await etcd.close();
 });
 
-test("a call that does not wait for a lock leaves the place of one that waits with the same lease", async () => {
+test("a lock call with wait: false keeps the key of a waiting call with the same lease", async () => {
   const etcd = await startEtcd();
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
   const held = await client.lock("door");
@@ -129,7 +129,7 @@ test("a call that does not wait for a lock leaves the place of one that waits wi
   await etcd.close();
 });
 
-test("a lock that is given up and asked for again at once with the same lease has one holder", async () => {
+test("a lock that is aborted and requested again at once with the same lease has one holder", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -145,7 +145,7 @@ test("a lock that is given up and asked for again at once with the same lease ha
   assert.equal(await client.count({ prefix: "door/" }), 0);
 });
 
-test("a campaign that is given up while it waits, and begun again at once with the same lease, is elected", async () => {
+test("a campaign that is aborted and restarted at once with the same lease is elected", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const election = client.election("office");
@@ -161,7 +161,7 @@ test("a campaign that is given up while it waits, and begun again at once with t
   assert.equal((await election.leader())?.value, "one");
 });
 
-test("calls with one lease that all give up while they join leave no place behind", async () => {
+test("calls with one lease that all abort while joining leave no key", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -173,7 +173,7 @@ test("calls with one lease that all give up while they join leave no place behin
   assert.equal(await client.count({ prefix: "door/" }), 0);
 });
 
-test("a lock that two calls hold with one lease goes to others when both have released it", async () => {
+test("a lock that two calls hold with one lease passes on when both have released it", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -187,7 +187,7 @@ test("a lock that two calls hold with one lease goes to others when both have re
   assert.equal(await client.count({ prefix: "door/" }), 0);
 });
 
-test("who asks for a lock while its release with the same lease is under way does not get the place that is about to go", async (t) => {
+test("a lock request during a release with the same lease does not reuse the key being deleted", async (t) => {
   await using etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   t.after(() => proxy.close());
@@ -204,7 +204,7 @@ test("who asks for a lock while its release with the same lease is under way doe
   await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
 });
 
-test("a leader whose key was deleted, and who is elected again with the same lease, can resign", async () => {
+test("a leader whose key was deleted and who is reelected with the same lease can resign", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -220,7 +220,7 @@ test("a leader whose key was deleted, and who is elected again with the same lea
   assert.equal(await election.leader(), undefined);
 });
 
-test("locks of one name in two namespaces, on one lease, are released each for itself", async () => {
+test("locks with one name and one lease in two namespaces are released independently", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -232,7 +232,7 @@ test("locks of one name in two namespaces, on one lease, are released each for i
   assert.equal(await client.count({ prefix: "" }), 0);
 });
 
-test("a lock that is held with one lease through a namespace and by its whole name goes when both have released it", async () => {
+test("a lock held with one lease through a namespace and by its full name is freed when both release it", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -255,7 +255,7 @@ test("a lock whose lease is no longer renewed can still be released", async () =
   }
 });
 
-test("a free lock is not given to a call whose lease has ended meanwhile: its signal would never fire", async () => {
+test("a free lock is not granted to a call whose lease has ended meanwhile", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -265,7 +265,7 @@ test("a free lock is not given to a call whose lease has ended meanwhile: its si
   assert.equal(await client.count({ prefix: "door/" }), 0);
 });
 
-test("a place that an overloaded member may have made is taken back, whatever it answers afterwards, and the lease stays", async (t) => {
+test("a queue key that an overloaded member may have created is deleted whatever it responds later, and the lease stays", async (t) => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -278,7 +278,7 @@ test("a place that an overloaded member may have made is taken back, whatever it
   for (const story of stories) {
     const answers = [...story];
     const { mock } = t.mock.method(Transaction.prototype, "commit", async function (this: Transaction) {
-      // The first one takes effect.
+      // The first request takes effect.
       if (answers.length === story.length) await commit.call(this);
       const kind = answers.shift();
       if (kind === undefined) return await commit.call(this);

@@ -1,4 +1,4 @@
-/** Who comes to the head of the line of a lock or an election, when the line changes meanwhile. */
+/** Tests which waiter reaches the head of a lock or election queue when the queue changes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { servedClient } from "../../../test/support/served-client.ts";
@@ -10,7 +10,7 @@ const { watch } = KeyAccess.prototype;
 
 const { etcd, client } = await servedClient();
 
-/** Resolves when the next watch is asked for. That begins only after `meanwhile`. */
+/** Resolves when the next watch is requested. That watch starts only after `meanwhile` has run. */
 function nextWatch(t: TestContext, meanwhile?: () => Promise<unknown>): Promise<void> {
   const asked = settlement<void>();
   const { mock } = t.mock.method(
@@ -29,12 +29,12 @@ function nextWatch(t: TestContext, meanwhile?: () => Promise<unknown>): Promise<
   return asked.promise;
 }
 
-/** Makes all revisions until now unknown. */
+/** Compacts all revisions so far. */
 async function compactAll(): Promise<void> {
   await client.compact((await client.put("other", "")).header.revision);
 }
 
-test("who waits behind another waiter does not get the lock when that one gives up", async (t) => {
+test("a waiter does not get a held lock when the waiter before it gives up", async (t) => {
   const held = await client.lock("door");
   const stop = new AbortController();
   const second = assert.rejects(client.lock("door", { signal: stop.signal }), { kind: "Aborted" });
@@ -47,7 +47,7 @@ test("who waits behind another waiter does not get the lock when that one gives 
   await (await third).release();
 });
 
-test("a waiter whose key was deleted does not get the lock, though its lease lives and a key of that name is there", async (t) => {
+test("a waiter whose key was deleted does not get the lock, even if its lease lives and the key was recreated", async (t) => {
   for (const isMadeAgain of [false, true]) {
     const lease = await client.lease(60);
     const held = await client.lock("gate");
@@ -82,7 +82,7 @@ for (const [what, then] of [
   });
 }
 
-test("a lock on the caller's lease is not held any more from the moment of its release", async () => {
+test("a lock on the caller's lease stops being held as soon as release() is called", async () => {
   await using lease = await client.lease(60);
   const lock = await client.lock("lid", { lease });
   const releasing = lock.release();
@@ -90,7 +90,7 @@ test("a lock on the caller's lease is not held any more from the moment of its r
   await releasing;
 });
 
-test("a holder who has written to its key is still the head of the line", async (t) => {
+test("a holder that has written to its key is still the head of the queue", async (t) => {
   const lease = await client.lease(60);
   const held = await client.lock("flap");
   const waiting = client.lock("flap", { lease });
@@ -112,7 +112,7 @@ test("a candidate waits for the leader, whose key stays on its lease when it pro
   await (await second).resign();
 });
 
-test("a lease that campaigns again changes its value; a leadership whose key has gone touches no later one", async () => {
+test("campaigning again with a lease updates its value, and a leadership whose key is gone does not affect a later one", async () => {
   await using lease = await client.lease(60);
   const election = client.election("throne");
   const deposed = await election.campaign("one", { lease });

@@ -1,4 +1,4 @@
-/** What the function of a software transaction sees. */
+/** Tests reads, writes and retries of software transactions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEtcd } from "../../server/index.ts";
@@ -12,10 +12,10 @@ import {
   type SoftwareTransactionOptions,
 } from "./software-transaction.ts";
 
-test("reads that are made at the same time are one read of a key, and of one revision", async () => {
+test("concurrent reads fetch each key once and use one revision", async () => {
   let revision = 5;
   const asked: unknown[] = [];
-  // Each answer finds the store one revision further.
+  // The store advances by one revision with each response.
   const range = async (_key: unknown, options: { readonly revision?: number }): Promise<unknown> => {
     asked.push(options.revision);
     const valueBytes = Uint8Array.of(revision);
@@ -29,13 +29,13 @@ test("reads that are made at the same time are one read of a key, and of one rev
 
 const DONE = Promise.resolve({ succeeded: true });
 
-test("a read that failed holds up neither the other reads nor the commit, and may be made again", async () => {
+test("a failed read blocks neither other reads nor the commit, and can be retried", async () => {
   let isRefused = true;
   const range = async (key: unknown): Promise<unknown> => {
     if (isRefused) throw new Error("refused");
     return { header: { revision: 5 }, kvs: [{ valueBytes: key }] };
   };
-  // Of all that a transaction is built with, the test needs only its end.
+  // A stub transaction builder, of which only commit() matters.
   const txn = (): unknown => new Proxy({}, { get: (_, name, self) => () => (name === "commit" ? DONE : self) });
   const transaction = new SoftwareTransaction({ range, txn } as unknown as KeyAccess, "serializableSnapshot", {});
   await assert.rejects(transaction.get("a"), /refused/);
@@ -45,8 +45,8 @@ test("a read that failed holds up neither the other reads nor the commit, and ma
   assert.equal((await transaction.getBytes("a"))?.length, 1);
 });
 
-test("the timeout holds for all attempts together", async () => {
-  // Others are always faster.
+test("the timeout covers all attempts together", async () => {
+  // Every commit conflicts.
   const commit = async ({ signal }: CallOptions): Promise<{ succeeded: boolean }> => {
     await new Promise((resolve) => setTimeout(resolve, 5));
     if (signal?.aborted === true) throw abortedError(signal);
@@ -57,7 +57,7 @@ test("the timeout holds for all attempts together", async () => {
   await assert.rejects(run, { kind: "CallTimeout" });
 });
 
-test("each call may take the whole timeout, though it be longer than the client's own", async () => {
+test("each call may use the whole timeout, even if it exceeds the client's default", async () => {
   const seen: (number | undefined)[] = [];
   const commit = async ({ timeoutMs }: CallOptions): Promise<{ succeeded: boolean }> => {
     seen.push(timeoutMs);
@@ -68,14 +68,14 @@ test("each call may take the whole timeout, though it be longer than the client'
   assert.deepEqual(seen, [60_000]);
 });
 
-test("an abort of the function's own is no timeout", async () => {
+test("an abort raised by the function itself is not reported as a timeout", async () => {
   const run = (): never => {
     throw abortedError(AbortSignal.abort());
   };
   await assert.rejects(runSoftwareTransaction({} as KeyAccess, run, { timeoutMs: 60_000 }), { kind: "Aborted" });
 });
 
-test("ignoreValue and ignoreLease keep what the key has, also when the transaction itself has written that", async () => {
+test("ignoreValue and ignoreLease keep the key's value and lease, including those written by the same transaction", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lease = await client.lease(60);
@@ -97,12 +97,12 @@ test("ignoreValue and ignoreLease keep what the key has, also when the transacti
   );
 });
 
-test("a write by others since the first read is a conflict for a key that is only written, at the default isolation", async () => {
+test("at the default isolation, a concurrent write since the first read conflicts with a key that is only written", async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const attempts = async (options: SoftwareTransactionOptions): Promise<number> => {
     let count = 0;
-    // At the very revision that is read: no conflict.
+    // A write at the revision that is read is not a conflict.
     await client.put("written", "");
     await client.stm(async (transaction) => {
       await transaction.get("read");

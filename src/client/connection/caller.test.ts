@@ -1,4 +1,4 @@
-/** The end of a client, for calls that pause between two attempts. */
+/** Tests closing a client while calls wait between attempts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { NodeClock } from "../../io/node/clock.ts";
 import type { EtcdError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 
-test("close() ends the pauses between attempts", async () => {
+test("close() ends the delays between attempts", async () => {
   const client = new EtcdClient({ endpoints: `127.0.0.1:${await freePort()}`, retryDelayMs: 20_000 });
   const calls = [client.get("key"), client.entries({ prefix: "" }).next(), client.leases.keepAliveOnce(1n)];
   const kinds = calls.map((call) => call.catch((error: EtcdError) => error.kind));
@@ -20,7 +20,7 @@ test("close() ends the pauses between attempts", async () => {
   );
 });
 
-test("close() in a listener for the loss of a watch's stream leaves no timer", async (t) => {
+test("close() from a watch's disconnect listener leaves no timer", async (t) => {
   const client = new EtcdClient({ endpoints: `127.0.0.1:${await freePort()}` });
   const watcher = client.watch("key").on("error", () => undefined);
   const setTimer = t.mock.method(NodeClock.prototype, "setTimer");

@@ -1,7 +1,4 @@
-/**
- * Calls that wait for a connection: what they say when none comes, which endpoints are dialled meanwhile, and what ends
- * the wait.
- */
+/** Tests calls that wait for a connection: their errors, which endpoints are dialed, and what ends the wait. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
@@ -21,9 +18,9 @@ import { EtcdError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import type { CallOptions } from "./call-options.ts";
 
-test("a call that runs out of time says why no endpoint was reached", async () => {
+test("a call that times out reports why no endpoint was reachable", async () => {
   const client = new EtcdClient({ endpoints: "127.0.0.1:1", timeoutMs: 100 });
-  // The second one waits for the first one's pause to end.
+  // The second call waits for the backoff after the first one.
   for (let i = 0; i < 2; i++)
     await assert.rejects(client.get("a"), (error: EtcdError) => {
       const { cause } = error;
@@ -34,7 +31,7 @@ test("a call that runs out of time says why no endpoint was reached", async () =
   await client.close();
 });
 
-test("calls without a timeout, and watches, that find nobody say so, once for each client, and go on trying", async (t) => {
+test("watches and calls without a timeout warn once per client when they cannot connect, and keep retrying", async (t) => {
   for (const use of [
     (client: EtcdClient) => [client.get("a"), client.put("a", "1")],
     (client: EtcdClient) => [client.watch("a").established],
@@ -50,7 +47,7 @@ test("calls without a timeout, and watches, that find nobody say so, once for ea
   }
 });
 
-test("an error's stack leads to the call that failed, also where several wait for one connection", async () => {
+test("an error's stack trace shows the failed call, even if several calls wait for one connection", async () => {
   const client = new EtcdClient({ endpoints: "127.0.0.1:1", attemptsMax: 1 });
   const firstCaller = async (): Promise<unknown> => await client.get("a");
   const secondCaller = async (): Promise<unknown> => await client.put("a", "1");
@@ -60,7 +57,7 @@ test("an error's stack leads to the call that failed, also where several wait fo
   await client.close();
 });
 
-test("a call that waits for an endpoint goes to those that take its place", async () => {
+test("a call that waits for an endpoint moves to the endpoints that replace it", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 5000 });
@@ -75,7 +72,7 @@ test("a call that waits for an endpoint goes to those that take its place", asyn
   }
 });
 
-test("an endpoint that comes back is dialled again while the dial to another one gets no answer", async (t) => {
+test("an endpoint that comes back is redialed while the dial to another one hangs", async (t) => {
   const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
   await once(silent, "listening");
   await using etcd = await startEtcd();
@@ -92,11 +89,11 @@ test("an endpoint that comes back is dialled again while the dial to another one
   assert.equal((await writing).header.revision, 2);
 });
 
-test("an endpoint that fails at once ends no wait before the others have been tried", async (t) => {
+test("an endpoint that fails at once does not fail waiting calls before the other endpoints are tried", async (t) => {
   await using etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   t.after(() => proxy.close());
-  // The pauses between dials end when the test says so.
+  // The test controls when each dial backoff ends.
   const clock = new StoppedClock();
   const good = `127.0.0.1:${proxy.port}`;
   await using client = new EtcdClient({ endpoints: good, attemptsMax: 1, clock });
@@ -117,7 +114,7 @@ test("an endpoint that fails at once ends no wait before the others have been tr
   assert.equal(await outcome, 2);
 });
 
-test("a closed client waits for no answer, also from an endpoint that is none of its own any more", async () => {
+test("close() fails calls in flight, including those on a removed endpoint", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
@@ -139,7 +136,7 @@ test("a closed client waits for no answer, also from an endpoint that is none of
   }
 });
 
-test("calls wait for the connection to a member, and for a token, no longer than the caller does", async () => {
+test("waiting for a member's connection or for a token respects the caller's timeout and signal", async () => {
   const silent = createServer().listen(0, "127.0.0.1");
   await once(silent, "listening");
   const endpoint = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
@@ -176,7 +173,7 @@ test("calls wait for the connection to a member, and for a token, no longer than
   }
 });
 
-test("setEndpoints() and close() give up connections that are being made", { timeout: 20_000 }, async () => {
+test("setEndpoints() and close() abort dials in progress", { timeout: 20_000 }, async () => {
   const ends: Promise<unknown>[] = [];
   const silent = createServer((socket) => ends.push(once(socket.resume(), "close"))).listen(0, "127.0.0.1");
   await once(silent, "listening");
@@ -194,7 +191,7 @@ test("setEndpoints() and close() give up connections that are being made", { tim
   silent.close();
 });
 
-test("the periodic sync tells of its failures, and takes the members' URLs once it gets through", async (t) => {
+test("the periodic sync reports its failures, and adopts the members' URLs once it succeeds", async (t) => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const other = await echoTransport();
@@ -211,7 +208,7 @@ test("the periodic sync tells of its failures, and takes the members' URLs once 
   await until(() => client.endpoints.join() === etcd.clientUrl, "the member's URL is the endpoint");
 });
 
-test("a client that is sent away for too many pings sends fewer on its next connection", async (t) => {
+test("after a GOAWAY for too many pings, the client pings less often on its next connection", async (t) => {
   const keepalive = { ...DEFAULT_KEEPALIVE, minTimeMs: 100 };
   const router = new Map([
     [WatchService.watch.path, { kind: "stream", clientStreams: true, open: () => undefined } as const],

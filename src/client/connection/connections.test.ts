@@ -1,7 +1,4 @@
-/**
- * Connections: going round endpoints, living without some of them, what is repeated and what is not, tokens that a
- * server has forgotten.
- */
+/** Tests round-robin, failover, the retry policy, and tokens that the server no longer knows. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer as createHttp2Server } from "node:http2";
@@ -25,7 +22,7 @@ import { EtcdError, errorOfStatus } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { parseEndpoint } from "./endpoint.ts";
 
-test("endpoints are read as etcd's clients write them", () => {
+test("endpoints are parsed in the forms that etcd's clients accept", () => {
   const address = (text: string): unknown => parseEndpoint(text, false).address;
   assert.deepEqual(address("http://10.0.0.1:2379"), { host: "10.0.0.1", port: 2379 });
   assert.deepEqual(address("example.com:1"), { host: "example.com", port: 1 });
@@ -39,7 +36,7 @@ test("endpoints are read as etcd's clients write them", () => {
     assert.throws(() => parseEndpoint(text, false), TypeError);
 });
 
-test("calls go round all endpoints, and go on when all but one are gone", async () => {
+test("calls rotate over all endpoints, and continue when only one is left", async () => {
   const etcd = await startEtcd();
   const proxies = await Promise.all([1, 2, 3].map(() => CutProxy.start(etcd.port)));
   const client = new EtcdClient({ endpoints: proxies.map(({ port }) => `127.0.0.1:${port}`) });
@@ -54,7 +51,7 @@ test("calls go round all endpoints, and go on when all but one are gone", async 
       proxy.cut();
       for (let i = 0; i < 30; i++) assert.equal((await client.get("k"))?.value, "29");
     }
-    // One comes back, the last one goes.
+    // One endpoint comes back, and the last remaining one stops.
     proxies[0]!.refuses = false;
     proxies[2]!.refuses = true;
     proxies[2]!.cut();
@@ -71,7 +68,7 @@ test("calls go round all endpoints, and go on when all but one are gone", async 
   }
 });
 
-test("what a learner refuses goes to another endpoint", async () => {
+test("a call that a learner rejects goes to another endpoint", async () => {
   const refuse = (call: ServerCall): void => call.fail(etcdError("NotSupportedForLearner"));
   const learner = await echoTransport({
     router: new Map<string, GrpcMethod>([
@@ -106,7 +103,7 @@ test("what a learner refuses goes to another endpoint", async () => {
   }
 });
 
-test("a login and a single renewal that a learner refuses go to another endpoint", async (t) => {
+test("a login or keepAliveOnce() that a learner rejects goes to another endpoint", async (t) => {
   const refuse = (call: ServerCall): void => call.fail(etcdError("NotSupportedForLearner"));
   const learner = await echoTransport({
     router: new Map<string, GrpcMethod>([
@@ -204,7 +201,7 @@ test("a user's token is fetched, and fetched again when the server has forgotten
   try {
     await assert.rejects(admin.get("open/a"), { kind: "UserEmpty" });
     await assert.rejects(stranger.get("open/a"), { kind: "AuthFailed" });
-    // Both wait for one login; the error of each leads to its own line.
+    // Both calls wait for one login, and each error's stack trace shows its own call.
     const firstCaller = async (): Promise<unknown> => await stranger.get("open/a");
     const [refused] = await Promise.allSettled([firstCaller(), stranger.get("open/b")]);
     assert.match((refused as PromiseRejectedResult).reason.stack, /firstCaller/);
@@ -214,7 +211,7 @@ test("a user's token is fetched, and fetched again when the server has forgotten
     await assert.rejects(alice.watch("closed").next(), { kind: "PermissionDenied" });
     const watcher = alice.watch({ prefix: "open/" });
     await watcher.established;
-    // Tokens live in the memory of the server: a new token of an old revision, and none at all after it is forgotten.
+    // Tokens live in the server's memory, so the client must replace one that is outdated or forgotten.
     await root.auth.addRole("another");
     assert.equal((await alice.get("open/a"))?.value, "1");
     const lease = await root.lease(10);
@@ -225,18 +222,18 @@ test("a user's token is fetched, and fetched again when the server has forgotten
     assert.deepEqual(await root.auth.users(), ["alice", "root"]);
   } finally {
     for (const client of [admin, root, alice, stranger]) await client.close();
-    // With authentication on: nothing of it may keep this process alive.
+    // Authentication is still enabled here, and its state must not keep this process alive after the close.
     await etcd.close();
   }
 });
 
-test("over TLS both sides show their certificates, and a client without one is refused", async () => {
+test("with mutual TLS both sides present certificates, and a client without one is rejected", async () => {
   const folder = await mkdtemp(join(tmpdir(), "etcd-ts-client-tls-"));
   const at = (name: string): string => join(folder, name);
   const authority = new CertificateAuthority("client test");
   const ca = authority.cert;
   const { cert, key } = authority.issue();
-  // For the name, not for the address behind it, and for the address of a tunnel's far end.
+  // The certificate covers the host name but not its address, and the address at a tunnel's far end.
   const server = authority.issue({ hosts: ["localhost", "10.1.2.3", "*.etcd"] });
   await writeFile(at("ca.pem"), ca);
   await writeFile(at("server.pem"), server.cert);
@@ -281,7 +278,7 @@ test("over TLS both sides show their certificates, and a client without one is r
     for (const refused of [anonymous, distrustful, plain, otherAddress, otherName])
       await assert.rejects(refused.put("k", "w"), (error: unknown) => error instanceof EtcdError && error.code === 14);
     assert.equal((await client.get("k"))?.value, "v");
-    // Getters are asked for each connection.
+    // Getters in the TLS options are called for each connection.
     await assert.rejects(renewing.get("k", { timeoutMs: 100 }));
     own = authority.issue();
     assert.equal((await renewing.get("k"))?.value, "v");
@@ -293,17 +290,17 @@ test("over TLS both sides show their certificates, and a client without one is r
   }
 });
 
-test("a client whose certificate is none says so in every call", { timeout: 10_000 }, async () => {
+test("a client with an invalid certificate reports that in every call", { timeout: 10_000 }, async () => {
   const tls = { cert: "none", key: "none" };
   const client = new EtcdClient({ endpoints: "https://127.0.0.1:1", tls, attemptsMax: 1, dialTimeoutMs: 50 });
   const says = { name: "EtcdError", kind: "NotConnected", message: /connection error: .*PEM/ };
   for (let i = 0; i < 2; i++) await assert.rejects(client.put("k", "v"), says);
-  // Nobody waits for the dial any more.
+  // No call waits for the dial any more.
   await delay(100);
   await client.close();
 });
 
-test("a write whose proposal was dropped is made again: it never came into the log", () => {
+test("a write whose proposal was dropped is retried", () => {
   const status = { code: GrpcCode.Unknown, trailers: [["grpc-status", "2"]] as never, unprocessed: false };
   const dropped = errorOfStatus({ ...status, message: "raft proposal dropped" });
   assert.deepEqual([dropped.kind, dropped.unprocessed], ["ProposalDropped", true]);
@@ -311,7 +308,7 @@ test("a write whose proposal was dropped is made again: it never came into the l
   assert.deepEqual([other.kind, other.unprocessed], ["Other", false]);
 });
 
-test("a call of a user whom a certificate names is made again when users changed meanwhile", async () => {
+test("a call authenticated by certificate is retried if users changed meanwhile", async () => {
   let calls = 0;
   const { code, message } = ETCD_ERRORS.AuthOldRevision;
   const server = createHttp2Server();

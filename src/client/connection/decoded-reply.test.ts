@@ -1,4 +1,4 @@
-/** Replies that are no messages, of a member that is played by the test. */
+/** Tests malformed responses from a fake member. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -20,7 +20,7 @@ import { EtcdClient, type EtcdClientOptions } from "../etcd-client.ts";
 const MALFORMED = Uint8Array.of(0x0a, 0x7f);
 const FAILURE = { name: "EtcdError", code: GrpcCode.Internal, message: /^malformed reply/ };
 
-/** On the first stream the member answers with what is no message, on the others with `sound`. */
+/** The member sends a malformed message on the first stream, and `sound` on later ones. */
 async function clientOf(t: TestContext, path: string, sound: Uint8Array, options: EtcdClientOptions = {}) {
   let streams = 0;
   const open = (call: ServerCall): void => {
@@ -43,19 +43,19 @@ async function clientOf(t: TestContext, path: string, sound: Uint8Array, options
 const CREATED = WatchResponse.encode({ header: { revision: 5 }, created: true });
 const RENEWED = LeaseKeepAliveResponse.encode({ id: 1n, ttl: 60 });
 
-test("watches go on over another stream after a malformed reply", async (t) => {
+test("watches continue on a new stream after a malformed response", async (t) => {
   const watcher = (await clientOf(t, WatchService.watch.path, CREATED)).watch("a");
   const [error] = await once(watcher, "disconnected");
   assert.match(error.message, FAILURE.message);
   assert.equal(await watcher.established, 5);
 });
 
-test("leases are renewed over another stream after a malformed reply", async (t) => {
+test("leases are renewed on a new stream after a malformed response", async (t) => {
   const client = await clientOf(t, LeaseService.leaseKeepAlive.path, RENEWED, { clock: new FastClock(5) });
   assert.deepEqual(await once(client.leases.keepAlive(1n, 60), "renewed"), [60]);
 });
 
-test("a call rejects with an EtcdError when its stream or its login gets a malformed reply", async (t) => {
+test("a call rejects with an EtcdError when its stream or its login gets a malformed response", async (t) => {
   for (const auth of [undefined, { username: "root", password: "secret" }]) {
     const client = await clientOf(t, LeaseService.leaseKeepAlive.path, RENEWED, { auth });
     await assert.rejects(client.leases.keepAliveOnce(1n), FAILURE);

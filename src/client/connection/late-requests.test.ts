@@ -1,4 +1,4 @@
-/** Requests of locks and elections that got no answer, and take effect long after their caller has gone on. */
+/** Tests lock and election requests that got no response, and take effect long after their caller has moved on. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { servedClient } from "../../../test/support/served-client.ts";
@@ -16,7 +16,7 @@ const LOST = new EtcdError("ConnectionLost", GrpcCode.Unavailable, "cut");
 
 const { etcd, client } = await servedClient();
 
-/** The next transaction fails without having arrived. It arrives when the result is called. */
+/** Makes the next transaction fail without reaching the server. Calling the returned function delivers it. */
 function heldBack(t: TestContext, error: EtcdError): () => Promise<unknown> {
   let arrive: (() => Promise<unknown>) | undefined;
   const { mock } = t.mock.method(Transaction.prototype, "commit");
@@ -28,7 +28,7 @@ function heldBack(t: TestContext, error: EtcdError): () => Promise<unknown> {
   return () => arrive!();
 }
 
-test("a late request to take back a place that was in doubt leaves a later holder its lock", async (t) => {
+test("a late cleanup of an uncertain join does not take the lock from a later holder", async (t) => {
   await using lease = await client.lease(60);
   const { mock } = t.mock.method(Transaction.prototype, "commit");
   let arrive: (() => Promise<unknown>) | undefined;
@@ -44,7 +44,7 @@ test("a late request to take back a place that was in doubt leaves a later holde
   await assert.rejects(client.lock("door", { wait: false }), { kind: "Locked" });
 });
 
-test("a release that has failed and arrives late leaves a later holder its lock", async (t) => {
+test("a failed release that arrives late does not take the lock from a later holder", async (t) => {
   await using lease = await client.lease(60);
   const first = await client.lock("gate", { lease });
   const arrive = heldBack(t, timeoutError());
@@ -54,7 +54,7 @@ test("a release that has failed and arrives late leaves a later holder its lock"
   await assert.rejects(client.lock("gate", { wait: false }), { kind: "Locked" });
 });
 
-test("a release that has failed goes on by itself: the caller's lease would keep the lock for ever", async (t) => {
+test("a failed release of a lock on the caller's lease is retried in the background", async (t) => {
   await using lease = await client.lease(60);
   const lock = await client.lock("hatch", { lease });
   heldBack(t, timeoutError());
@@ -72,7 +72,7 @@ test("a proclamation that arrives late does not replace a later one, and those o
   assert.equal((await election.leader())?.value, "three");
 });
 
-test("a proclamation does not overtake an earlier one when one between them is given up", async (t) => {
+test("a proclamation does not overtake an earlier one when one between them is aborted", async (t) => {
   await using leadership = await client.election("bench").campaign("one");
   const { promise: way, resolve: arrive } = settlement<void>();
   const { mock } = t.mock.method(Transaction.prototype, "commit");
@@ -84,7 +84,7 @@ test("a proclamation does not overtake an earlier one when one between them is g
   await assert.rejects(leadership.proclaim("given up", { signal: AbortSignal.abort() }), { kind: "Aborted" });
   const bytes = Buffer.from("three");
   const last = leadership.proclaim(bytes);
-  // Its caller may use them again at once.
+  // The caller may reuse the bytes at once.
   bytes.fill(0);
   await client.get("bench");
   arrive();
@@ -92,7 +92,7 @@ test("a proclamation does not overtake an earlier one when one between them is g
   assert.equal((await client.election("bench").leader())?.value, "three");
 });
 
-test("a leader proclaims also after somebody else has written to its key", async () => {
+test("a leader can proclaim after another client has written to its key", async () => {
   const election = client.election("throne");
   await using leadership = await election.campaign("one");
   await client.put(leadership.keyBytes, "other", { ignoreLease: true });
@@ -100,7 +100,7 @@ test("a leader proclaims also after somebody else has written to its key", async
   assert.equal((await election.leader())?.value, "two");
 });
 
-test("a place that a late request makes after the release goes at the next renewal, and that of a holder stays", async (t) => {
+test("a queue key that a late join creates after the release is deleted at the next renewal, but a holder's key stays", async (t) => {
   await using lease = await client.lease(60);
   const arrive = heldBack(t, LOST);
   const lock = await client.lock("lid", { lease });
@@ -114,7 +114,7 @@ test("a place that a late request makes after the release goes at the next renew
   assert.equal(await client.count({ prefix: "lid/" }), 0);
 });
 
-test("a late place is looked for only after a request without an answer, and not for ever", async (t) => {
+test("the client checks for a late queue key only after a request without a response, and only for a limited time", async (t) => {
   const clock = new NodeClock();
   const now = t.mock.method(clock, "now", () => 0);
   await using own = new EtcdClient({ endpoints: etcd.clientUrl, clock });

@@ -13,7 +13,10 @@ import { discoveredClients, type ResolveSrv } from "./srv-clients.ts";
 
 const authority = new CertificateAuthority("authority");
 
-/** Whether the only member of a domain is taken. As Go's servers do, it refuses a name that ends with a dot. */
+/**
+ * Returns whether discovery accepts the domain's only member. Like Go's servers, the member rejects a server name with
+ * a trailing dot.
+ */
 async function isTaken(t: TestContext, domain: string, member: TestCertificate, ca = authority.cert): Promise<boolean> {
   const dir = await mkdtemp(join(tmpdir(), "etcd-ts-srv-"));
   t.after(() => rm(dir, { recursive: true, force: true }));
@@ -35,7 +38,7 @@ async function isTaken(t: TestContext, domain: string, member: TestCertificate, 
   );
 }
 
-test("a member is taken if a trusted certificate has the domain among its alternative names", async (t) => {
+test("a member is accepted if a trusted certificate has the domain among its alternative names", async (t) => {
   const hosts = ["cluster.example"];
   assert.equal(await isTaken(t, "cluster.example", authority.issue({ hosts })), true);
   assert.equal(await isTaken(t, "other.example", authority.issue({ hosts })), false);
@@ -43,22 +46,22 @@ test("a member is taken if a trusted certificate has the domain among its altern
   assert.equal(await isTaken(t, "cluster.example", authority.issue({ hosts }), ""), false);
 });
 
-test("a common name does not prove the domain", async (t) => {
+test("a common name does not validate the domain", async (t) => {
   assert.equal(
     await isTaken(t, "cluster.example", authority.issue({ commonName: "cluster.example", hosts: [] })),
     false,
   );
 });
 
-test("a domain may be a full name, with a dot at its end", async (t) => {
+test("a domain may be fully qualified, with a trailing dot", async (t) => {
   assert.equal(await isTaken(t, "cluster.example.", authority.issue({ hosts: ["cluster.example"] })), true);
 });
 
-test("a wildcard before a single label proves the domain, as for Go", async (t) => {
+test("a wildcard before a single label validates the domain, as in Go", async (t) => {
   assert.equal(await isTaken(t, "cluster.etcd", authority.issue({ hosts: ["*.etcd"] })), true);
 });
 
-test("a member's own certificate may stand in the file of authorities", async (t) => {
+test("a member's own certificate may be in the CA file", async (t) => {
   const member = authority.issue({ hosts: ["cluster.example"] });
   assert.equal(await isTaken(t, "cluster.example", member, member.cert), true);
 });

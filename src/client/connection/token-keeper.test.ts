@@ -1,6 +1,6 @@
 /**
- * Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the
- * client notices.
+ * Tests that the client recovers transparently from tokens that are forgotten, not yet issued, or temporarily
+ * unavailable.
  */
 
 import assert from "node:assert/strict";
@@ -63,7 +63,7 @@ async function enableAuth(etcd: Etcd): Promise<void> {
   await admin.auth.enable();
 }
 
-/** `use` may stop the server and start it again: it forgets all tokens then. */
+/** `use` may restart the server, which then forgets all tokens. */
 async function withServer(use: (client: EtcdClient, stop: () => Promise<() => Promise<void>>) => Promise<void>) {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-tokens-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
@@ -84,7 +84,7 @@ async function withServer(use: (client: EtcdClient, stop: () => Promise<() => Pr
   }
 }
 
-test("a read that was tried many times while its server was away gets a new token as well", async () => {
+test("a read that was retried many times during an outage still gets a new token", async () => {
   await withServer(async (client, stop) => {
     await client.put("a", "1");
     const start = await stop();
@@ -95,7 +95,7 @@ test("a read that was tried many times while its server was away gets a new toke
   });
 });
 
-test("a stream begins again with a new token when the server has forgotten the old one", async () => {
+test("a stream restarts with a new token when the server has forgotten the old one", async () => {
   await withServer(async (client, stop) => {
     await client.put("a", "1");
     await (await stop())();
@@ -109,7 +109,7 @@ test("a stream begins again with a new token when the server has forgotten the o
   });
 });
 
-test("the first call waits for a server that is away, whether it needs a token or not", async () => {
+test("the first call waits for a server that is down, whether or not it needs a token", async () => {
   await withServer(async (client, stop) => {
     const start = await stop();
     const writing = client.put("a", "1");
@@ -119,7 +119,7 @@ test("the first call waits for a server that is away, whether it needs a token o
   });
 });
 
-test("a client that began before authentication was switched on gets its token afterwards", async () => {
+test("a client created before authentication was enabled gets a token afterwards", async () => {
   const etcd = await startEtcd();
   const client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
   try {
@@ -133,7 +133,7 @@ test("a client that began before authentication was switched on gets its token a
   }
 });
 
-test("the timeout of a call holds while its token is fetched", { timeout: 60_000 }, async () => {
+test("a call's timeout applies while its token is fetched", { timeout: 60_000 }, async () => {
   const silent = createServer();
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   const { port } = silent.address() as AddressInfo;
@@ -143,7 +143,7 @@ test("the timeout of a call holds while its token is fetched", { timeout: 60_000
   silent.close();
 });
 
-/** A client with a token from further on in the log than its server is now, as after a restore from a snapshot. */
+/** A client whose token is from a later Raft index than its server has, as after a restore from a snapshot. */
 async function clientAfterRestore(t: TestContext): Promise<EtcdClient> {
   const old = await startEtcd({ port: await freePort() });
   const client = new EtcdClient({ endpoints: old.clientUrl, auth });
@@ -159,7 +159,10 @@ async function clientAfterRestore(t: TestContext): Promise<EtcdClient> {
   return client;
 }
 
-/** The same, at a member that never answers the old token, like etcd. `held` counts the calls that have shown it. */
+/**
+ * A client of a restored member that, like etcd, never responds to the old token. `held` counts the calls that sent
+ * that token.
+ */
 async function clientAfterEtcdRestore(t: TestContext): Promise<{ client: EtcdClient; held: () => number }> {
   const { identify } = SimpleTokens.prototype;
   const { mock } = t.mock.method(SimpleTokens.prototype, "identify");
@@ -178,15 +181,15 @@ test("calls that time out while a restored member waits for their login get a ne
   await until(async () => (await client.count("key", { timeoutMs: 200 }).catch(() => undefined)) === 0);
 });
 
-test("a watch does not show its old token to a restored member: etcd would never answer", async (t) => {
+test("a watch does not send its old token to a restored member, where etcd would never respond", async (t) => {
   const { client, held } = await clientAfterEtcdRestore(t);
-  // The login may take as long as this machine needs.
+  // Allow the login as much time as this machine needs.
   t.mock.method(AbortSignal, "timeout", () => new AbortController().signal);
   await client.watch("key").established;
   assert.equal(held(), 0);
 });
 
-test("streams that had to be opened with the old token move to the new one, when the login was slow or has failed", async (t) => {
+test("streams opened with the old token switch to the new one after a slow or failed login", async (t) => {
   const { client, held } = await clientAfterEtcdRestore(t);
   const { mock } = t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(undefined));
   const refusals = t.mock.method(TokenKeeper.prototype, "forget");
@@ -197,7 +200,7 @@ test("streams that had to be opened with the old token move to the new one, when
   assert.equal(refusals.mock.callCount(), 0);
 });
 
-test("streams whose old token a restored member refuses at once get a new one", async (t) => {
+test("streams whose old token a restored member rejects at once get a new one", async (t) => {
   const client = await clientAfterRestore(t);
   t.mock.method(TokenKeeper.prototype, "refresh", () => Promise.resolve(undefined));
   const refusals = t.mock.method(TokenKeeper.prototype, "forget");
@@ -208,7 +211,7 @@ test("streams whose old token a restored member refuses at once get a new one", 
   assert.equal((await watcher.next()).value?.kv.value, "new");
 });
 
-test("a token whose connection stands is not replaced: each call that times out would cost the member a login", async () => {
+test("a timeout does not cause a new login while the token's connection is up", async () => {
   await withServer(async (client) => {
     const pool = new ConnectionPool(POOL_OPTIONS, [parseEndpoint(client.endpoints[0]!, false)]);
     const tokens = new TokenKeeper(pool, auth);
@@ -220,7 +223,7 @@ test("a token whose connection stands is not replaced: each call that times out 
   });
 });
 
-test("a late refusal of an old token leaves the new one", async () => {
+test("a late rejection of an old token keeps the new token", async () => {
   await withServer(async (client) => {
     await client.put("a", "1");
     const pool = new ConnectionPool(
@@ -239,8 +242,8 @@ test("a late refusal of an old token leaves the new one", async () => {
   });
 });
 
-test("a login that got no answer in time is tried again, as one that found no connection is", async () => {
-  /** The first login is not answered: the member has no leader for longer than a login waits. */
+test("a login that times out is retried, like one that found no connection", async () => {
+  /** The first login gets no response, as if the member had no leader for longer than the login timeout. */
   class LatePool extends ConnectionPool {
     logins = 0;
     override whenReady(onChannel: OnChannel): () => void {
@@ -271,14 +274,14 @@ test("a login that got no answer in time is tried again, as one that found no co
   }
 });
 
-/** The endpoint of a member that is played by these methods. */
+/** Starts a fake member with these methods, and returns its endpoint. */
 async function played(t: TestContext, methods: Record<string, GrpcMethod>): Promise<string> {
   const { transport, port } = await echoTransport({ router: new Map(Object.entries(methods)) });
   t.after(() => transport.close(0));
   return `127.0.0.1:${port}`;
 }
 
-test("a login has as long as a connection may take, and five seconds at least", async (t) => {
+test("the login timeout is the dial timeout, and at least five seconds", async (t) => {
   const endpoints = await played(t, {});
   const { mock } = t.mock.method(GrpcChannel.prototype, "unary");
   for (const dialTimeoutMs of [4000, 30_000]) {
@@ -291,8 +294,8 @@ test("a login has as long as a connection may take, and five seconds at least", 
   );
 });
 
-test("a new token is first shown to the member that gave it, not always to the one that cannot know it", async (t) => {
-  // It is cut off from the others, and hears of no login.
+test("a new token is first sent to the member that issued it", async (t) => {
+  // This member is partitioned and learns of no login.
   let refusals = 0;
   const refuse = (call: ServerCall): void => {
     refusals++;
@@ -309,7 +312,7 @@ test("a new token is first shown to the member that gave it, not always to the o
 
 const TOKEN = AuthenticateResponse.encode({ token: "given" });
 
-/** A client of a member that gives tokens and takes them, and of one that hears of no login. */
+/** A client of two members: one issues and accepts tokens, and the other learns of no login. */
 async function oneIgnorant(t: TestContext): Promise<EtcdClient> {
   let refusals = 0;
   const refuse = (call: ServerCall): void => {
@@ -335,17 +338,17 @@ async function oneIgnorant(t: TestContext): Promise<EtcdClient> {
   return client;
 }
 
-test("of many calls at a time none fails because one member knows no token", async (t) => {
+test("no concurrent call fails because one member knows no token", async (t) => {
   const client = await oneIgnorant(t);
   await Promise.all(Array.from({ length: 64 }, () => client.get("a")));
 });
 
-test("entries() leaves a member that knows no token", async (t) => {
+test("entries() moves away from a member that knows no token", async (t) => {
   const client = await oneIgnorant(t);
   await Promise.all([1, 2].map(() => client.entries({ prefix: "a" }).next()));
 });
 
-test("renewals move from a silent member to one where their token has ended for want of use", async (t) => {
+test("renewals move from an unresponsive member to one where their unused token has expired", async (t) => {
   let logins = 0;
   const login = (call: ServerCall): void => call.reply(AuthenticateResponse.encode({ token: `token.${logins++}` }));
   const asked = settlement<void>();
@@ -368,7 +371,7 @@ test("renewals move from a silent member to one where their token has ended for 
   await renewed;
 });
 
-test("when authentication was switched off the old token is shown no more: etcd 3.4.23 refuses it", async (t) => {
+test("the old token is no longer sent after authentication is disabled, because etcd 3.4.23 rejects it", async (t) => {
   let logins = 0;
   const login = (call: ServerCall): void =>
     logins++ === 0 ? call.reply(TOKEN) : call.fail(etcdError("AuthNotEnabled"));
@@ -385,7 +388,7 @@ test("when authentication was switched off the old token is shown no more: etcd 
   assert.equal(logins, 2);
 });
 
-/** Answers every request of a watch stream with this. */
+/** Sends this response to every request on a watch stream. */
 function answering(response: Parameters<typeof WatchResponse.encode>[0]): GrpcMethod {
   const open = (call: ServerCall): void =>
     setCallbacks(call, { onMessage: () => void call.send(WatchResponse.encode(response)) });
@@ -409,7 +412,7 @@ for (const refusal of ["raft proposal dropped", "etcdserver: too many requests"]
     assert.equal(logins, 4);
   });
 
-test("a watch whose new tokens are all refused logs in less and less often", async (t) => {
+test("a watch whose new tokens are all rejected backs off between logins", async (t) => {
   let logins = 0;
   const login = (call: ServerCall): void => {
     logins++;
@@ -433,7 +436,7 @@ test("a watch whose new tokens are all refused logs in less and less often", asy
   assert.ok(logins <= 7, `${logins} logins`);
 });
 
-test("a stream of replies that has begun is not repeated with a new token: its reader would get them twice", async (t) => {
+test("a response stream that has delivered data is not restarted with a new token", async (t) => {
   const open = (call: ServerCall): void => {
     call.send(SnapshotResponse.encode({ blob: utf8("head") }));
     call.fail(etcdError("InvalidAuthToken"));
@@ -463,7 +466,7 @@ test("a watch stream that was replaced is cancelled", async (t) => {
   await once(streams, "cancelled", { signal: AbortSignal.timeout(10_000) });
 });
 
-test("a stream of renewals that was replaced is cancelled", async (t) => {
+test("a keep-alive stream that was replaced is cancelled", async (t) => {
   const streams = new EventEmitter();
   const keepSilent = (call: ServerCall): void => {
     setCallbacks(call, { onCancel: () => void streams.emit("cancelled") });
@@ -481,8 +484,8 @@ test("a stream of renewals that was replaced is cancelled", async (t) => {
 });
 
 /**
- * A client whose connection has just broken, at a member that never answers its first token. Later logins get
- * `refusals` first.
+ * A client whose connection has just broken, with a member that never responds to its first token. Later logins first
+ * fail with `refusals`.
  */
 async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
   const writtenWith: unknown[] = [];
@@ -511,30 +514,30 @@ async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
   const client = new EtcdClient({ endpoints: `127.0.0.1:${way.port}`, auth, retryDelayMs: 1 });
   t.after(() => Promise.all([client.close(), way.close(), transport.close(0)]));
   await assert.rejects(client.delete("a"));
-  // A signal is no timeout to the client.
+  // The client does not treat a signal as a timeout.
   return { client, writtenWith, options: { signal: AbortSignal.timeout(10_000) } };
 }
 
-test("a read without a timeout, which a restored etcd never answers, is made again after a login", async (t) => {
+test("a read without a timeout that hangs on a restored etcd is retried after a login", async (t) => {
   const { client, options } = await withIgnoredToken(t, ["Timeout"]);
   await client.get("a", options);
 });
 
-test("so are snapshot() and entries()", async (t) => {
+test("snapshot() and entries() that hang on a restored etcd are retried after a login", async (t) => {
   const first = await withIgnoredToken(t, ["Timeout"]);
   await first.client.maintenance.snapshot(first.options).next();
   const second = await withIgnoredToken(t, ["Timeout"]);
   await second.client.entries({ prefix: "a" }, second.options).next();
 });
 
-test("a write without a timeout does not leave with a doubted token: it waits for a login, unless the password is refused", async (t) => {
+test("a write without a timeout waits for a login instead of using a token in doubt, unless the password is rejected", async (t) => {
   const { client, options, writtenWith } = await withIgnoredToken(t, ["AuthFailed", "Timeout"]);
   await assert.rejects(client.put("a", "", options), { kind: "AuthFailed" });
   await client.put("a", "", options);
   assert.deepEqual(writtenWith, ["new"]);
 });
 
-test("reads and watches that a restored etcd never answers fail when it refuses the password", async (t) => {
+test("reads and watches that hang on a restored etcd fail when it rejects the password", async (t) => {
   for (const read of [
     (client, options) => client.get("a", options),
     (client, options) => client.watch("a", options).established,
@@ -546,7 +549,7 @@ test("reads and watches that a restored etcd never answers fail when it refuses 
   }
 });
 
-test("while no login succeeds, a doubted token still serves for what needs no quorum", async (t) => {
+test("while logins fail, a token in doubt is still used for calls that need no quorum", async (t) => {
   const { client, options } = await withIgnoredToken(t, Array(1000).fill("Timeout"));
   await client.leases.list(options);
   await client.maintenance.defragment({ ...options, endpoint: client.endpoints[0]! });

@@ -1,4 +1,4 @@
-/** How often a call arrives at a member that is played by the test. */
+/** Tests how often a call is sent to a fake member. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
@@ -35,7 +35,7 @@ async function clientOf(t: TestContext, handle: (call: ServerCall) => void) {
   return { client, calls, arrivals };
 }
 
-test("after an answer that leaves open what was done, only what writes nothing is sent again", async (t) => {
+test("after an error with an unknown outcome, only read-only calls are retried", async (t) => {
   const { client, arrivals } = await clientOf(t, (call) => call.fail(etcdError("Timeout")));
   const [get, put] = [op.get("k"), op.put("k", "v")];
   const writes = [
@@ -53,18 +53,18 @@ test("after an answer that leaves open what was done, only what writes nothing i
   assert.equal(await arrivals(client.txn().then(client.txn().then(get).asOperation()).else(get).commit()), ATTEMPTS);
 });
 
-test("a write that certainly was not done is sent again, a read that is refused is not", async (t) => {
+test("a write that certainly had no effect is retried, and a rejected read is not", async (t) => {
   let refusal: Parameters<ServerCall["fail"]>[0] = { code: GrpcCode.Unknown, message: "raft proposal dropped" };
   const { client, arrivals } = await clientOf(t, (call) => call.fail(refusal));
   assert.equal(await arrivals(client.put("k", "v")), ATTEMPTS);
   refusal = etcdError("PermissionDenied");
   assert.equal(await arrivals(client.get("k")), 1);
-  // With its first token, and two new ones.
+  // The call is sent with its first token and with two new ones.
   refusal = etcdError("InvalidAuthToken");
   assert.equal(await arrivals(client.put("k", "v")), 3);
 });
 
-test("a write that is given up during the login is never sent, one that is under way is cancelled", async (t) => {
+test("a write aborted during the login is never sent, and one aborted in flight is cancelled", async (t) => {
   const { client, calls } = await clientOf(t, () => undefined);
   const [early, late] = [new AbortController(), new AbortController()];
   const writes = [client.put("k", "v", { signal: early.signal }), client.delete("k", { signal: late.signal })];

@@ -8,7 +8,7 @@ const key = utf8("a");
 const numbers = { createRevision: 2, modRevision: 3, version: 2 };
 const kv = new KeyValue(key, { key, value: utf8("1"), ...numbers, lease: 2n ** 60n + 1n });
 
-test("a KeyValue is JSON with its key and value as text, and all digits of its lease", () => {
+test("a KeyValue serializes to JSON with its key and value as text, and all digits of its lease", () => {
   assert.deepEqual(JSON.parse(JSON.stringify(kv)), { key: "a", value: "1", ...numbers, lease: "1152921504606846977" });
 });
 

@@ -5,7 +5,7 @@ import { endOfRange, latin1, latin1Bytes } from "../../base/bytes.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { PageWindow } from "./page-window.ts";
 
-/** Scans sorted keys. Each counts as `weight` keys, so that a few make a long scan. */
+/** Scans sorted keys. Each counts as `weight` keys, so that a few keys simulate a long scan. */
 function scan(
   keys: readonly string[],
   { end = "\0", limit = 1000, weight = 1 },
@@ -47,7 +47,7 @@ test("the server counts each key a few times, not once for each page", () => {
   const shapes = [(i: number) => `/item-${i}`, (i: number) => `/registry/${i % 5}/namespace-${i % 499}/object-${i}`];
   for (const shape of shapes) {
     const keys = Array.from({ length: 5000 }, (_, i) => shape(i)).sort();
-    // As a million keys in 500 pages: without windows, each key is counted 250 times.
+    // Simulates a million keys in 500 pages. Without windows, each key would be counted 250 times.
     const { counted, requests } = scan(keys, { limit: 10, weight: 200 });
     assert.ok(counted < 25 * keys.length && requests < 1500, `counted ${counted} keys in ${requests} requests`);
   }

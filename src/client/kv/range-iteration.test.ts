@@ -1,4 +1,4 @@
-/** All keys of a range as of one revision, over a connection that breaks. */
+/** Tests reading a whole range at one revision over connections that break. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
@@ -14,7 +14,7 @@ import { EtcdClient } from "../etcd-client.ts";
 import type { KeyValue } from "./key-value.ts";
 import { op } from "./operation.ts";
 
-test("entries that go on over another connection are still those of the first revision", async () => {
+test("entries() keeps its first revision when it resumes on another connection", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const writer = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -51,7 +51,10 @@ test("entries that go on over another connection are still those of the first re
   }
 });
 
-/** A client of a member that has the keys a, b and c, and of one that refuses all reads. `refusals` counts those. */
+/**
+ * A client of two members: one has the keys a, b and c, and the other rejects all reads. `refusals` counts the
+ * rejections.
+ */
 async function besideRefusing(
   t: TestContext,
   refusal: EtcdErrorName,
@@ -70,7 +73,7 @@ async function besideRefusing(
   for (const key of ["a", "b", "c"]) await client.put(key, "");
   const endpoint = `127.0.0.1:${other.port}`;
   client.setEndpoints([etcd.clientUrl, endpoint]);
-  // Both are connected then.
+  // After this, both members are connected.
   await assert.rejects(client.maintenance.status({ endpoint }), { code: GrpcCode.Unimplemented });
   return { client, refusals: () => refusals };
 }
@@ -81,7 +84,7 @@ async function keysOf(entries: AsyncIterable<KeyValue>): Promise<string> {
   return keys;
 }
 
-test("the timeout holds for all attempts to begin entries together", async (t) => {
+test("one timeout covers all attempts to start entries()", async (t) => {
   const refuse = (call: ServerCall): void => void setTimeout(() => call.fail(etcdError("Timeout")), 50);
   const { transport, port } = await echoTransport({
     router: new Map<string, GrpcMethod>([[KVService.range.path, { kind: "unary", handle: refuse }]]),
@@ -91,22 +94,22 @@ test("the timeout holds for all attempts to begin entries together", async (t) =
   await assert.rejects(keysOf(client.entries({ prefix: "" })), { kind: "CallTimeout" });
 });
 
-test("entries leave a member that is cut off from the others after its first timeout", async (t) => {
+test("entries() moves away from a partitioned member after its first timeout", async (t) => {
   const { client, refusals } = await besideRefusing(t, "Timeout");
   for (let i = 0; i < 2; i++) assert.equal(await keysOf(client.entries({ prefix: "" })), "abc");
   assert.ok(refusals() > 0 && refusals() <= 2, `it was asked ${refusals()} times`);
 });
 
-test("serializable entries pass over a member that has not come as far as the first page", async (t) => {
+test("serializable entries() skips a member that has not reached the first page's revision", async (t) => {
   const { client, refusals } = await besideRefusing(t, "FutureRev");
-  // Until it is the turn of the other one to give the first page.
+  // Repeat until round-robin sends the first page to the other member.
   while (refusals() === 0) await client.get("a").catch(() => undefined);
   const options = { by: "page", pageSize: 1, serializable: true } as const;
   assert.equal(await keysOf(client.entries({ prefix: "" }, options)), "abc");
   await assert.rejects(keysOf(client.entries({ prefix: "" }, { ...options, revision: 99 })), { kind: "FutureRev" });
 });
 
-test("entries come in pages where there is no RangeStream, as before etcd 3.7 and behind a proxy", async (t) => {
+test("entries() falls back to pages without RangeStream, as before etcd 3.7 and behind a proxy", async (t) => {
   const etcd = await startEtcd();
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
@@ -117,7 +120,7 @@ test("entries come in pages where there is no RangeStream, as before etcd 3.7 an
   assert.equal(await keysOf(client.entries({ prefix: "" }, { pageSize: 1, limit: 2 })), "ab");
 });
 
-test("entries whose stream ends after each key give none twice and no more than their limit, all of one revision", async (t) => {
+test("entries() whose stream breaks after each key repeats no key, respects its limit, and keeps one revision", async (t) => {
   const revisions = new Set<number>();
   const limits: number[] = [];
   const oneKey = (call: ServerCall): void => {

@@ -1,4 +1,4 @@
-/** What a program may believe of a lease: never more than the server does. */
+/** Tests that the client never considers a lease alive for longer than the server does. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
@@ -16,7 +16,7 @@ import { EtcdClient } from "../etcd-client.ts";
 import { Lease } from "./lease.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 
-/** Goes on by itself, and jumps when told: as for a process that was stopped for a while. */
+/** A clock that runs normally and can be made to jump, as if the process had been paused. */
 class JumpingClock extends NodeClock {
   aheadMs = 0;
 
@@ -34,9 +34,9 @@ after(async () => {
   await etcd.close();
 });
 
-test("a renewal whose answer comes after the time of the lease leaves it uncertain", async (t) => {
+test("a renewal whose response arrives after the TTL leaves the lease uncertain", async (t) => {
   const clock = new JumpingClock();
-  // A look at the lease between the two renewals would end the lock.
+  // A check of the lease between the two renewals would release the lock.
   t.mock.method(clock, "setRepeating", () => ({ cancel: () => undefined }));
   await using client = new EtcdClient({ endpoints: etcd.clientUrl, clock });
   const lock = await client.lock("door", { ttlSeconds: 4 });
@@ -44,13 +44,13 @@ test("a renewal whose answer comes after the time of the lease leaves it uncerta
   clock.aheadMs = 5000;
   await renewing;
   assert.equal(lock.isHeld, false);
-  // The next one was asked for afterwards.
+  // The next renewal was sent after that.
   await lock.lease.keepAliveOnce();
   assert.equal(lock.isHeld, true);
   await lock.release();
 });
 
-test("a timeout may be a part of a millisecond, or as long as one likes, also for what takes several calls", async () => {
+test("a timeout may be fractional or very large, also for operations of several calls", async () => {
   for (const timeoutMs of [100_000 / 3, 1e12, Number.POSITIVE_INFINITY]) {
     await using client = new EtcdClient({ endpoints: etcd.clientUrl, timeoutMs });
     const lock = await client.lock("window", { timeoutMs });
@@ -62,14 +62,14 @@ test("a timeout may be a part of a millisecond, or as long as one likes, also fo
   await assert.rejects(client.lock("window", { timeoutMs: -1 }), { kind: "CallTimeout" });
 });
 
-test("to keep one more lease alive takes no look at the others", async (t) => {
+test("keeping one more lease alive does not scan the other leases", async (t) => {
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const { mock } = t.mock.method(Lease.prototype, "checkTime");
   for (let id = 1n; id <= 100n; id++) client.leases.keepAlive(id, 60);
   assert.ok(mock.callCount() <= 100, `${mock.callCount()} looks`);
 });
 
-test("a lease that somebody else has granted is renewed at once: it may be near its end", async () => {
+test("a lease that was granted elsewhere is renewed at once", async () => {
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const { id } = await client.lease(60);
   await using other = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -83,7 +83,7 @@ test("a lease that somebody else has granted is renewed at once: it may be near 
   assert.deepEqual([isRenewed, lease.isCertain], [true, true]);
 });
 
-test("without a connection every lease is told when it is uncertain", async () => {
+test("without a connection, every lease emits uncertain when its TTL passes", async () => {
   const clock = new JumpingClock();
   const proxy = await CutProxy.start(etcd.port);
   await using client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, clock });
@@ -95,18 +95,18 @@ test("without a connection every lease is told when it is uncertain", async () =
   assert.deepEqual(told, ["a", "b"]);
 });
 
-test("who keeps a lease alive that is kept alive already hears of its end like the other", async () => {
+test("two users that keep the same lease alive are both notified when it ends", async () => {
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const granted = await client.lease(2);
   const found = client.leases.keepAlive(granted.id, 2);
   await client.leases.revoke(granted.id);
   for (let i = 0; !(granted.isEnded && found.isEnded) && i < 300; i++) await delay(10);
   assert.deepEqual([granted.isEnded, found.isEnded], [true, true]);
-  // The number is free again: the new lease is not the old one.
+  // The ID is free again, and a new lease with that ID is a different object.
   assert.equal((await client.lease(2, { id: granted.id })).isEnded, false);
 });
 
-test("renewals do not wait at a member that has lost its leader while another one answers", async () => {
+test("renewals move from a member without a leader to one that responds", async () => {
   const cluster = await LocalCluster.start(3, {});
   const { clientUrl } = cluster.members[0]!;
   await using client = new EtcdClient({ endpoints: [clientUrl, etcd.clientUrl] });
@@ -133,7 +133,7 @@ test("a closed client keeps no lease alive", async () => {
   assert.equal(client.leases.keepAlive(1n, 10).error?.kind, "ClientClosed");
 });
 
-test("a lease ends at once when its own client revokes it by its number, or a single renewal does not find it", async () => {
+test("a lease ends at once when its client revokes it by ID, or when keepAliveOnce() does not find it", async () => {
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   await using other = new EtcdClient({ endpoints: etcd.clientUrl });
   const lock = await client.lock("door");
@@ -145,7 +145,7 @@ test("a lease ends at once when its own client revokes it by its number, or a si
   assert.deepEqual([lease.isCertain, lease.signal.aborted], [false, true]);
 });
 
-test("renewals move to another endpoint when theirs falls silent, long before a ping finds that out", async () => {
+test("renewals move away from an unresponsive endpoint long before a ping would detect it", async () => {
   const proxy = await CutProxy.start(etcd.port);
   const silent = `127.0.0.1:${proxy.port}`;
   const clock = new JumpingClock();
@@ -170,7 +170,7 @@ test("renewals move to another endpoint when theirs falls silent, long before a 
   }
 });
 
-test("a lease that its user may not renew does not keep the others from being renewed", async () => {
+test("a lease that the user may not renew does not block the renewal of other leases", async () => {
   await using guarded = await startEtcd();
   const endpoints = guarded.clientUrl;
   await using root = new EtcdClient({ endpoints, auth: { username: "root", password: "secret" } });
@@ -189,7 +189,7 @@ test("a lease that its user may not renew does not keep the others from being re
   assert.deepEqual([refused.isCertain, other.isCertain], [false, true]);
 });
 
-/** A member that is played by hand. It grants lease 1 for 30 seconds, and takes one second for that. */
+/** A fake member. It grants lease 1 for 30 seconds, and takes one second to do so. */
 function playedMember() {
   const clock = new HandClock();
   let listener: CallListener | undefined;
@@ -222,7 +222,7 @@ function playedMember() {
   };
 }
 
-test("the time of a lease counts from the request that was answered: not from the answer, nor from another request", async () => {
+test("a lease's TTL counts from the matching request, not from the response or another request", async () => {
   const { grant, goTo, answer, breakOff } = playedMember();
   const lease = await grant();
   let warnings = 0;
@@ -245,7 +245,7 @@ test("the time of a lease counts from the request that was answered: not from th
   assert.deepEqual([warnings, lease.error?.kind], [3, "LeaseLost"]);
 });
 
-test("a lease that is granted with the number of an earlier one ends that, and is renewed whatever is done with it", async () => {
+test("granting a lease with an earlier lease's ID ends the earlier one, which then cannot affect the new one's renewals", async () => {
   const { grant, goTo, answer } = playedMember();
   const earlier = await grant();
   const lease = await grant();
@@ -256,9 +256,9 @@ test("a lease that is granted with the number of an earlier one ends that, and i
   assert.equal(lease.isCertain, true);
 });
 
-test("a member that renews one lease after the other catches up after it stood still", async () => {
+test("a member that renews leases one at a time catches up after a stall", async () => {
   const { keeper, unanswered, goTo, answer } = playedMember();
-  // They need 3 renewals a second, and the member makes 10.
+  // The leases need 3 renewals a second, and the member handles 10.
   const leases = Array.from({ length: 30 }, (_, i) => keeper.keep(BigInt(i + 1), 30, 0));
   for (let ms = 0; ms <= 120_000; ms += 100) {
     await goTo(ms);
@@ -269,7 +269,7 @@ test("a member that renews one lease after the other catches up after it stood s
   assert.ok(unanswered.length <= leases.length, `${unanswered.length} requests wait`);
 });
 
-test("renewals go on while their answers wait behind a long reply, and each answer counts from its own request", async () => {
+test("renewals continue while their responses queue behind a large one, and each counts from its own request", async () => {
   const { grant, goTo, answer, unanswered } = playedMember();
   const lease = await grant();
   const askedAtSeconds: number[] = [];
@@ -286,7 +286,7 @@ test("renewals go on while their answers wait behind a long reply, and each answ
   assert.equal(lease.isCertain, false);
 });
 
-test("a suspend of the machine counts against a lease, and a wall clock that is set back gives it no more time", async () => {
+test("a system suspend counts against a lease, and setting the wall clock back does not extend it", async () => {
   const { clock, grant, goTo, answer, unanswered } = playedMember();
   let wallAheadMs = 1e12;
   clock.wallNow = () => clock.now() + wallAheadMs;
@@ -295,7 +295,7 @@ test("a suspend of the machine counts against a lease, and a wall clock that is 
   assert.equal(lease.isCertain, true);
   wallAheadMs += 20_000;
   assert.equal(lease.isCertain, false);
-  // It is renewed at the next look, not when a third of its time has passed awake.
+  // The lease is renewed at the next tick, without waiting for a third of its TTL of running time.
   await goTo(1500);
   assert.equal(unanswered.length, 1);
   answer(30);
@@ -310,7 +310,7 @@ test("a suspend of the machine counts against a lease, and a wall clock that is 
   assert.equal(lease.isCertain, false);
 });
 
-test("a lease is told to be uncertain when its time has passed, not at the next look: by then another may hold its lock", async () => {
+test("a lease becomes uncertain as soon as its TTL passes, not at the next tick", async () => {
   const { keeper, goTo } = playedMember();
   const lease = keeper.keep(1n, 30, 100);
   let warnings = 0;
@@ -321,7 +321,7 @@ test("a lease is told to be uncertain when its time has passed, not at the next 
   assert.equal(warnings, 1);
 });
 
-test("the late answer to an earlier renewal takes no time away from a lease", async () => {
+test("a late response to an earlier renewal does not shorten a lease", async () => {
   const { grant, goTo } = playedMember();
   const lease = await grant();
   lease.onRenewed(30, 20_000);
@@ -330,9 +330,9 @@ test("the late answer to an earlier renewal takes no time away from a lease", as
   assert.equal(lease.isCertain, true);
 });
 
-test("an answer that was asked for before a lease was released says nothing of the next one with its number", async () => {
+test("a response to a released lease's renewal is not applied to a new lease with the same ID", async () => {
   const { keeper, grant, goTo, answer, breakOff } = playedMember();
-  // It keeps the stream open.
+  // This lease keeps the stream open.
   keeper.keep(2n, 3000, 0);
   const released = await grant();
   await goTo(10_000);
@@ -350,7 +350,7 @@ test("an answer that was asked for before a lease was released says nothing of t
   answer(0);
   assert.equal(granted.isEnded, false);
 
-  // A new stream owes nothing.
+  // A new stream has no outstanding responses.
   await goTo(55_000);
   granted.release();
   breakOff();
@@ -360,7 +360,7 @@ test("an answer that was asked for before a lease was released says nothing of t
   assert.equal(last.isCertain, true);
 });
 
-test("each answer that a released lease is owed is passed over, also when it was released twice", async () => {
+test("every outstanding response for a released lease is ignored, even if it was released twice", async () => {
   const { keeper, grant, goTo, answer, unanswered } = playedMember();
   keeper.keep(2n, 3000, 0);
   const released = await grant();

@@ -4,7 +4,7 @@ import { resultsDuring } from "../../../test/support/built-in-calls.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { WatchEvent } from "./watch-types.ts";
 
-test("the events of one large revision are read in order, without the rest being copied again and again", async () => {
+test("the events of one large revision are read in order, without repeated copying of the rest", async () => {
   const queue = new EventQueue(1000, { pause: () => undefined, resume: () => undefined });
   const events = Array.from({ length: 8192 }, () => ({}) as WatchEvent);
   queue.push(events);

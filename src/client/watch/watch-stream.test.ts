@@ -1,4 +1,4 @@
-/** The stream of all watches, over a server that is played by the test. */
+/** Tests the client's watch stream against a fake server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
@@ -11,12 +11,12 @@ import { KeyPrefix } from "../kv/key-range.ts";
 import { WatchStream } from "./watch-stream.ts";
 import { Watcher } from "./watcher.ts";
 
-/** A client with one connection; `requests` is what the server was asked, `answer` what it says. */
+/** A client with one connection. `requests` records what the server received, and `answer` sends a response. */
 function world(): {
   watch: (key: string) => { watcher: Watcher; told: string[] };
   requests: string[];
   answer: (response: Parameters<typeof WatchResponse.encode>[0]) => void;
-  /** Ends the stream, and lets time pass: by default enough for the next one. */
+  /** Ends the stream and advances the clock, by default far enough for the stream to reopen. */
   breakOff: (code: GrpcCode, waitMs?: number) => Promise<void>;
   clock: HandClock;
 } {
@@ -72,7 +72,7 @@ const put = (watchId: number, key: string): Parameters<typeof WatchResponse.enco
   events: [{ kv: { key: utf8(key), modRevision: 6 } }],
 });
 
-test("watches find their events when a proxy gives them other numbers than they asked for", async () => {
+test("watches get their events when a proxy assigns other IDs than they requested", async () => {
   const { watch, requests, answer } = world();
   const [a, b, c] = [watch("a"), watch("b"), watch("c")];
   await new Promise(setImmediate);
@@ -92,17 +92,17 @@ test("watches find their events when a proxy gives them other numbers than they 
   await c.watcher.cancel();
 });
 
-test("watches are begun all at once where the server takes their numbers, and answered in any order", async () => {
+test("watches are created all at once if the server keeps their IDs, and responses may come in any order", async () => {
   const { watch, requests, answer } = world();
   const [a, b, c] = [watch("a"), watch("b"), watch("c")];
-  // Who waits for the beginning hears of the refusal there: it is no uncaught error.
+  // The rejection goes to the code that awaits `established`, so it is not an uncaught error.
   const refused = assert.rejects(b.watcher.established, { kind: "PermissionDenied" });
   await new Promise(setImmediate);
   answer(created(1));
   assert.deepEqual(requests, ["a=1", "b=2", "c=3"]);
   answer(created(3));
   answer(put(3, "c"));
-  // Refusals have no number: it is the oldest.
+  // A rejection has no watch ID, so it belongs to the oldest request.
   answer({ header, watchId: -1, created: true, canceled: true, cancelReason: "etcdserver: permission denied" });
   answer(put(1, "a"));
   assert.deepEqual([a.told, b.told, c.told], [["a"], [], ["c"]]);
@@ -113,7 +113,7 @@ test("watches are begun all at once where the server takes their numbers, and an
   await Promise.all([refused, a.watcher.cancel(), c.watcher.cancel()]);
 });
 
-test("progress of one watch moves the revision that it would go on from, and never back", async () => {
+test("a progress notification advances a watch's resume revision, and never moves it back", async () => {
   const { watch, answer } = world();
   const { watcher } = watch("a");
   const told: number[] = [];
@@ -125,7 +125,7 @@ test("progress of one watch moves the revision that it would go on from, and nev
   await watcher.cancel();
 });
 
-test("nothing that was known of a stream holds for the next one, which may go to a proxy", async () => {
+test("a new stream inherits no state from the previous one, since it may lead to a proxy", async () => {
   for (const code of [GrpcCode.Unavailable, GrpcCode.Internal, GrpcCode.OK]) {
     const { watch, requests, answer, breakOff } = world();
     const [a, b, c] = [watch("a"), watch("b"), watch("c")];
@@ -136,13 +136,13 @@ test("nothing that was known of a stream holds for the next one, which may go to
     assert.deepEqual(requests.splice(0), ["a=1", "b=2", "c=3", "a=4"]);
     await b.watcher.cancel();
     answer(created(0));
-    // Of those that this stream has confirmed: the others have yet to get what they missed.
+    // Progress applies only to watches that this stream has confirmed. The rest have yet to catch up.
     answer({ header: { revision: 9 }, watchId: -1 });
     assert.deepEqual([a.watcher.revision, b.watcher.revision, c.watcher.revision, requests], [9, 5, 0, ["c=5"]]);
   }
 });
 
-test("the progress of a new stream is not that of a watch which only the old one had confirmed", async () => {
+test("progress on a new stream does not apply to a watch that only the old stream confirmed", async () => {
   const { watch, answer, breakOff } = world();
   const { watcher } = watch("a");
   await new Promise(setImmediate);
@@ -152,14 +152,14 @@ test("the progress of a new stream is not that of a watch which only the old one
   assert.equal(watcher.nextRevision, 6);
 });
 
-test("a watch that a listener begins in place of a disconnected one does not hear of the same loss", async () => {
+test("a watch that a disconnect listener starts is not notified of the same disconnect", async () => {
   const { watch, requests, answer, breakOff } = world();
   let losses = 0;
   const begin = (): void => {
     const { watcher } = watch("a");
     watcher.on("disconnected", () => {
       void watcher.cancel();
-      // A program has no such limit, and would stay in this loop.
+      // A real program has no such limit, and would loop forever.
       if (++losses < 100) begin();
     });
   };
@@ -170,7 +170,7 @@ test("a watch that a listener begins in place of a disconnected one does not hea
   assert.deepEqual([losses, requests], [1, ["a=1", "a=2"]]);
 });
 
-test("a watch that a listener of another one has ended hears of no loss after its end", async () => {
+test("a watch that another watch's listener has cancelled gets no disconnect event", async () => {
   const { watch, breakOff } = world();
   const [a, b] = [watch("a").watcher, watch("b").watcher];
   const told: string[] = [];
@@ -181,7 +181,7 @@ test("a watch that a listener of another one has ended hears of no loss after it
   assert.deepEqual(told, ["end"]);
 });
 
-test("a watch that is begun on hearing of a loss waits like the others: a member without a leader ends every stream at once", async () => {
+test("a watch started by a disconnect listener respects the reconnect backoff", async () => {
   for (const cancels of [true, false]) {
     const { watch, requests, breakOff, clock } = world();
     const begin = (): void => {
@@ -204,7 +204,7 @@ test("a watch that is begun on hearing of a loss waits like the others: a member
   }
 });
 
-test("watches that are given up while the server is silent do not pile up, and one that stays begins once it answers", async () => {
+test("watches cancelled while the server is unresponsive do not pile up, and a remaining one starts once it responds", async () => {
   const { watch, requests, answer } = world();
   watch("first");
   await new Promise(setImmediate);

@@ -1,4 +1,4 @@
-/** Watches that begin after the token of their stream has ended, at a member that is played by the test. */
+/** Tests watches that start after their stream's token has expired, against a fake member. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -19,7 +19,7 @@ import { EtcdClient } from "../etcd-client.ts";
 
 const REFUSAL = { watchId: -1, created: true, canceled: true, cancelReason: etcdError("InvalidAuthToken").message };
 
-/** `begun`: the keys of the watches that the member has begun, each time. */
+/** `begun` records the key of every watch that the member creates. */
 async function member(t: TestContext) {
   let token = 1;
   const begun: string[] = [];
@@ -56,7 +56,7 @@ async function member(t: TestContext) {
   return { watch, begun, streams, expire: () => token++ };
 }
 
-test("watches that run are not begun again for one that needs a new token: their revisions may be compacted", async (t) => {
+test("running watches are not recreated when a new watch needs a new token", async (t) => {
   const { watch, begun, streams, expire } = await member(t);
   const quiet = await watch("quiet");
   expire();
@@ -72,7 +72,7 @@ test("watches that run are not begun again for one that needs a new token: their
   await until(() => streams.size === 0);
 });
 
-test("they get a new token when their stream breaks", async (t) => {
+test("running watches get a new token when their stream breaks", async (t) => {
   const { watch, begun, streams, expire } = await member(t);
   const quiet = await watch("quiet");
   expire();
@@ -82,7 +82,7 @@ test("they get a new token when their stream breaks", async (t) => {
   assert.deepEqual(begun, ["quiet", "a", "quiet"]);
 });
 
-test("streams that have ended leave room for others, and there are never more than eight", async (t) => {
+test("closed streams are reused, and there are never more than eight", async (t) => {
   const { watch, begun, streams, expire } = await member(t);
   let last = await watch("first");
   for (let i = 0; i < 10; i++) {

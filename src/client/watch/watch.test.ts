@@ -1,6 +1,4 @@
-/**
- * Watches: many on one stream, over connections that break, through compaction, fragments, slow readers and progress.
- */
+/** Tests watches: multiplexing, broken connections, compaction, fragments, slow readers and progress. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -13,16 +11,16 @@ import { op } from "../kv/operation.ts";
 
 let etcd: Etcd;
 let proxy: CutProxy;
-/** Goes straight to the server. */
+/** A client that connects directly to the server. */
 let direct: EtcdClient;
-/** Goes through the proxy. */
+/** A client that connects through the proxy. */
 let client: EtcdClient;
 
 before(async () => {
   etcd = await startEtcd();
   proxy = await CutProxy.start(etcd.port);
   direct = new EtcdClient({ endpoints: etcd.clientUrl });
-  // Only a client with a limit asks for fragments.
+  // Only a client with a message size limit requests fragments.
   client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, messageBytesMax: 2_200_000 });
 });
 after(async () => {
@@ -32,7 +30,7 @@ after(async () => {
   await etcd.close();
 });
 
-test("an event tells what happened to which key, with its past when asked", async () => {
+test("an event has its type and key, and the previous value if requested", async () => {
   const { header } = await direct.put("ev/before", "0");
   const watcher = client.watch({ prefix: "ev/" }, { prevKv: true, startRevision: header.revision + 1 });
   await direct.put("ev/a", "1");
@@ -89,7 +87,7 @@ test("two hundred watches share a stream, and none misses or repeats an event wh
   for (const { watcher } of watchers) await watcher.cancel();
 });
 
-test("revisions larger than a message come in fragments and are told as one, whatever breaks in between", async () => {
+test("a revision larger than a message arrives in fragments and is delivered whole, even if connections break", async () => {
   const value = "v".repeat(600_000);
   const { header } = await direct.put("big/start", "0");
   const revisions: number[] = [];
@@ -98,7 +96,7 @@ test("revisions larger than a message come in fragments and are told as one, wha
     const result = await direct.delete({ prefix: `big/${i}/` });
     revisions.push(result.header.revision);
   }
-  // Four deletions of one revision carry 2.4 MB of what was before: more than the 2 MiB of a fragment.
+  // Four deletes in one revision carry 2.4 MB of previous values, more than the 2 MiB of a fragment.
   const batches: string[] = [];
   const watcher = client.watch({ prefix: "big/" }, { prevKv: true, ignore: "put", startRevision: header.revision + 1 });
   watcher.on("batch", ({ events }) => {
@@ -116,7 +114,7 @@ test("revisions larger than a message come in fragments and are told as one, wha
   await watcher.cancel();
 });
 
-test("a watch whose revisions are compacted fails with the oldest one left, or skips when told to", async () => {
+test("a compacted watch fails with the oldest available revision, or skips to it if configured", async () => {
   const { header } = await direct.put("c/1", "1");
   await direct.put("c/2", "2");
   const { header: last } = await direct.put("c/3", "3");
@@ -138,7 +136,7 @@ test("a watch whose revisions are compacted fails with the oldest one left, or s
   await skipping.cancel();
 });
 
-test("a reader that falls behind holds its own watch back, and loses nothing", async () => {
+test("a slow reader pauses its own watch and loses nothing", async () => {
   const watcher = client.watch({ prefix: "slow/" }, { queueMax: 20 });
   const other = client.watch({ prefix: "slow/" });
   await Promise.all([watcher.established, other.established]);
@@ -158,7 +156,7 @@ test("a reader that falls behind holds its own watch back, and loses nothing", a
   for await (const _ of other) if (++others === expected.length) break;
 });
 
-test("progress is told on request, and never ahead of what was told", async () => {
+test("progress is reported on request, and never ahead of the delivered events", async () => {
   const watcher = client.watch({ prefix: "quiet/" });
   await watcher.established;
   const { header } = await direct.put("loud", "1");
@@ -171,14 +169,14 @@ test("progress is told on request, and never ahead of what was told", async () =
     return progress >= header.revision;
   }, "progress");
   assert.equal(watcher.nextRevision, watcher.revision + 1);
-  // It resumes from there: what happens while it is away is told.
+  // The watch resumes from that revision, so it gets the changes made while it was disconnected.
   proxy.cut();
   await direct.put("quiet/1", "1");
   assert.equal((await watcher.next()).value?.kv.key, "quiet/1");
   await watcher.cancel();
 });
 
-test("a watch ends by its signal and by the end of the client", async () => {
+test("a watch ends when its signal fires or the client closes", async () => {
   const stop = new AbortController();
   const aborted = client.watch("x", { signal: stop.signal });
   const next = aborted.next();
@@ -199,7 +197,7 @@ test("a watch ends by its signal and by the end of the client", async () => {
   await assert.rejects(own.watch("x").next(), { kind: "ClientClosed" });
 });
 
-test("a watch that has ended before it began tells those who listen at once, in a later turn: they may begin another", async () => {
+test("a watch that ends before it starts notifies its listeners in a later event-loop iteration", async () => {
   const closed = new EtcdClient({ endpoints: etcd.clientUrl });
   await closed.close();
   const told: string[] = [];
@@ -213,7 +211,7 @@ test("a watch that has ended before it began tells those who listen at once, in 
   assert.deepEqual(told, ["ClientClosed", "end", "Aborted", "end"]);
 });
 
-test("events of one transaction are told together", async () => {
+test("the events of one transaction are delivered in one batch", async () => {
   const watcher = client.watch({ prefix: "t/" });
   await watcher.established;
   const sizes: number[] = [];
@@ -224,7 +222,7 @@ test("events of one transaction are told together", async () => {
   await watcher.cancel();
 });
 
-test("a watch that follows one which was given up at once gets its stream", async () => {
+test("a watch gets a stream when the previous watch was cancelled at once", async () => {
   await using own = new EtcdClient({ endpoints: etcd.clientUrl });
   await own.get("a");
   await own.watch("a").cancel();
@@ -232,7 +230,7 @@ test("a watch that follows one which was given up at once gets its stream", asyn
   await until(() => watcher.nextRevision > 0, "established");
 });
 
-test("listeners are told in batches what came before them, and take nothing from a reader", async () => {
+test("listeners get earlier events in batches, and an iterator still gets them too", async () => {
   const { header } = await direct.put("both", "1");
   await direct.put("both", "2");
   const options = { startRevision: header.revision };
@@ -249,7 +247,7 @@ test("listeners are told in batches what came before them, and take nothing from
   await Promise.all([listened.cancel(), read.cancel()]);
 });
 
-test("who begins a watch again as soon as it fails does not keep the process from everything else", async () => {
+test("restarting a watch as soon as it fails does not starve the event loop", async () => {
   const own = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}`, messageBytesMax: 1 });
   let failures = 0;
   const begin = (): void => {
@@ -264,7 +262,7 @@ test("who begins a watch again as soon as it fails does not keep the process fro
   await own.close();
 });
 
-test("a watch that comes back after a pause loses nothing to progress that was told before it", {
+test("a watch that resumes after a pause loses no events to an earlier progress notification", {
   timeout: 10_000,
 }, async () => {
   const other = client.watch("paused/other");
@@ -280,7 +278,7 @@ test("a watch that comes back after a pause loses nothing to progress that was t
   await Promise.all([other.cancel(), watcher.cancel()]);
 });
 
-test("a watch that a compaction has ended is cancelled: the member would keep it for as long as the stream lives", async () => {
+test("a compacted watch is cancelled on the member, which would otherwise keep it", async () => {
   await using own = await startEtcd();
   await using lonely = new EtcdClient({ endpoints: own.clientUrl });
   const lasting = lonely.watch("other");

@@ -1,4 +1,4 @@
-/** What a watch tells of the answers that it is given by hand, and where it would begin again. */
+/** Tests what a Watcher emits for given responses, and from which revision it would resume. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -9,7 +9,7 @@ import { KeyPrefix } from "../kv/key-range.ts";
 import type { WatchOptions } from "./watch-types.ts";
 import { Watcher } from "./watcher.ts";
 
-/** Of a store at revision 20. */
+/** A response from a store at revision 20. */
 function answer(revisions: readonly number[], rest: Parameters<typeof WatchResponse.encode>[0] = {}): WatchResponse {
   const events = revisions.map((modRevision) => ({ kv: { key: utf8("k"), modRevision } }));
   return WatchResponse.decode(WatchResponse.encode({ header: { revision: 20 }, events, ...rest }));
@@ -34,7 +34,7 @@ function watching(options: WatchOptions) {
   return { watcher, carried, listen, resumesAt: () => watcher.createRequest.startRevision };
 }
 
-test("a watch resumes behind its last event, not behind the store, and tells no event twice", async () => {
+test("a watch resumes after its last event, not after the store's revision, and repeats no event", async () => {
   assert.equal(watching({}).resumesAt(), 21);
   const { watcher, listen, resumesAt } = watching({ startRevision: 5 });
   const told = await listen();
@@ -45,7 +45,7 @@ test("a watch resumes behind its last event, not behind the store, and tells no 
   assert.deepEqual(told, [5, 7, 8]);
 });
 
-test("fragments are told with the last one, and those of a broken stream are not", async () => {
+test("fragments are delivered with the last one, and those of a broken stream are dropped", async () => {
   const { watcher, listen } = watching({ startRevision: 5 });
   const told = await listen();
   watcher.onResponse(answer([5], { fragment: true }));
@@ -55,7 +55,7 @@ test("fragments are told with the last one, and those of a broken stream are not
   assert.deepEqual(told, [5, 5, 5]);
 });
 
-test("a watch that is paused in the middle of fragments begins them anew", async () => {
+test("a watch that is paused between fragments discards them and receives them again", async () => {
   const { watcher, listen } = watching({ startRevision: 5 });
   const told = await listen();
   watcher.onResponse(answer([5], { fragment: true }));
@@ -64,7 +64,7 @@ test("a watch that is paused in the middle of fragments begins them anew", async
   assert.deepEqual(told, [5, 5]);
 });
 
-test("progress moves a watch forward only, and that of the whole stream not while it may still be catching up", () => {
+test("progress only moves a watch forward, and stream-wide progress is ignored while it may be catching up", () => {
   const { watcher, resumesAt } = watching({ startRevision: 20 });
   watcher.onProgressOfAll(20);
   assert.equal(resumesAt(), 20);
@@ -74,20 +74,20 @@ test("progress moves a watch forward only, and that of the whole stream not whil
   assert.equal(resumesAt(), 26);
 });
 
-test("a watch that skips what is compacted goes on with the oldest revision left", () => {
+test("a watch that skips compacted revisions continues from the oldest available one", () => {
   const { watcher, resumesAt } = watching({ startRevision: 5, onCompaction: "skip" });
   assert.equal(watcher.onCanceled(answer([], { canceled: true, compactRevision: 9 })), true);
   assert.equal(resumesAt(), 9);
 });
 
-test("a watch that was paused for want of a reader goes on when it gets a listener", async () => {
+test("a watch that was paused with a full queue resumes when it gets a listener", async () => {
   const { watcher, carried, listen } = watching({ startRevision: 5, queueMax: 1 });
   watcher.onResponse(answer([5, 6]));
   assert.deepEqual(await listen(), [5, 6]);
   assert.deepEqual(carried, [false, true]);
 });
 
-test("a watch that is read and listened to gives each event to both; one that is only listened to keeps none", async () => {
+test("a watch with an iterator and listeners delivers each event to both, and one with only listeners queues none", async () => {
   for (const isRead of [true, false]) {
     const { watcher, listen } = watching({ startRevision: 5 });
     watcher.onResponse(answer([5, 6]));

@@ -5,7 +5,7 @@ import { EndpointPicker, type SrvRecord } from "./endpoint-picker.ts";
 
 const record = (target: string, priority = 0, weight = 0): SrvRecord => ({ target, port: 1, priority, weight });
 
-/** Numbers that go round through every value below the bound: exact proportions without chance. */
+/** A fake random source that cycles through every value below the bound, which gives exact proportions. */
 function roundRandom(): Random {
   let next = 0;
   return { integer: (bound) => next++ % bound, u64: () => 0n, bytes: (length) => new Uint8Array(length) };
@@ -20,7 +20,7 @@ function picks(picker: EndpointPicker, count: number): Record<string, number> {
   return seen;
 }
 
-test("endpoints without weights are taken in turn", () => {
+test("endpoints without weights are picked round-robin", () => {
   const picker = new EndpointPicker([record("a"), record("b"), record("c")], roundRandom());
   assert.deepEqual(
     [0, 1, 2, 3].map(() => picker.pick()?.record.target),
@@ -28,7 +28,7 @@ test("endpoints without weights are taken in turn", () => {
   );
 });
 
-test("an inactive endpoint is passed over until it is active again; none is left when all are inactive", () => {
+test("an inactive endpoint is skipped until it is active again, and pick() returns none if all are inactive", () => {
   const picker = new EndpointPicker([record("a"), record("b")], roundRandom());
   picker.remotes[0]!.active = false;
   assert.deepEqual(picks(picker, 4), { b: 4 });
@@ -38,7 +38,7 @@ test("an inactive endpoint is passed over until it is active again; none is left
   assert.deepEqual(picks(picker, 2), { a: 2 });
 });
 
-test("the lowest priority number goes first; the next one serves when it is gone", () => {
+test("the lowest priority number is preferred, and the next one is used when it is inactive", () => {
   const picker = new EndpointPicker([record("far", 20), record("near", 10), record("near2", 10)], roundRandom());
   assert.deepEqual(picks(picker, 4), { near: 2, near2: 2 });
   picker.remotes[1]!.active = false;
@@ -46,7 +46,7 @@ test("the lowest priority number goes first; the next one serves when it is gone
   assert.deepEqual(picks(picker, 2), { far: 2 });
 });
 
-test("weights are proportions, small ones too", () => {
+test("endpoints are picked in proportion to their weights, even small ones", () => {
   assert.deepEqual(picks(new EndpointPicker([record("a", 0, 1), record("b", 0, 1)], roundRandom()), 10), {
     a: 5,
     b: 5,
@@ -57,7 +57,7 @@ test("weights are proportions, small ones too", () => {
   });
 });
 
-test("an endpoint without a weight beside weighted ones is taken one time in a hundred", () => {
+test("an endpoint with weight 0 among weighted ones is picked one time in a hundred", () => {
   const draws = [0, 1, 1, 5, 9];
   const random: Random = { ...roundRandom(), integer: () => draws.shift() ?? 1 };
   const picker = new EndpointPicker([record("a", 0, 10), record("b")], random);
@@ -65,7 +65,7 @@ test("an endpoint without a weight beside weighted ones is taken one time in a h
   assert.deepEqual(picks(picker, 2), { a: 2 });
 });
 
-test("addresses are written as Go writes them", () => {
+test("addresses are formatted as in Go", () => {
   const picker = new EndpointPicker([record("::1"), record("host")], roundRandom());
   assert.deepEqual(
     picker.remotes.map(({ address }) => address),

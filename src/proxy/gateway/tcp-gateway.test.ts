@@ -32,7 +32,7 @@ class CollectingLogger implements Logger {
 
 async function listening(onConnection: (socket: Socket) => void, port = 0): Promise<{ server: Server; port: number }> {
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    // A probe connects and goes away.
+    // The gateway's probe connects and disconnects again.
     socket.on("error", () => undefined);
     onConnection(socket);
   }).listen(port, "127.0.0.1");
@@ -60,7 +60,7 @@ async function gateway(
   return { port, logger };
 }
 
-/** Without an iterator, which would destroy the socket at its end. */
+/** Avoids the async iterator, which would destroy the socket when it finishes. */
 async function allFrom(socket: Socket): Promise<Buffer> {
   const chunks: Buffer[] = [];
   socket.on("data", (chunk) => chunks.push(chunk));
@@ -68,10 +68,10 @@ async function allFrom(socket: Socket): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-test("bytes pass both ways; the end of one direction leaves the other open until it ends too", async (t) => {
+test("bytes flow both ways, and a half-close leaves the other direction open", async (t) => {
   const sent = Buffer.alloc(3_000_000, "0123456789");
   const { server, port } = await listening((socket) => {
-    // Answers only once it has heard everything.
+    // The member responds only after it has read everything.
     void allFrom(socket).then((heard) => socket.end(heard));
   });
   t.after(() => server.close());
@@ -81,7 +81,7 @@ test("bytes pass both ways; the end of one direction leaves the other open until
   assert.ok((await allFrom(client)).equals(sent));
 });
 
-test("a member that has ended its direction and reads slowly still gets the client's last bytes", async (t) => {
+test("a member that has half-closed and reads slowly still gets the client's last bytes", async (t) => {
   const heard = settlement<Buffer>();
   const { server, port } = await listening((socket) => void allFrom(socket.end()).then(heard.resolve));
   t.after(() => server.close());
@@ -99,7 +99,7 @@ test("a member that has ended its direction and reads slowly still gets the clie
   assert.equal((await heard.promise).toString(), "last");
 });
 
-test("a member that refuses is left out and told of, the connection goes to another; when it is back it is taken again", async (t) => {
+test("a member that refuses connections is logged and skipped, and is used again when it returns", async (t) => {
   const hello = (name: string) => (socket: Socket) => void socket.end(name);
   const gone = await freePort();
   const other = await listening(hello("second"));
@@ -121,11 +121,11 @@ test("a member that refuses is left out and told of, the connection goes to anot
   assert.deepEqual(new Set([await ask(), await ask()]), new Set(["first", "second"]));
 });
 
-test("a member whose machine does not answer is left out after a while, and the connection goes to another", async (t) => {
+test("a member whose dial times out is skipped, and the connection goes to another", async (t) => {
   const members = await Promise.all(["first", "second"].map((name) => listening((socket) => void socket.end(name))));
   for (const { server } of members) t.after(() => server.close());
   const clock = new NodeClock();
-  // The first dial is out of time before there can be an answer.
+  // The first dial times out before it can complete.
   t.mock.method(clock, "setTimer").mock.mockImplementationOnce((_delayMs, callback) => {
     callback();
     return { cancel: () => undefined };
@@ -143,7 +143,7 @@ test("a member whose machine does not answer is left out after a while, and the 
   );
 });
 
-test("with no member left a connection is closed, without a byte", async (t) => {
+test("with no reachable member, a connection is closed without any data", async (t) => {
   const gone = await freePort();
   const { port } = await gateway(t, [gone]);
   const client = connect(port, "127.0.0.1");
@@ -152,7 +152,7 @@ test("with no member left a connection is closed, without a byte", async (t) => 
   assert.equal(client.bytesRead, 0);
 });
 
-test("when all members were away, the first one that is back serves at once", async (t) => {
+test("after all members were down, the first one to return is used at once", async (t) => {
   const [gone, other] = [await freePort(), await freePort()];
   const { port } = await gateway(t, [gone, other]);
   const ask = async (): Promise<string> => (await allFrom(connect(port, "127.0.0.1"))).toString();
@@ -162,7 +162,7 @@ test("when all members were away, the first one that is back serves at once", as
   assert.equal(await ask(), "back");
 });
 
-test("a member that breaks off ends the client's connection, and the other way round", async (t) => {
+test("an aborted member connection closes the client's connection, and vice versa", async (t) => {
   const accepted: Socket[] = [];
   const { server, port } = await listening((socket) => {
     socket.on("error", () => undefined);
@@ -186,7 +186,7 @@ test("a member that breaks off ends the client's connection, and the other way r
   await once(second.member, "end");
 });
 
-test("an address to listen on is host and port; a port that is no number is none", () => {
+test("a listen address is parsed into host and port, and a non-numeric port is invalid", () => {
   assert.deepEqual(listenTarget("localhost:5"), { host: "127.0.0.1", port: 5 });
   assert.deepEqual(listenTarget("[::1]:5"), { host: "::1", port: 5 });
   assert.equal(listenTarget("127.0.0.1:http2"), undefined);

@@ -26,7 +26,7 @@ function asVoter(call: ServerCall): void {
   call.end();
 }
 
-/** What the clients of four rounds of streams hear, through a proxy in front of such members. */
+/** Returns what clients receive in four rounds of streams, through a proxy in front of the given members. */
 async function heardFrom(
   t: TestContext,
   members: readonly ((call: ServerCall) => void)[],
@@ -56,19 +56,19 @@ async function heardFrom(
   return heard;
 }
 
-test("a stream that a learner refuses goes to another endpoint", async (t) => {
+test("a stream that a learner rejects goes to another endpoint", async (t) => {
   assert.deepEqual(await heardFrom(t, [asLearner, asVoter]), new Set(["1 OK"]));
 });
 
-test("each of many streams at a time comes to the one endpoint that is no learner", async (t) => {
+test("each of many concurrent streams reaches the only endpoint that is not a learner", async (t) => {
   assert.deepEqual(await heardFrom(t, [asVoter, asLearner, asLearner], 64), new Set(["1 OK"]));
 });
 
-test("the refusal is passed on where there are only learners", async (t) => {
+test("the rejection is forwarded if all endpoints are learners", async (t) => {
   assert.deepEqual(await heardFrom(t, [asLearner, asLearner]), new Set([`0 ${REFUSAL.message}`]));
 });
 
-test("a stream that has begun is not begun again", async (t) => {
+test("a stream that has delivered a response is not restarted", async (t) => {
   const late = (call: ServerCall): void => {
     call.send(new Uint8Array(1));
     asLearner(call);
@@ -76,12 +76,12 @@ test("a stream that has begun is not begun again", async (t) => {
   assert.deepEqual(await heardFrom(t, [late, late]), new Set([`1 ${REFUSAL.message}`]));
 });
 
-test("an Observe that the member gives up ends with an error, as through etcd's proxy", async (t) => {
+test("an Observe that the member closes ends with an error, as with etcd's proxy", async (t) => {
   assert.deepEqual(await heardFrom(t, [asVoter], 1, ElectionService.observe.path), new Set(["1 EOF"]));
 });
 
 for (const { path, name, serverStreaming } of [ElectionService.campaign, ElectionService.observe])
-  test(`the member hears of ${name} what the client has said, until when it waits, and that it has gone`, async (t) => {
+  test(`the member gets the client's metadata, deadline and cancellation for ${name}`, async (t) => {
     const { promise, resolve } = settlement<ServerCall>();
     const method: GrpcMethod = serverStreaming ? { kind: "stream", open: resolve } : { kind: "unary", handle: resolve };
     const clock = new NodeClock();
@@ -104,7 +104,7 @@ for (const { path, name, serverStreaming } of [ElectionService.campaign, Electio
     await until(() => heard.cancelled);
   });
 
-test("a stream of replies is read no faster than its client reads: a snapshot would not fit into memory", async () => {
+test("a response stream is read no faster than its client reads", async () => {
   const atMember = Object.assign(new FakeCall(), { sendLast: () => undefined });
   const opened = settlement<CallListener>();
   const open = async (_path: string, listener: CallListener) => {
@@ -125,7 +125,7 @@ test("a stream of replies is read no faster than its client reads: a snapshot wo
   assert.equal(atMember.receiving, true);
 });
 
-test("a request that waits for the cluster is a copy of the socket's bytes, and counts as held for its client", (t) => {
+test("a request that waits for the cluster is copied from the socket's buffer and charged to its client", (t) => {
   const unary = t.mock.fn((_path: string, _request: Uint8Array) => settlement().promise);
   const call = new FakeCall();
   const charged = t.mock.method(call.charge, "set");

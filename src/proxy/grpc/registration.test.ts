@@ -14,7 +14,7 @@ const outside = (client: object) => ({
   prefix: "proxies",
 });
 
-test("a proxy that went while the watch was away is forgotten", async () => {
+test("a proxy that deregistered while the watch was down is forgotten", async () => {
   const kvs = ["a", "b"].map((Addr) => ({ keyBytes: utf8(`proxies/${Addr}`), value: JSON.stringify({ Addr }) }));
   const options = outside({ range: async () => ({ kvs, header: { revision: 1 } }), watch: () => [] });
   const proxies = new RegisteredProxies(options);
@@ -28,7 +28,7 @@ test("a proxy that went while the watch was away is forgotten", async () => {
   assert.equal(addresses(), "b");
 });
 
-test("the lease of a registration that is refused is not kept alive: each attempt would leave one", async (t) => {
+test("the lease of a rejected registration is not kept alive", async (t) => {
   const release = t.mock.fn();
   const client = { lease: async () => ({ release }), put: () => Promise.reject(new Error("refused")) };
   void keepRegistered({ ...outside(client), address: "a", ttlSeconds: 5, hostName: "host" });

@@ -1,4 +1,4 @@
-/** Reads and writes of many clients at once through the proxy's cache. */
+/** Tests concurrent reads and writes through the proxy's cache. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -28,7 +28,7 @@ import type { KvLayer } from "./kv-layer.ts";
 import { kvProxy } from "./kv-proxy.ts";
 import { RangeCache } from "./range-cache.ts";
 
-test("a read that was under way during a write does not stay in the cache", async () => {
+test("a read that was in flight during a write is not cached", async () => {
   const etcd = await startEtcd();
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
@@ -57,7 +57,7 @@ test("a read that was under way during a write does not stay in the cache", asyn
   }
 });
 
-test("the answer of a member that has yet to hear of a write does not stay in the cache", async () => {
+test("a response from a member that has not applied a recent write is not cached", async () => {
   const revisions = { written: 7, read: 0 };
   const header = (revision: number): ResponseHeader => ResponseHeader.create({ revision });
   const layers = {
@@ -78,9 +78,9 @@ test("the answer of a member that has yet to hear of a write does not stay in th
     return ask(KVService.range.path, RangeRequest.encode({ key: utf8(key), serializable: true }));
   };
   await ask(KVService.put.path, PutRequest.encode({ key: utf8("k") }));
-  // Asked again until a member has the write; then kept.
+  // The read goes to the cluster until a member has the write, and is cached from then on.
   assert.deepEqual([await read("k", 5), await read("k", 6), await read("k", 7), await read("k", 8)], [5, 6, 7, 7]);
-  // Nobody wrote this one.
+  // This key was not written.
   assert.deepEqual([await read("other", 5), await read("other", 8)], [5, 5]);
 });
 
@@ -90,13 +90,13 @@ type TxnAnswer = Parameters<typeof TxnResponse.encode>[0];
 const key = utf8("k");
 const [GET, PUT, DELETE] = [{ requestRange: { key } }, { requestPut: { key } }, { requestDeleteRange: { key } }];
 
-/** The proxy in front of a cluster whose answers are given by hand. */
+/** The proxy in front of a fake cluster whose responses the test supplies. */
 function playedCluster() {
   const asked: Settlement<Uint8Array>[] = [];
   const upstream = { unary: () => asked[asked.push(settlement()) - 1]!.promise } as unknown as Upstream;
   const counters = new ProxyCounters();
   const methods = kvProxy({ clock: new HandClock(), upstream, layers: undefined, keepsOrder: false, counters });
-  /** Sends a request, and gives what answers it. Without a revision that is a failure. */
+  /** Sends a request, and returns a function that responds to it. Without a revision, the response is an error. */
   const send = ({ path }: { readonly path: string }, request: Uint8Array, token?: string) => {
     const call = Object.assign(new FakeCall(), { metadata: () => token });
     (methods.get(path) as UnaryMethod).handle(call, request);
@@ -122,7 +122,7 @@ function playedCluster() {
 
 const READ_ANSWER = { succeeded: true, responses: [{ responseRange: {} }] };
 
-test("what was read, alone or in a transaction, is kept for its token only, and never for a linearizable read", async (t) => {
+test("a read, alone or in a transaction, is cached only for its token, and never serves a linearizable read", async (t) => {
   for (const inTxn of [false, true]) {
     const { send, read, txn, isKept } = playedCluster();
     await (inTxn ? txn({ success: [GET] }, "alice")(5, READ_ANSWER) : read("alice")(5));
@@ -138,7 +138,7 @@ test("what was read, alone or in a transaction, is kept for its token only, and 
   assert.equal(isKept("bob"), false);
 });
 
-test("every kind of write drops what is kept and what is being read, also when it fails, and bars older answers", async () => {
+test("every kind of write, even a failed one, invalidates cached and pending reads and blocks older responses", async () => {
   const all = { key: utf8("a"), rangeEnd: utf8("z") };
   const nested = (succeeded: boolean): TxnAnswer => ({ responses: [{ responseTxn: { succeeded, responses: [{}] } }] });
   const writes: readonly (readonly [{ readonly path: string }, Uint8Array, TxnAnswer?])[] = [
@@ -163,14 +163,14 @@ test("every kind of write drops what is kept and what is being read, also when i
   }
 });
 
-test("a key that a transaction has compared is read anew: its client may have learnt that it changed", async () => {
+test("a key that a transaction compared is dropped from the cache", async () => {
   const { read, txn, isKept } = playedCluster();
   await read()(5);
   await txn({ compare: [{ key }] })(6);
   assert.equal(isKept(), false);
 });
 
-test("what was read at a revision is not given from the cache once that is compacted", async (t) => {
+test("a read at a past revision is not served from the cache once that revision is compacted", async (t) => {
   const { send } = playedCluster();
   const { mock } = t.mock.method(FakeCall.prototype, "fail");
   const read = () => send(KVService.range, RangeRequest.encode({ key, revision: 3, serializable: true }));
@@ -180,7 +180,7 @@ test("what was read at a revision is not given from the cache once that is compa
   assert.match(mock.calls[0]!.arguments[0].message, /compacted/);
 });
 
-test("a transaction of very many operations drops all that is kept in one pass, also when it fails, and bars older answers", async (t) => {
+test("a very large transaction, even a failed one, clears the cache in one pass and blocks older responses", async (t) => {
   const other = { requestDeleteRange: { key: utf8("a"), rangeEnd: utf8("b") } };
   const nested = { requestTxn: { success: Array(100).fill(other) } };
   const answer = { responseTxn: { succeeded: true, responses: Array(100).fill({}) } };
@@ -198,7 +198,7 @@ test("a transaction of very many operations drops all that is kept in one pass, 
   }
 });
 
-test("a request that goes through layers counts for more than one that is passed on", (t) => {
+test("a request that goes through layers is charged more memory than a forwarded one", (t) => {
   const never = (): Promise<never> => new Promise(() => undefined);
   const counted = (layers: KvLayer | undefined): number => {
     const upstream = { unary: never } as unknown as Upstream;

@@ -24,7 +24,7 @@ import { NamespaceKv } from "./namespace-kv.ts";
 const scope = new CallScope({ token: "", requireLeader: false });
 const kv = (key: string): KeyValue => KeyValue.create({ key: utf8(key) });
 
-/** Remembers what arrives and answers with keys below the prefix. */
+/** A fake layer that records requests, and responds with prefixed keys. */
 class Below implements KvLayer {
   readonly seen: unknown[] = [];
   range = (request: RangeRequest): Promise<RangeResponse> =>
@@ -56,7 +56,7 @@ function setUp(): { below: Below; space: NamespaceKv } {
   return { below, space: new NamespaceKv(below, new KeyNamespace(utf8("p/"))) };
 }
 
-test("keys and ends get the prefix; the end of all keys becomes the end of the prefix; replies lose it", async () => {
+test("keys and range ends get the prefix, an unbounded range ends with the namespace, and responses lose the prefix", async () => {
   const { below, space } = setUp();
   const range = await space.range(RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("\0"), limit: 3 }), scope);
   assert.equal(utf8Text(range.kvs[0]!.key), "a");
@@ -74,7 +74,7 @@ test("keys and ends get the prefix; the end of all keys becomes the end of the p
   ]);
 });
 
-test("comparisons and operations of a transaction move too, at every depth", async () => {
+test("the comparisons and operations of a transaction get the prefix, at every depth", async () => {
   const { below, space } = setUp();
   const request = (p: string): TxnRequest =>
     TxnRequest.create({
@@ -96,7 +96,7 @@ test("comparisons and operations of a transaction move too, at every depth", asy
   assert.equal(utf8Text(reply.responses[2]!.responseDeleteRange!.prevKvs[0]!.key), "d");
 });
 
-test("an empty key is refused, alone and in a transaction: the prefix itself is no key", async () => {
+test("an empty key is rejected, alone and in a transaction", async () => {
   const { below, space } = setUp();
   const refused = { message: "etcdserver: key is not provided" };
   await assert.rejects(space.range(RangeRequest.create(), scope), refused);

@@ -20,8 +20,8 @@ import { OrderingKv } from "./ordering-kv.ts";
 const scope = new CallScope({ token: "", requireLeader: false });
 
 /**
- * Members that answer in turn with these revisions; the last one goes on for ever. A linearizable count has the
- * revision of the cluster, or fails without one.
+ * Fake members that respond with these revisions in order, repeating the last one. A linearizable count returns the
+ * cluster's revision, or fails if there is none.
  */
 function answering(revisions: number[], clusterRevision?: number): { kv: OrderingKv; asked: () => number } {
   let asked = 0;
@@ -45,7 +45,7 @@ function answering(revisions: number[], clusterRevision?: number): { kv: Orderin
 const revisionOf = async (kv: OrderingKv): Promise<number> =>
   (await kv.range(RangeRequest.create(), scope)).header!.revision;
 
-test("a reply from before the last one is asked for again until a member is up to date", async () => {
+test("a read that is older than the previous response is retried until a member is up to date", async () => {
   const { kv, asked } = answering([10, 7, 9, 10, 12]);
   assert.equal(await revisionOf(kv), 10);
   assert.equal(await revisionOf(kv), 10);
@@ -53,7 +53,7 @@ test("a reply from before the last one is asked for again until a member is up t
   assert.equal(await revisionOf(kv), 12);
 });
 
-test("an answer older than the last write is asked for again", async () => {
+test("a read that is older than the last write is retried", async () => {
   const { kv } = answering([10, 8, 10, 11, 10, 11]);
   await kv.put(PutRequest.create(), scope);
   assert.equal(await revisionOf(kv), 10);
@@ -61,7 +61,7 @@ test("an answer older than the last write is asked for again", async () => {
   assert.equal(await revisionOf(kv), 11);
 });
 
-test("with no member up to date it gives up after five rounds", async () => {
+test("a read fails after five rounds if no member is up to date", async () => {
   const { kv, asked } = answering([10, 7]);
   await revisionOf(kv);
   await assert.rejects(revisionOf(kv), {
@@ -70,13 +70,13 @@ test("with no member up to date it gives up after five rounds", async () => {
   assert.equal(asked(), 1 + 5 * 3 + 1);
 });
 
-test("members that are all behind the cluster are not taken for a restored one", async () => {
+test("members that all lag are not mistaken for a restored cluster", async () => {
   const { kv } = answering([10, 7], 10);
   await revisionOf(kv);
   await assert.rejects(revisionOf(kv), /no cluster members/);
 });
 
-test("after a restore to an earlier revision reads are answered, in order from there", async () => {
+test("after a restore to an earlier revision, reads succeed and are ordered from that revision", async () => {
   const requestRange = RangeRequest.create({ key: Uint8Array.of(1) });
   const txn = TxnRequest.create({ success: [RequestOp.create({ requestRange })] });
   for (const read of [revisionOf, async (kv: OrderingKv) => (await kv.txn(txn, scope)).header!.revision]) {
@@ -86,7 +86,7 @@ test("after a restore to an earlier revision reads are answered, in order from t
   }
 });
 
-test("a transaction that writes is done once, also by a cluster that was restored to an earlier revision", async () => {
+test("a transaction that writes is sent once, even to a cluster restored to an earlier revision", async () => {
   const { kv, asked } = answering([10, 7, 8, 10]);
   await revisionOf(kv);
   await kv.txn(TxnRequest.create({ success: [RequestOp.create({ requestPut: PutRequest.create() })] }), scope);
@@ -94,7 +94,7 @@ test("a transaction that writes is done once, also by a cluster that was restore
   assert.equal((await kv.txn(TxnRequest.create(), scope)).header!.revision, 10);
 });
 
-test("a write within a nested transaction is done once too", async () => {
+test("a transaction with a nested write is sent once", async () => {
   const { kv, asked } = answering([10, 7, 10]);
   await revisionOf(kv);
   const requestTxn = TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] });
@@ -102,14 +102,14 @@ test("a write within a nested transaction is done once too", async () => {
   assert.equal(asked(), 2);
 });
 
-test("a transaction that writes only when its conditions fail is done once too", async () => {
+test("a transaction that writes only in its failure branch is sent once", async () => {
   const { kv, asked } = answering([10, 7]);
   await revisionOf(kv);
   await kv.txn(TxnRequest.create({ failure: [RequestOp.create({ requestPut: PutRequest.create() })] }), scope);
   assert.equal(asked(), 2);
 });
 
-/** Knows revision 10 of a cluster that is back at 7. Linearizable counts wait in `counts`. */
+/** A layer that has seen revision 10 of a cluster that was restored to 7. Linearizable counts wait in `counts`. */
 async function restored() {
   const member = { revision: 10 };
   const counts: { readonly scope: CallScope; readonly answer: () => void }[] = [];
@@ -124,7 +124,7 @@ async function restored() {
   return { kv, member, counts };
 }
 
-test("whether the cluster was restored is asked in the client's name, of a member with a leader", async () => {
+test("the check for a restore uses the client's token and requires a leader", async () => {
   const { kv, counts } = await restored();
   void kv.range(RangeRequest.create(), new CallScope({ token: "alice", requireLeader: false, deadlineMs: 5 }));
   await turn();
@@ -132,7 +132,7 @@ test("whether the cluster was restored is asked in the client's name, of a membe
   assert.deepEqual([token, deadlineMs, requireLeader], ["alice", 5, true]);
 });
 
-test("a read that learns of a restore late does not go back behind what was answered since", async () => {
+test("a read that detects a restore late does not reset the order below newer responses", async () => {
   const { kv, member, counts } = await restored();
   const [first, second] = [revisionOf(kv), revisionOf(kv)];
   await turn();
@@ -142,6 +142,6 @@ test("a read that learns of a restore late does not go back behind what was answ
   member.revision = 8;
   counts[1]!.answer();
   await turn();
-  // Only a linearizable count could make it take 8.
+  // Only a linearizable count could make the layer accept revision 8.
   assert.equal(await Promise.race([second, turn("asks")]), "asks");
 });

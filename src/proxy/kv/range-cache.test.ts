@@ -23,7 +23,7 @@ test("a linearizable read fills the cache for the serializable one", () => {
   assert.equal(cache.size, 1);
 });
 
-test("what somebody else may have changed is given for a second", () => {
+test("a cached response expires after a second", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
   cache.add(read("a"), "", utf8("x"));
@@ -34,7 +34,7 @@ test("what somebody else may have changed is given for a second", () => {
   assert.equal(cache.size, 0);
 });
 
-test("who has another token does not get the reply", () => {
+test("a cached response is not served to another token", () => {
   const cache = new RangeCache(new HandClock());
   cache.add(read("a"), "alice", utf8("secret"));
   assert.equal(answer(cache, read("a"), "bob"), undefined);
@@ -42,7 +42,7 @@ test("who has another token does not get the reply", () => {
   assert.equal(answer(cache, read("a"), "alice"), "secret");
 });
 
-test("a write drops the reads that hold its key: the key, ranges, ranges without an end; reads of old revisions stay", () => {
+test("a write invalidates cached keys and ranges that contain its key, but not reads at past revisions", () => {
   const cache = new RangeCache(new HandClock());
   const kept = [read("a"), read("c"), read("b", "", 5), read("b\0")];
   const dropped = [read("b"), read("a", "c"), read("a", "\0"), read("b", "b\0")];
@@ -60,7 +60,7 @@ test("a deleted range drops every read that overlaps it", () => {
   for (const request of [read("m"), read("k", "n"), read("z")]) assert.equal(answer(cache, request), undefined);
 });
 
-test("after a compaction older revisions are refused, the newest one is kept as before", () => {
+test("after a compaction, older revisions are rejected and reads at the latest revision stay cached", () => {
   const cache = new RangeCache(new HandClock());
   cache.add(read("a", "", 3), "", utf8("old"));
   cache.compact(5);
@@ -71,7 +71,7 @@ test("after a compaction older revisions are refused, the newest one is kept as 
   assert.equal(answer(cache, read("a")), "new");
 });
 
-test("the least recently used go first, by count and by bytes", () => {
+test("the least recently used entries are evicted first, by count and by bytes", () => {
   const byCount = new RangeCache(new HandClock(), 2);
   byCount.add(read("a"), "", utf8("1"));
   byCount.add(read("b"), "", utf8("2"));
@@ -92,13 +92,13 @@ test("the least recently used go first, by count and by bytes", () => {
   assert.deepEqual(["b", long].map(isKept), [false, true], "what was asked takes memory too, three times");
 });
 
-test("a reply does not keep the memory that it was cut from", () => {
+test("a cached response does not retain the buffer that it came from", () => {
   const cache = new RangeCache(new HandClock());
   cache.add(read("a"), "", new Uint8Array(65_536).subarray(0, 100));
   assert.equal((cache.get(read("a"), "") as Uint8Array).buffer.byteLength, 100);
 });
 
-test("random reads and writes agree with a list that is searched from end to end", (t) => {
+test("random reads and writes match a naive list implementation", (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let state = seed || 1;
@@ -138,7 +138,7 @@ test("random reads and writes agree with a list that is searched from end to end
   }
 });
 
-test("a caller with or without a token may lose its permission: what it read at an old revision is given for a second too", () => {
+test("a read at a past revision also expires after a second, with or without a token", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
   for (const token of ["token", ""]) {
@@ -149,7 +149,7 @@ test("a caller with or without a token may lose its permission: what it read at 
   }
 });
 
-test("a compaction is known for a second: the cluster may be restored to an earlier revision", () => {
+test("a compaction is remembered for only a second, since the cluster may be restored", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
   cache.add(read("a", "", 3), "", utf8("old"));
@@ -160,7 +160,7 @@ test("a compaction is known for a second: the cluster may be restored to an earl
   assert.deepEqual([answer(cache, read("a", "", 4)), answer(cache, read("a", "", 6))], ["compacted", undefined]);
 });
 
-test("a write drops a reply though another one of the same range has gone before it", () => {
+test("a write invalidates an entry even after another entry of the same range was removed", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
   cache.add(read("a"), "alice", utf8("x"));
@@ -171,13 +171,13 @@ test("a write drops a reply though another one of the same range has gone before
   assert.equal(answer(cache, read("a"), "bob"), undefined);
 });
 
-test("a reply that takes the place of another counts once against the bytes", () => {
+test("a response that replaces another counts once against the byte limit", () => {
   const cache = new RangeCache(new HandClock(), 10, 100);
   for (let i = 0; i < 20; i++) cache.add(read("a"), "", utf8("reply"));
   assert.equal(answer(cache, read("a")), "reply");
 });
 
-test("a write bars older answers for half a minute at least, but not for ever: the cluster may be restored to an earlier revision", () => {
+test("a write blocks caching of older responses for at least half a minute, but not forever", () => {
   for (const writtenMs of [0, 29_999, 45_000, 500_000]) {
     const clock = new HandClock();
     const cache = new RangeCache(clock);
@@ -186,7 +186,7 @@ test("a write bars older answers for half a minute at least, but not for ever: t
       return answer(cache, read(key)) !== undefined;
     };
     clock.advance(writtenMs);
-    // More than are known one by one: they bar all keys.
+    // More writes than are tracked individually, so they block all keys.
     for (let revision = 1000; revision < 4000; revision++) cache.invalidate(utf8("a"), NO_END, revision);
     clock.advance(29_999);
     assert.deepEqual([isKept("a"), isKept("b")], [false, false]);
@@ -199,7 +199,7 @@ test("a write bars older answers for half a minute at least, but not for ever: t
   }
 });
 
-test("a read that one write has made old is not looked at by the next ones", async () => {
+test("a pending read that one write has invalidated is not scanned by later writes", async () => {
   const cache = new RangeCache(new HandClock());
   const key = Uint8Array.of(1);
   await cache.reading(key, new Uint8Array(0), async (read) => {
@@ -210,7 +210,7 @@ test("a read that one write has made old is not looked at by the next ones", asy
   });
 });
 
-test("a write looks at no more than 1024 reads under way: the answers to further ones are not kept", async () => {
+test("at most 1024 pending reads are tracked, and responses to further ones are not cached", async () => {
   const cache = new RangeCache(new HandClock());
   let looks = 0;
   const reads = Array.from({ length: 3000 }, (_, i) =>

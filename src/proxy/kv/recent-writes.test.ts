@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { RecentWrites } from "./recent-writes.ts";
 
-test("an answer is behind when a newer write touched its range, in whatever order the writes were heard of", () => {
+test("a response is stale if a newer write touched its range, in whatever order the writes were recorded", () => {
   const writes = new RecentWrites(new HandClock());
   writes.note("b", "b\0", 5);
   writes.note("x", "z", 9);
@@ -13,20 +13,20 @@ test("an answer is behind when a newer write touched its range, in whatever orde
   assert.deepEqual([isBehind("c", "e", 6), isBehind("c", "e", 7), isBehind("y", "y\0", 8)], [true, false, true]);
 });
 
-test("of writes long ago it is only known that there were some", () => {
+test("old writes are remembered only by their highest revision", () => {
   const writes = new RecentWrites(new HandClock());
   for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
   assert.deepEqual([writes.isBehind("b", "b\0", 2000), writes.isBehind("b", "b\0", 4000)], [true, false]);
 });
 
-test("of a write to very long keys only the revision is kept, however many older writes are forgotten later", () => {
+test("a write with very long keys is remembered only by its revision, even when older writes are dropped later", () => {
   const writes = new RecentWrites(new HandClock());
   writes.note("a".repeat(100_000), "b", 9000);
   for (let revision = 1; revision <= 5000; revision++) writes.note("a", "a\0", revision);
   assert.deepEqual([writes.isBehind("x", "y", 8999), writes.isBehind("x", "y", 9000)], [true, false]);
 });
 
-test("a write is forgotten after a minute also when nothing happens meanwhile", () => {
+test("a write is forgotten after a minute, even with no activity meanwhile", () => {
   const clock = new HandClock();
   const writes = new RecentWrites(clock);
   writes.note("a", "a\0", 9000);

@@ -4,7 +4,7 @@ import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { writesOf } from "./txn-writes.ts";
 
-test("writes are found in their order, and not copied at each level above them", () => {
+test("writes are found in order, without being copied at each nesting level", () => {
   const put = RequestOp.create({ requestPut: PutRequest.create() });
   const deletion = RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create() });
   const innermost = TxnRequest.create({ success: Array(100_000).fill(put), failure: [RequestOp.create(), deletion] });
@@ -13,7 +13,7 @@ test("writes are found in their order, and not copied at each level above them",
     operation = RequestOp.create({ requestTxn: TxnRequest.create({ failure: [operation] }) });
   const begunMs = cpuMs();
   const writes = writesOf([operation, put]);
-  // To copy them took ten seconds.
+  // Copying them at each level took ten seconds.
   assert.ok(cpuMs() - begunMs < 1000);
   assert.equal(writes.length, 100_002);
   assert.deepEqual(writes.slice(-3), [put, deletion, put]);

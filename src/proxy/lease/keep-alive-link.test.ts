@@ -8,7 +8,7 @@ import { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 import { KeepAliveLink, type Renewer } from "./keep-alive-link.ts";
 
-/** A link, what the cluster was asked, and clients that count their answers. */
+/** A link, the requests that it sent to the cluster, and clients that count their responses. */
 function world(endpoints = ["one"]): {
   link: KeepAliveLink;
   clock: HandClock;
@@ -52,13 +52,13 @@ function world(endpoints = ["one"]): {
   };
 }
 
-test("who asks while a renewal is under way gets the answer to a later one, and shares it", async () => {
+test("keep-alives that arrive while one is in flight share the next request", async () => {
   const { link, asked, answer, client, settled } = world();
   const clients = [client(), client(), client()];
   const answers = (): string => clients.map((each) => each.answers).join();
   link.renew(1n, clients[0]!);
   await settled();
-  // The lease may have been renewed before these two ask; they count its time from now.
+  // The request in flight may have renewed the lease already, but these two clients count the TTL from now.
   link.renew(1n, clients[1]!);
   link.renew(1n, clients[2]!);
   answer();
@@ -67,7 +67,7 @@ test("who asks while a renewal is under way gets the answer to a later one, and 
   assert.deepEqual([answers(), asked()], ["1,1,1", 2]);
 });
 
-test("who asks behind a renewal that was given up gets the answer to the next one, which is the only one on its way", async () => {
+test("a keep-alive that follows an abandoned one gets the response to the next request, the only one in flight", async () => {
   const { link, asked, answer, client, settled } = world();
   const [staying, leaving] = [client(), client()];
   link.renew(1n, leaving);
@@ -80,7 +80,7 @@ test("who asks behind a renewal that was given up gets the answer to the next on
   assert.deepEqual([staying.answers, asked()], [1, 2]);
 });
 
-test("a renewal that was given up does not keep the next client from its own, also when the stream broke between them", async () => {
+test("an abandoned keep-alive does not block the next client's, even if the stream broke in between", async () => {
   const { link, clock, answer, breakOff, client, settled } = world();
   const [staying, leaving] = [client(), client()];
   link.renew(1n, leaving);
@@ -95,7 +95,7 @@ test("a renewal that was given up does not keep the next client from its own, al
   assert.equal(staying.answers, 1);
 });
 
-test("a lack of permission is that of the oldest renewal under way, a bad token that of all clients", async () => {
+test("PermissionDenied goes to the clients of the oldest request in flight, and a bad token to all clients", async () => {
   const { link, asked, answer, breakOff, client, settled } = world();
   const [twice, forbidden, idle] = [client(), client(), client()];
   const refusals = (): string => [twice, forbidden, idle].map((each) => each.refusals).join();
@@ -112,7 +112,7 @@ test("a lack of permission is that of the oldest renewal under way, a bad token 
   assert.deepEqual([refusals(), asked()], ["1,1,1", 4]);
 });
 
-test("clients that leave look at no renewal of the others", async (t) => {
+test("a client that leaves does not scan the keep-alives of other clients", async (t) => {
   const { link, client, settled } = world();
   const clients = Array.from({ length: 100 }, client);
   for (const [id, each] of clients.entries()) link.renew(BigInt(id), each);
@@ -122,7 +122,7 @@ test("clients that leave look at no renewal of the others", async (t) => {
   assert.equal(mock.callCount(), 0);
 });
 
-test("renewals leave a silent endpoint ever more slowly, but neither one that answers nor the only one", async () => {
+test("the stream moves from an unresponsive endpoint with backoff, but not from a responsive one or the only one", async () => {
   for (const [endpoints, isAnswered, expected] of [
     [["one", "two"], false, [1, 3, 7, 15, 23]],
     [["one", "two"], true, []],
@@ -147,7 +147,7 @@ test("renewals leave a silent endpoint ever more slowly, but neither one that an
   }
 });
 
-test("who asks again while an answer is late renews the lease, once a second: the answer may wait behind a long reply", async () => {
+test("a repeated keep-alive is forwarded once a second while the response is late", async () => {
   const { link, clock, asked, answer, breakOff, client, settled } = world();
   const [first, second] = [client(), client()];
   link.renew(1n, first);
@@ -168,7 +168,7 @@ test("who asks again while an answer is late renews the lease, once a second: th
   assert.deepEqual([first.answers, second.answers, asked()], [1, 6, 5]);
 });
 
-test("a lack of permission is not that of a lease whose later renewal is still under way", async () => {
+test("PermissionDenied is not attributed to a lease whose request in flight is a later one", async () => {
   const { link, clock, answer, breakOff, client, settled } = world();
   const [twice, forbidden] = [client(), client()];
   link.renew(1n, twice);
@@ -181,7 +181,7 @@ test("a lack of permission is not that of a lease whose later renewal is still u
   assert.deepEqual([twice.refusals, forbidden.refusals], [0, 1]);
 });
 
-test("many renewals whose clients have left are dropped with the stream, and those of the others are asked again", async () => {
+test("many abandoned keep-alives are dropped with the stream, and the remaining ones are resent", async () => {
   const { link, asked, answer, client, settled } = world();
   const staying = client();
   link.renew(1n, staying);
@@ -199,7 +199,7 @@ test("many renewals whose clients have left are dropped with the stream, and tho
   assert.equal(staying.answers, 1);
 });
 
-test("renewals that were answered do not count as given up", async () => {
+test("completed keep-alives do not count as abandoned", async () => {
   const { link, asked, answer, client, settled } = world();
   const [staying, leaving] = [client(), client()];
   link.renew(2n, staying);

@@ -1,4 +1,4 @@
-/** How a client's stream of renewals ends, and the one at the cluster with it. */
+/** Tests how a client's keep-alive stream ends, and with it the stream to the cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -8,7 +8,7 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../
 import type { Upstream } from "../upstream.ts";
 import { leaseProxy } from "./lease-proxy.ts";
 
-/** The streams that are open at the cluster, and clients that ask for one renewal each. */
+/** The open streams to the cluster, and clients that each send one keep-alive. */
 function world() {
   const streams = new Set<CallListener>();
   const open = async (_path: string, listener: CallListener) => {
@@ -31,7 +31,7 @@ function world() {
   return { streams, client, answer };
 }
 
-test("a stream ends when its client has sent its last request and has read all answers, in whatever order", async () => {
+test("a stream ends once its client has half-closed and read all responses, in either order", async () => {
   for (const steps of [
     ["close", "answer"],
     ["answer", "close"],
@@ -48,7 +48,7 @@ test("a stream ends when its client has sent its last request and has read all a
   }
 });
 
-test("the stream at the cluster goes with a client that leaves or sends garbage, and the next one gets another", async () => {
+test("the cluster stream closes when its client leaves or sends garbage, and the next client gets a new one", async () => {
   const { streams, client } = world();
   for (const end of [(call: FakeCall) => call.cancel(), (call: FakeCall) => call.onMessage!(Uint8Array.of(8))]) {
     const call = await client();
@@ -58,7 +58,7 @@ test("the stream at the cluster goes with a client that leaves or sends garbage,
   }
 });
 
-test("clients share a stream only with those of the same token and the same wish for a leader", async () => {
+test("clients share a stream only if they have the same token and require-leader flag", async () => {
   const { streams, client } = world();
   const counts: number[] = [];
   for (const metadata of [{}, {}, { token: "alice" }, { hasleader: "true" }]) {

@@ -1,6 +1,6 @@
 /**
- * The leasing layer above a cluster that is played by hand: late answers, and outages.
- * `test/proxy/leasing-layers.test.ts` has it above a member.
+ * Tests the leasing layer against a fake cluster, with late responses and outages. `test/proxy/leasing-layers.test.ts`
+ * tests it against a real member.
  */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
@@ -68,7 +68,9 @@ async function leasing(t: TestContext) {
     txns,
     watches,
     read: async () => utf8Text((await kv.range(rpc.RangeRequest.create({ key: KEY }), scope())).kvs[0]!.value),
-    /** To the transaction with this number. With `inTheWay`, a leasing key, its conditions fail. */
+    /**
+     * Responds to the transaction with this number. With `inTheWay`, a conflicting leasing key, its conditions fail.
+     */
     answer(number: number, revision: number, inTheWay?: KeyValue): Promise<void> {
       const responseRange = rpc.RangeResponse.create({ kvs: [inTheWay ?? stored("owned")] });
       const responses = [rpc.ResponseOp.create({ responseRange }), rpc.ResponseOp.create({})];
@@ -86,7 +88,7 @@ async function leasing(t: TestContext) {
       listener.onResponse(
         rpc.WatchResponse.create({ events: [Event.create({ type: EventType.DELETE, kv: revoked(revision, 0n) })] }),
       ),
-    /** Whether a read is answered without the cluster. */
+    /** Returns whether a read is served from memory. */
     async isInMemory(request: Partial<rpc.RangeRequest> = {}, token = ""): Promise<boolean> {
       const reply = await kv.range(rpc.RangeRequest.create({ key: KEY, serializable: true, ...request }), scope(token));
       return utf8Text(reply.kvs[0]!.value) !== "of the cluster";
@@ -100,7 +102,7 @@ async function leasing(t: TestContext) {
   return played;
 }
 
-test("a key that was asked for during its read is not owned, though an older write ends in between", async (t) => {
+test("a key revoked during its read is not owned, even if an older write finishes in between", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY }), scope());
@@ -113,7 +115,7 @@ test("a key that was asked for during its read is not owned, though an older wri
   assert.equal(await proxy.read(), "of the cluster");
 });
 
-test("reads do not wait for the owner's writes, which may never all have ended", async (t) => {
+test("reads do not wait for the owner's writes to finish", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   void proxy.kv.put(PUT, scope());
@@ -122,14 +124,14 @@ test("reads do not wait for the owner's writes, which may never all have ended",
   assert.equal(await proxy.read(), "put");
 });
 
-test("what one token has written is not given from memory to another", async (t) => {
+test("a value written with one token is not served from memory to another", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   await Promise.all([proxy.kv.put(PUT, scope("root")), proxy.answer(1, 11)]);
   assert.equal(await proxy.read(), "of the cluster");
 });
 
-test("a leasing key is deleted after an outage that its lease may outlive, unless that is forbidden", async (t) => {
+test("deleting a leasing key is retried through an outage, unless permission is denied", async (t) => {
   const proxy = await leasing(t);
   proxy.revoke(12);
   proxy.lease.isCertain = false;
@@ -140,7 +142,7 @@ test("a leasing key is deleted after an outage that its lease may outlive, unles
   }
 });
 
-test("the lease of a lost session is revoked when there is a leader again, unless that is forbidden", async (t) => {
+test("the lease of a lost session is revoked once there is a leader again, unless permission is denied", async (t) => {
   for (const [error, attempts] of [
     [NO_LEADER, 2],
     [NO_USER, 1],
@@ -153,7 +155,7 @@ test("the lease of a lost session is revoked when there is a leader again, unles
   }
 });
 
-test("a write waits for an owner from now on: the revision at which that was first asked may be compacted", async (t) => {
+test("a write watches for the owner's release from a fresh revision, since the first revocation may be compacted", async (t) => {
   const proxy = await leasing(t);
   void proxy.kv.put(PUT, scope());
   await proxy.answer(0, 100, revoked(7, 6n));
@@ -161,7 +163,7 @@ test("a write waits for an owner from now on: the revision at which that was fir
   assert.equal(proxy.watches[1]!.startRevision, 102);
 });
 
-test("a range is not deleted before its owners have let go, though the watch that waits for them ends", async (t) => {
+test("a range is not deleted before its owners release their keys, even if the watch on them ends", async (t) => {
   const proxy = await leasing(t);
   proxy.below.range = async () => rpc.RangeResponse.create({ kvs: [revoked(7, 6n)] });
   const isDeleting = (): boolean => proxy.txns.at(-1)!.request.success[0]!.requestDeleteRange !== undefined;
@@ -181,7 +183,7 @@ test("a range is not deleted before its owners have let go, though the watch tha
   assert.equal(isDeleting(), true);
 });
 
-test("a write asks the owner again when its watch has begun again: a restored cluster may have deleted the leasing key at an earlier revision", async (t) => {
+test("a write revokes the owner again after its watch resumes, since the cluster may have been restored", async (t) => {
   const proxy = await leasing(t);
   void proxy.kv.put(PUT, scope());
   await proxy.answer(0, 100, revoked(7, 6n));
@@ -191,7 +193,7 @@ test("a write asks the owner again when its watch has begun again: a restored cl
   assert.deepEqual(proxy.txns[2]?.request, proxy.txns[1]!.request);
 });
 
-test("a key whose leasing key was deleted during its read is not owned: writers would ask nobody", async (t) => {
+test("a key whose leasing key was deleted during its read is not owned", async (t) => {
   const proxy = await leasing(t);
   void proxy.read();
   const deletion = Event.create({ type: EventType.DELETE, kv: revoked(11, 0n) });
@@ -202,7 +204,7 @@ test("a key whose leasing key was deleted during its read is not owned: writers 
   assert.equal(await proxy.read(), "owned");
 });
 
-test("a write whose watch is refused pauses before it asks the owner again, which is a write too", async (t) => {
+test("a write whose watch is rejected waits before it revokes the owner again", async (t) => {
   const proxy = await leasing(t);
   void proxy.kv.put(PUT, scope());
   await proxy.answer(0, 100, revoked(7, 6n));
@@ -214,7 +216,7 @@ test("a write whose watch is refused pauses before it asks the owner again, whic
   assert.equal(proxy.txns.length, 3);
 });
 
-test("the revision of reads from memory follows the cluster also when nothing else is asked of it", async (t) => {
+test("the revision of reads from memory follows the cluster even without other requests", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   proxy.below.range = async () => rpc.RangeResponse.create({ header: rpc.ResponseHeader.create({ revision: 50 }) });
@@ -224,19 +226,19 @@ test("the revision of reads from memory follows the cluster also when nothing el
   assert.deepEqual([header?.revision, kvs], [50, [stored("owned")]]);
 });
 
-test("after a write that got no answer the key is not given from memory: it may have been done", async (t) => {
+test("after a write with no response, the key is not served from memory", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   const put = proxy.kv.put(PUT, scope());
   proxy.txns[1]!.reject(NO_LEADER);
   await assert.rejects(put, NO_LEADER);
   const read = proxy.read();
-  // Nor does the failure to own it again fail the read.
+  // Failing to reacquire the key does not fail the read.
   proxy.txns[2]?.reject(NO_USER);
   assert.equal(await read, "of the cluster");
 });
 
-test("from memory come only reads of the one key as it is now, with the token that read it, while the lease is certain", async (t) => {
+test("memory serves only current single-key reads with the owner's token, while the lease is certain", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   assert.equal(await proxy.isInMemory(), true);
@@ -247,7 +249,7 @@ test("from memory come only reads of the one key as it is now, with the token th
   assert.equal(await proxy.isInMemory(), false);
 });
 
-test("who changes an answer, as a namespace does, does not change what is in memory", async (t) => {
+test("modifying a response, as a namespace does, does not change the cached value", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   const read = () => proxy.kv.range(rpc.RangeRequest.create({ key: KEY }), scope());
@@ -255,7 +257,7 @@ test("who changes an answer, as a namespace does, does not change what is in mem
   assert.deepEqual((await read()).kvs, [stored("owned")]);
 });
 
-test("a key is forgotten when its leasing key is deleted, but not for the deletion of an earlier one", async (t) => {
+test("a key is dropped when its leasing key is deleted, but not when an earlier leasing key is", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   proxy.release(9);
@@ -264,7 +266,7 @@ test("a key is forgotten when its leasing key is deleted, but not for the deleti
   assert.equal(await proxy.isInMemory(), false);
 });
 
-test("a new session owns nothing of the old one, also not by a late answer, and nothing before its watch has begun", async (t) => {
+test("a new session owns no key of the old one, even after a late response, and none before its watch starts", async (t) => {
   const ends: ((proxy: Awaited<ReturnType<typeof leasing>>) => void)[] = [
     ({ watches }) => watches[0]!.listener.onResponse(rpc.WatchResponse.create({ canceled: true })),
     ({ lease }) => lease.emit("lost", NO_LEADER),
@@ -284,13 +286,13 @@ test("a new session owns nothing of the old one, also not by a late answer, and 
   }
 });
 
-test("a key whose leasing key is somebody else's is not kept", async (t) => {
+test("a key whose leasing key belongs to another proxy is not cached", async (t) => {
   const proxy = await leasing(t);
   await Promise.all([proxy.read(), proxy.answer(0, 10, revoked(7, 6n))]);
   assert.equal(await proxy.isInMemory(), false);
 });
 
-test("a key is forgotten after a write of which it is not known what it has left", async (t) => {
+test("a key is dropped after a write whose resulting state is unknown", async (t) => {
   const failure = [rpc.RequestOp.create({ requestPut: PUT })];
   const writes: ((kv: LeasingKv) => Promise<unknown>)[] = [
     (kv) => kv.put({ ...PUT, lease: 7n }, scope()),
@@ -311,7 +313,7 @@ test("a key is forgotten after a write of which it is not known what it has left
   }
 });
 
-test("a key is forgotten after a write without an answer, and after answers in another order than their writes", async (t) => {
+test("a key is dropped after a write with no response, and after write responses that arrive out of order", async (t) => {
   const failing = await leasing(t);
   await failing.own();
   const writing = failing.kv.put(PUT, scope());
@@ -327,7 +329,7 @@ test("a key is forgotten after a write without an answer, and after answers in a
   assert.equal(await overtaken.isInMemory(), false);
 });
 
-test("an owner's write passes its own leasing key and no later one, whose owner is asked with the writer's token", async (t) => {
+test("an owner's write accepts its own leasing key, but revokes a later one with the writer's token", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   const leasingKey = { key: utf8("lk/k"), rangeEnd: utf8("") };
@@ -340,7 +342,7 @@ test("an owner's write passes its own leasing key and no later one, whose owner 
   assert.equal(proxy.watches[1]!.token, "writer");
 });
 
-test("a deletion of a range passes no leasing key that is newer than those whose owners were asked", async (t) => {
+test("a range delete is blocked by a leasing key newer than those that it revoked", async (t) => {
   const proxy = await leasing(t);
   proxy.below.range = async () => rpc.RangeResponse.create();
   void proxy.kv.deleteRange(rpc.DeleteRangeRequest.create({ key: KEY, rangeEnd: utf8("l") }), scope());
@@ -348,7 +350,7 @@ test("a deletion of a range passes no leasing key that is newer than those whose
   assert.deepEqual(proxy.txns[0]!.request.compare, [createdBefore({ key: utf8("lk/k"), rangeEnd: utf8("lk/l") }, 1)]);
 });
 
-test("who gives a key up deletes no leasing key that was made later, and none that another owner is asked for", async (t) => {
+test("giving a key up deletes neither a later leasing key nor one that is revoked from another owner", async (t) => {
   const proxy = await leasing(t);
   proxy.watches[0]!.listener.onResponse(rpc.WatchResponse.create({ events: [Event.create({ kv: revoked(11, 6n) })] }));
   proxy.revoke(12);
@@ -365,7 +367,7 @@ test("a transaction without conditions keeps the operations of its other branch,
   assert.deepEqual(proxy.txns[0]!.request.success[0]?.requestTxn, request);
 });
 
-test("a key is forgotten when a write finds a later leasing key than the one it is owned by, also one with this lease", async (t) => {
+test("a key is dropped when a write finds a later leasing key, even one on the same lease", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   void proxy.kv.put(PUT, scope());
@@ -374,7 +376,7 @@ test("a key is forgotten when a write finds a later leasing key than the one it 
   assert.equal(await proxy.isInMemory(), false);
 });
 
-test("a deletion of a range asks all owners first, however many", async (t) => {
+test("a range delete first revokes all owners, however many there are", async (t) => {
   const proxy = await leasing(t);
   proxy.below.range = async () => rpc.RangeResponse.create({ kvs: Array(101).fill(revoked(7, 6n)) });
   const asks = t.mock.method(proxy.below, "txn", async ({ success }: rpc.TxnRequest) =>
@@ -385,7 +387,7 @@ test("a deletion of a range asks all owners first, however many", async (t) => {
   assert.equal(asks.mock.callCount(), 101 + 1);
 });
 
-test("a key whose own leasing key was in the way of a write is kept, and read from memory after the second attempt", async (t) => {
+test("a key whose own leasing key blocked a write stays owned, and is read from memory after the retry", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   void proxy.kv.put(PUT, scope());
@@ -394,7 +396,7 @@ test("a key whose own leasing key was in the way of a write is kept, and read fr
   assert.equal(await proxy.read(), "put");
 });
 
-test("a read that finds the leasing key of another read from here leaves it, whichever is answered first", async (t) => {
+test("a read that finds the leasing key of a concurrent local read keeps it, whichever response comes first", async (t) => {
   for (const order of [
     [0, 1],
     [1, 0],
@@ -413,7 +415,7 @@ test("a read that finds the leasing key of another read from here leaves it, whi
   }
 });
 
-test("nothing is owned after an outage for all the lease's time: a restored cluster has the lease, but other values", async (t) => {
+test("no key is owned after an outage as long as the lease's TTL", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   proxy.lease.emit("uncertain");
@@ -421,7 +423,7 @@ test("nothing is owned after an outage for all the lease's time: a restored clus
   assert.deepEqual([await proxy.isInMemory(), proxy.lease.revoke.mock.callCount()], [false, 1]);
 });
 
-test("nothing is owned once the cluster is at an earlier revision, which a member that is behind does not say", async (t) => {
+test("no key is owned once the cluster's revision goes back, but a lagging member does not cause that", async (t) => {
   for (const revision of [10, 9]) {
     const proxy = await leasing(t);
     await proxy.own();
@@ -435,7 +437,7 @@ test("nothing is owned once the cluster is at an earlier revision, which a membe
   }
 });
 
-test("those that were given up before are not gone through for each key that is given up", async (t) => {
+test("giving up a key does not scan all keys given up before", async (t) => {
   const proxy = await leasing(t);
   proxy.revoke(11);
   const walks = resultsDuring(Map.prototype, Symbol.iterator, () => proxy.revoke(12));
@@ -448,7 +450,7 @@ test("those that were given up before are not gone through for each key that is 
   );
 });
 
-test("nothing is owned once the watch has begun again: a restored cluster may be past its old revision by then", async (t) => {
+test("no key is owned after the session's watch resumes, since the cluster may have been restored", async (t) => {
   const proxy = await leasing(t);
   await proxy.own();
   proxy.watches[0]!.listener.onResumed?.();
@@ -456,7 +458,7 @@ test("nothing is owned once the watch has begun again: a restored cluster may be
   assert.deepEqual([await proxy.isInMemory(), proxy.lease.revoke.mock.callCount()], [false, 1]);
 });
 
-test("an owned key does not keep the memory of the answer or the request that its value came in", async (t) => {
+test("an owned key does not retain the buffer of the response or request that held its value", async (t) => {
   const proxy = await leasing(t);
   const slab = new Uint8Array(65_536).fill(KEY[0]!);
   const views = { key: slab.subarray(0, 1), value: slab.subarray(1, 101) };

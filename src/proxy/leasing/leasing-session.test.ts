@@ -1,6 +1,6 @@
 /**
- * Leasing keys are watched on members that have a leader: on one that is cut off from the others nobody hears who wants
- * a key, or that it is free.
+ * Tests that leasing keys are watched only on members with a leader. A partitioned member would report neither
+ * revocations nor releases.
  */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
@@ -55,7 +55,7 @@ test("a session whose watch has lost the leader ends, and the next one watches e
   }
 });
 
-test("who waits for a leasing key to go looks again when the member has lost its leader", async () => {
+test("a writer that waits for a leasing key's deletion checks again when the member loses its leader", async () => {
   let heard: UpstreamListener | undefined;
   const gone = untilDeleted(
     ({ requireLeader }, listener) => {

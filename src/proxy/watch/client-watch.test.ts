@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Event, KeyValue } from "../../proto/generated/kv.ts";
 import { encodedEvents } from "./client-watch.ts";
 
-test("events, which may wait for a slow client, keep no slab", () => {
+test("encoded events do not retain the encoder's slab", () => {
   const bytes = encodedEvents([Event.create({ kv: KeyValue.create({ value: new Uint8Array(100) }) })], false);
   assert.equal(bytes.buffer.byteLength, bytes.length);
 });

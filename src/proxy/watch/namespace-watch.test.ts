@@ -6,7 +6,7 @@ import { KeyNamespace } from "../kv/key-namespace.ts";
 import { namespaceWatch } from "./namespace-watch.ts";
 import type { StartWatch } from "./watch-broadcast.ts";
 
-test("a watch to the last key ends with the namespace, whose prefix is neither in events nor in their previous values", () => {
+test("an unbounded watch ends with the namespace, and the prefix is stripped from events and previous values", () => {
   const keys: Uint8Array[] = [];
   const atCluster: StartWatch = ({ key, rangeEnd }, listener) => {
     keys.push(key, rangeEnd);
@@ -23,7 +23,7 @@ test("a watch to the last key ends with the namespace, whose prefix is neither i
   );
 });
 
-test("a watch in a namespace hears that it has begun again", (t) => {
+test("a watch in a namespace is notified when it resumes", (t) => {
   const onResumed = t.mock.fn();
   const atCluster: StartWatch = (_options, listener) => {
     listener.onResumed?.();

@@ -12,7 +12,7 @@ import { type UpstreamWatch, UpstreamWatches } from "./upstream-watches.ts";
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** A stream to a server that gives numbers of its own to watches, or takes those of the request. */
+/** A stream to a fake server that either assigns its own watch IDs or keeps the requested ones. */
 class Server {
   readonly watches: UpstreamWatches;
   readonly requests: string[] = [];
@@ -46,7 +46,7 @@ class Server {
     this.watches = new UpstreamWatches(upstream as unknown as Upstream);
   }
 
-  /** Confirms what has been asked for; refuses the keys named. */
+  /** Confirms the pending create requests, and rejects those for the given keys. */
   answer(refused: readonly string[] = []): void {
     for (const { createRequest } of this.#unanswered.splice(0)) {
       const { key, watchId } = createRequest!;
@@ -56,14 +56,14 @@ class Server {
     }
   }
 
-  /** The stream breaks, and is opened again unless the code is a refusal. */
+  /** Breaks the stream. It is reopened unless the code is a rejection. */
   async restart(code: GrpcCode = GrpcCode.Unavailable): Promise<void> {
     this.#listener!.onEnd({ code, message: "gone", trailers: [], unprocessed: false });
     this.#clock.advance(1000);
     await settled();
   }
 
-  /** One event for each watch. */
+  /** Sends one event to each watch. */
   write(): void {
     for (const [watchId, key] of this.#keys)
       this.tell({
@@ -73,7 +73,7 @@ class Server {
       });
   }
 
-  /** Ends each watch. */
+  /** Cancels each watch. */
   compact(): void {
     for (const watchId of this.#keys.keys()) this.tell({ watchId, canceled: true, compactRevision: 2 });
   }
@@ -84,7 +84,7 @@ class Server {
 }
 
 for (const numbersItself of [false, true]) {
-  test(`each watch hears its own events when the server ${numbersItself ? "numbers watches itself" : "takes the numbers asked for"}`, async () => {
+  test(`each watch gets its own events when the server ${numbersItself ? "assigns its own IDs" : "keeps the requested IDs"}`, async () => {
     const server = new Server(numbersItself);
     const heard: string[] = [];
     const watch = (key: string): UpstreamWatch =>
@@ -98,7 +98,7 @@ for (const numbersItself of [false, true]) {
       );
     const watches = ["a", "b", "c", "d"].map(watch);
     await settled();
-    // The second one leaves before it has been answered.
+    // The second watch is cancelled before its create response arrives.
     watches[1]!.cancel();
     for (let i = 0; i < 4; i++) server.answer(["c"]);
     assert.deepEqual(heard.splice(0), ["a: created", "c: refused", "d: created"]);
@@ -109,7 +109,7 @@ for (const numbersItself of [false, true]) {
   });
 }
 
-test("a watch that is refused when its stream is opened again was created long ago", async () => {
+test("a watch that is rejected on a reopened stream is reported as cancelled, not as created again", async () => {
   const server = new Server(false);
   const heard: string[] = [];
   server.watches.watch(
@@ -126,7 +126,7 @@ test("a watch that is refused when its stream is opened again was created long a
   assert.deepEqual(heard, ["created true, canceled false", "created false, canceled true"]);
 });
 
-test("a watch that a compaction has ended is cancelled: a member keeps it until then, for as long as the shared stream lives", async () => {
+test("a compacted watch is cancelled on the member, which would otherwise keep it", async () => {
   const server = new Server(false);
   for (const key of ["a", "b"]) {
     server.watches.watch(
@@ -147,7 +147,7 @@ function watchOf(server: Server, key: string, refused: string[] = []): UpstreamW
   );
 }
 
-test("a watch that is given up while its creation is under way is cancelled once it has a number", async () => {
+test("a watch cancelled while its create request is pending is cancelled on the member once it has an ID", async () => {
   const server = new Server(true);
   const first = watchOf(server, "a");
   watchOf(server, "b");
@@ -157,7 +157,7 @@ test("a watch that is given up while its creation is under way is cancelled once
   assert.deepEqual(server.requests, ["create a", "cancel a", "create b"]);
 });
 
-test("a stream that is refused ends all its watches, and the next watch gets a new one", async () => {
+test("a rejected stream ends all its watches, and the next watch gets a new stream", async () => {
   const server = new Server(false);
   const refused: string[] = [];
   for (const key of ["a", "b"]) watchOf(server, key, refused);
@@ -169,7 +169,7 @@ test("a stream that is refused ends all its watches, and the next watch gets a n
   assert.deepEqual(server.requests, ["create a", "create c"]);
 });
 
-test("a watch is begun again behind what it has heard last, and its listener hears of one beginning", async () => {
+test("a watch resumes after the last revision it received, and its listener sees one create response", async () => {
   const server = new Server(false);
   let beginnings = 0;
   let resumptions = 0;
@@ -184,10 +184,10 @@ test("a watch is begun again behind what it has heard last, and its listener hea
   await settled();
   const news = [
     undefined,
-    // The store is further than the watch.
+    // The store is ahead of the watch.
     { header: { revision: 9 }, events: [{ kv: { modRevision: 4 } }] },
     { header: { revision: 12 } },
-    // Progress of a member that is behind.
+    // A progress notification from a lagging member.
     { header: { revision: 7 } },
   ];
   for (const [number, response] of news.entries()) {
@@ -211,7 +211,7 @@ test("watches of different tokens share no stream", () => {
   assert.deepEqual(tokens, ["alice", "bob"]);
 });
 
-test("a watch that leaves before a new stream has confirmed it cancels no number of the old one, which may be another's now", async () => {
+test("a watch cancelled before a new stream confirms it does not cancel its old ID, which may have been reassigned", async () => {
   const server = new Server(true);
   const [first] = ["a", "b"].map((key) =>
     server.watches.watch(
@@ -227,7 +227,7 @@ test("a watch that leaves before a new stream has confirmed it cancels no number
   assert.deepEqual(server.requests, []);
 });
 
-test("watches that are given up while the member is silent do not pile up, and one that stays begins once it answers", async () => {
+test("watches cancelled while the member is unresponsive do not pile up, and a remaining one starts once it responds", async () => {
   const server = new Server(false);
   watchOf(server, "first");
   await settled();

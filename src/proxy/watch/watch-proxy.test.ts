@@ -21,7 +21,7 @@ import { ProxyCounters } from "../proxy-counters.ts";
 import type { UpstreamListener } from "./upstream-watches.ts";
 import { watchProxy } from "./watch-proxy.ts";
 
-/** A client's stream with one request, and the watches that the cluster has. */
+/** A client's stream with one request, and the watches on the cluster. */
 async function watching(
   createRequest: Partial<WatchCreateRequest>,
   range: (...read: Parameters<KvLayer["range"]>) => Promise<unknown> = async () => undefined,
@@ -45,20 +45,20 @@ async function watching(
   return [call, upstream];
 }
 
-test("a watch that could be too large for the cluster is refused: it would end the stream that others share", async () => {
+test("a watch request that may be too large for the cluster is rejected, to protect the shared stream", async () => {
   const [call, upstream] = await watching({ rangeEnd: new Uint8Array(3 << 20).fill(1) });
   assert.equal(upstream.length, 0);
   assert.equal(WatchResponse.decode(call.sent[0]!).cancelReason, "etcdserver: request is too large");
 });
 
-test("a client for which too much waits loses its stream with the code at which clients resume", async () => {
+test("a client with too much buffered data loses its stream, with a code that makes it resume", async () => {
   const [call, upstream] = await watching({ key: Uint8Array.of(1) });
   Object.assign(call, { bufferedBytes: 65 << 20 });
   upstream[0]!.onResponse(WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true }));
   assert.equal(call.error?.code, GrpcCode.Unavailable);
 });
 
-test("a watch whose confirmation is too much for its stream leaves the watch that it has joined", async () => {
+test("a watch whose create response overflows its stream leaves the broadcast that it joined", async () => {
   const createRequest = { key: Uint8Array.of(1), startRevision: 5 };
   const [call, upstream] = await watching(createRequest);
   upstream[0]!.onResponse(WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true }));
@@ -68,7 +68,7 @@ test("a watch whose confirmation is too much for its stream leaves the watch tha
   assert.deepEqual([call.error?.code, upstream.length], [GrpcCode.Unavailable, 0]);
 });
 
-/** Of what the client has been sent, one line for each response. */
+/** Summarizes the responses sent to the client, one line each. */
 async function answersTo(call: FakeCall, ...requests: Parameters<typeof WatchRequest.encode>[0][]): Promise<string[]> {
   call.sent.length = 0;
   for (const request of requests) call.onMessage!(WatchRequest.encode(request));
@@ -83,7 +83,7 @@ async function answersTo(call: FakeCall, ...requests: Parameters<typeof WatchReq
 const KEY = Uint8Array.of(5);
 const CREATED = WatchResponse.create({ header: ResponseHeader.create({ revision: 1 }), created: true });
 
-test("a cancellation is answered once, and the last one ends the watch at the cluster", async () => {
+test("a cancel request gets one response, and the last one cancels the cluster watch", async () => {
   const createRequest = { key: KEY, startRevision: 5 };
   const [call, upstream] = await watching({ ...createRequest, watchId: 1 });
   upstream[0]!.onResponse(CREATED);
@@ -94,7 +94,7 @@ test("a cancellation is answered once, and the last one ends the watch at the cl
   assert.deepEqual([await cancel(2), upstream.length], [["2 canceled"], 0]);
 });
 
-test("a compacted watch stays until it is cancelled, which is answered as by a member; a refused one is gone", async () => {
+test("a compacted watch stays until the client cancels it, as on a member, but a rejected watch is removed", async () => {
   for (const [end, answers] of [
     [{ compactRevision: 9 }, ["0 canceled"]],
     [{ cancelReason: "denied" }, []],
@@ -107,7 +107,7 @@ test("a compacted watch stays until it is cancelled, which is answered as by a m
   }
 });
 
-test("a number that is taken, an empty range and a negative revision are refused, and the stream goes on", async () => {
+test("a duplicate ID, an empty range and a negative revision are rejected, and the stream stays open", async () => {
   const [call, upstream] = await watching({ key: KEY, watchId: 1 });
   upstream[0]!.onResponse(CREATED);
   const odd = [{ watchId: 1 }, { rangeEnd: KEY }, { startRevision: -1 }];
@@ -119,7 +119,7 @@ test("a number that is taken, an empty range and a negative revision are refused
   assert.deepEqual([call.finished, upstream.length], [false, 1]);
 });
 
-test("a watch, which may join another user's, is allowed by a read of its whole range with its own token", async () => {
+test("a watch is authorized by reading its whole range with its own token, even if it joins another user's watch", async () => {
   const reads: unknown[] = [];
   const [call, upstream] = await watching(
     { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(9) },
@@ -132,7 +132,7 @@ test("a watch, which may join another user's, is allowed by a read of its whole 
   assert.equal(WatchResponse.decode(call.sent[0]!).cancelReason, "etcdserver: permission denied");
 });
 
-test("nothing stays at the cluster of a watch that is cancelled, or whose client goes while it is checked", async () => {
+test("no cluster watch remains after a cancel, or after a client disconnects during the permission check", async () => {
   const createRequest = { key: Uint8Array.of(1) };
   const [call, upstream] = await watching(createRequest);
   upstream[0]!.onResponse(WatchResponse.create({ created: true }));
@@ -145,7 +145,7 @@ test("nothing stays at the cluster of a watch that is cancelled, or whose client
   assert.deepEqual([upstream, ofGone], [[], []]);
 });
 
-test("a watch counts as held for its client until it is cancelled, and a request until it is answered", async (t) => {
+test("a watch is charged to its client until it is cancelled, and a request until it has a response", async (t) => {
   const { mock } = t.mock.method(Charge.prototype, "set");
   const setBytes = (kind: ChargeKind): number[] =>
     mock.calls.filter((each) => each.arguments[0] === kind).map((each) => each.arguments[1]);
@@ -166,13 +166,13 @@ test("a client that closes its side of the stream loses its watches, as with etc
   assert.deepEqual([call.error?.code, upstream], [GrpcCode.Canceled, []]);
 });
 
-test("a watch without a key is allowed by a read of all keys: a member would refuse the empty one", async () => {
+test("a watch with an empty key is authorized by a read of all keys", async () => {
   const reads: number[][] = [];
   await watching({}, async ({ key, rangeEnd }) => reads.push([...key, ...rangeEnd]));
   assert.deepEqual(reads, [[0, 0]]);
 });
 
-test("a request that waits is not decoded yet, and a watch keeps nothing of it but its keys", async () => {
+test("a queued request is not decoded yet, and a watch retains only the request's keys", async () => {
   const heldBytes = async (): Promise<number> => {
     await turn();
     return liveBytes();
@@ -191,7 +191,7 @@ test("a request that waits is not decoded yet, and a watch keeps nothing of it b
   assert.deepEqual([call.sent.length, call.finished], [9, false]);
 });
 
-test("without memory a stream's first watch is refused, and a later one waits while cancellations go on", async (t) => {
+test("when memory is short, a stream's first watch is rejected, and a later one waits while cancels proceed", async (t) => {
   const [call, upstream] = await watching({ key: KEY });
   upstream[0]!.onResponse(CREATED);
   t.mock.method(Charge.prototype, "admits", () => false);

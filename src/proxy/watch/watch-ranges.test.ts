@@ -1,7 +1,4 @@
-/**
- * Watches of clients over a cluster that is played by the test: what each client hears, and how many watches the
- * cluster sees.
- */
+/** Tests client watches over a fake cluster: what each client receives, and how many watches the cluster sees. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freshSeed } from "../../../test/support/seed.ts";
@@ -88,7 +85,7 @@ const remove = (revision: number): Event => Event.create({ ...put(revision), typ
 const events = (...list: Event[]): WatchResponse =>
   WatchResponse.create({ header: header(list.at(-1)!.kv!.modRevision), events: list });
 
-test("clients that ask before the cluster has answered share one watch, and all hear its confirmation", () => {
+test("clients that watch before the cluster responds share one watch, and all get a create response", () => {
   const cluster = new Cluster();
   const first = cluster.client();
   const second = cluster.client();
@@ -102,7 +99,7 @@ test("clients that ask before the cluster has answered share one watch, and all 
   assert.equal(cluster.counters.eventsCoalesced, 1);
 });
 
-test("a client that comes later gets a watch of its own, which is merged once both are at one revision", () => {
+test("a later client gets its own cluster watch, which is merged once both are at one revision", () => {
   const cluster = new Cluster();
   const first = cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5));
@@ -116,12 +113,12 @@ test("a client that comes later gets a watch of its own, which is merged once bo
   assert.deepEqual(second.heard, ["@6 created", "@7 put 7"]);
 });
 
-test("a merged client hears nothing twice and misses nothing when the other watch was behind", () => {
+test("a merged client gets no duplicate and misses nothing when the other watch was lagging", () => {
   const cluster = new Cluster();
   const first = cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5));
   const second = cluster.client();
-  // The second one is told of revision 8 before the events up to there reach the first.
+  // The second watch gets progress for revision 8 before the first has received the events up to it.
   cluster.watches[1]!.listener.onResponse(created(8));
   assert.equal(cluster.open.length, 1);
   cluster.watches[0]!.listener.onResponse(events(put(6), put(7), put(8), put(9)));
@@ -129,7 +126,7 @@ test("a merged client hears nothing twice and misses nothing when the other watc
   assert.deepEqual(second.heard, ["@8 created", "@9 put 9"]);
 });
 
-test("a client that starts in the future joins, is told that it exists, and hears nothing from before", () => {
+test("a client that starts at a future revision joins, gets a create response, and receives no earlier events", () => {
   const cluster = new Cluster();
   cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5));
@@ -140,7 +137,7 @@ test("a client that starts in the future joins, is told that it exists, and hear
   assert.deepEqual(later.heard, ["@8 created", "@8 put 8"]);
 });
 
-test("a client that starts in the past gets a watch of its own from there", () => {
+test("a client that starts at a past revision gets its own cluster watch", () => {
   const cluster = new Cluster();
   cluster.client();
   cluster.watches[0]!.listener.onResponse(created(50));
@@ -154,7 +151,7 @@ test("a client that starts in the past gets a watch of its own from there", () =
   assert.deepEqual(past.heard, ["@50 created", "@50 put 10 put 50", "@51 put 51"]);
 });
 
-test("each client hears what it asked for: kinds, previous values, progress", () => {
+test("each client gets the event types, previous values and progress that it requested", () => {
   const cluster = new Cluster();
   const plain = cluster.client();
   const previous = cluster.client({ prevKv: true });
@@ -178,7 +175,7 @@ test("events of one transaction have one revision and reach a client together", 
   assert.deepEqual(heard, ["@1 created", "@2 put 2 put 2 put 2"]);
 });
 
-test("the last client takes the watch at the cluster with it", () => {
+test("the cluster watch is cancelled when its last client leaves", () => {
   const cluster = new Cluster();
   const first = cluster.client();
   const second = cluster.client();
@@ -193,7 +190,7 @@ test("the last client takes the watch at the cluster with it", () => {
   assert.equal(cluster.ranges.broadcastCount, 0);
 });
 
-test("a compaction ends the watch of all, and nobody joins what is over", () => {
+test("a compaction ends the watch for all clients, and no client joins an ended watch", () => {
   const cluster = new Cluster();
   const old = cluster.client({ startRevision: 2 });
   const { listener } = cluster.watches[0]!;
@@ -205,7 +202,7 @@ test("a compaction ends the watch of all, and nobody joins what is over", () => 
   assert.equal(cluster.watches.length, 2);
 });
 
-test("a stream that the cluster refuses ends the streams of its clients; who insists on a leader shares with its like alone", () => {
+test("a rejected cluster stream closes its clients' streams, and clients that require a leader share only with each other", () => {
   const cluster = new Cluster();
   const relaxed = cluster.client();
   const strict = cluster.client({}, true);
@@ -219,7 +216,7 @@ test("a stream that the cluster refuses ends the streams of its clients; who ins
   assert.deepEqual(relaxed.heard, ["@3 created"]);
 });
 
-test("random clients over a random history hear each event from their start on, once and in order", (t) => {
+test("random clients over a random history get each event from their start revision, once and in order", (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let state = seed || 1;
@@ -230,7 +227,7 @@ test("random clients over a random history hear each event from their start on, 
   for (let round = 0; round < 30; round++) {
     const cluster = new Cluster();
     let revision = 10;
-    /** What each watch at the cluster has still to say. */
+    /** The responses that each cluster watch has yet to send. */
     const sent = new Map<ClusterWatch, number>();
     const clients: { from: number; heard: string[]; watch: ClientWatch; gone: boolean }[] = [];
     const advance = (watch: ClusterWatch): void => {
@@ -259,7 +256,8 @@ test("random clients over a random history hear each event from their start on, 
         cluster.ranges.remove(client.watch);
       } else if (cluster.open.length > 0) advance(cluster.open[dice(cluster.open.length)]!);
     }
-    // A watch is merged when it hears something: the future that some wait for must come.
+    // A watch is merged only when it gets a response, so the history must reach the future revisions that some watches
+    // wait for.
     revision += 3;
     for (let i = 0; i < 200; i++) for (const watch of cluster.open) advance(watch);
     for (const { from, heard, gone } of clients) {
@@ -276,7 +274,7 @@ test("random clients over a random history hear each event from their start on, 
         `round ${round}`,
       );
     }
-    // Watches that have caught up are merged: small groups end as one.
+    // Watches that have caught up are merged, so small groups end with one cluster watch.
     assert.ok(
       cluster.open.length <= Math.max(1, Math.ceil(clients.length / 5)),
       `round ${round}: ${cluster.open.length} watches`,
@@ -284,7 +282,7 @@ test("random clients over a random history hear each event from their start on, 
   }
 });
 
-test("a compaction ends only the watches that begin before it: others that share with them go on", () => {
+test("a compaction ends only the watches that start before it, and others that share the cluster watch continue", () => {
   const cluster = new Cluster();
   const past = cluster.client({ startRevision: 5 });
   const present = cluster.client({ startRevision: 200 });
@@ -301,14 +299,14 @@ test("a compaction ends only the watches that begin before it: others that share
   assert.deepEqual(present.heard, ["@300 created", "@250 put 250"]);
 });
 
-test("a watch that waits long for its first event does not end with one from the past that it was merged with", () => {
+test("an idle watch is not cancelled along with a watch from a past revision that it was merged with", () => {
   const cluster = new Cluster();
   const quiet = cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5));
   cluster.watches[0]!.listener.onResponse(progress(100));
   cluster.client({ startRevision: 10 });
   const past = cluster.watches[1]!.listener;
-  // By a member that lags.
+  // This response comes from a lagging member.
   past.onResponse(created(9));
   cluster.watches[0]!.listener.onResponse(progress(101));
   assert.deepEqual(cluster.open, [cluster.watches[1]]);
@@ -317,7 +315,7 @@ test("a watch that waits long for its first event does not end with one from the
   assert.equal(cluster.watches[2]?.options.startRevision, 102);
 });
 
-test("a watch is not merged with one that catches up: it would wait for it, and end with it at a compaction", () => {
+test("a watch is not merged into one that is still catching up", () => {
   const cluster = new Cluster();
   const present = cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5000));
@@ -331,7 +329,7 @@ test("a watch is not merged with one that catches up: it would wait for it, and 
   assert.deepEqual(present.heard, ["@5000 created", ...[5001, 5002, 5003, 5004].map((at) => `@${at} put ${at}`)]);
 });
 
-test("a watch from the present revision does not join one that is far behind, confirmed or not", () => {
+test("a watch from the current revision does not join one that lags far behind, confirmed or not", () => {
   for (const isConfirmed of [false, true]) {
     const cluster = new Cluster();
     cluster.client({ startRevision: 10 });
@@ -341,7 +339,7 @@ test("a watch from the present revision does not join one that is far behind, co
   }
 });
 
-test("a user who may not read any more takes the watch from nobody else", () => {
+test("a user who loses read permission does not end the shared watch for other users", () => {
   const cluster = new Cluster();
   const refused = cluster.client({}, false, "a");
   const other = cluster.client({}, false, "b");
@@ -361,7 +359,7 @@ test("a user who may not read any more takes the watch from nobody else", () => 
   assert.equal(cluster.watches.length, 2);
 });
 
-test("a watch that has to begin again and is refused then is ended, not created once more", () => {
+test("a watch that is restarted and then rejected is cancelled, without a second create response", () => {
   const cluster = new Cluster();
   cluster.client({}, false, "a");
   const other = cluster.client({}, false, "b");
@@ -372,7 +370,7 @@ test("a watch that has to begin again and is refused then is ended, not created 
   assert.deepEqual(other.heard, ["@5 created", "@9 canceled denied"]);
 });
 
-test("a client whose token is forgotten, or older than the last change of users, loses its stream, so that it logs in again", () => {
+test("a client whose token is forgotten or outdated loses its stream, so that it logs in again", () => {
   for (const cancelReason of [
     "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
     "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old",
@@ -385,13 +383,13 @@ test("a client whose token is forgotten, or older than the last change of users,
   }
 });
 
-test("a client hears of no progress from before what it has had or asked for: it would resume from there", () => {
+test("a client gets no progress older than its start revision or its last event", () => {
   const cluster = new Cluster();
   cluster.client();
   const { listener } = cluster.watches[0]!;
   listener.onResponse(created(5));
   const future = cluster.client({ startRevision: 20, progressNotify: true });
-  // Told by a member that is further than the first one, and then merged.
+  // The progress comes from a member that is ahead of the first one, and the watches are then merged.
   const ahead = cluster.client({ startRevision: 5, progressNotify: true });
   cluster.watches[1]!.listener.onResponse(created(8));
   cluster.watches[1]!.listener.onResponse(events(put(8)));
@@ -403,13 +401,13 @@ test("a client hears of no progress from before what it has had or asked for: it
   assert.deepEqual(ahead.heard, ["@8 created", "@8 put 8", "@8", "@21"]);
 });
 
-test("watches of one key with different ends share nothing", () => {
+test("watches with the same key and different range ends are not shared", () => {
   const cluster = new Cluster();
   for (const end of ["", "l", "m"]) cluster.client({ rangeEnd: utf8(end) });
   assert.equal(cluster.open.length, 3);
 });
 
-test("a client that was merged hears no more when it has left", () => {
+test("a merged client gets no more events after it leaves", () => {
   const cluster = new Cluster();
   cluster.client();
   cluster.watches[0]!.listener.onResponse(created(5));
@@ -420,7 +418,7 @@ test("a client that was merged hears no more when it has left", () => {
   assert.deepEqual(second.heard, ["@5 created"]);
 });
 
-test("a client that starts just before a compaction is told of it, though it shares a watch from further back", () => {
+test("a client that starts just before a compaction is notified of it, even if it shares an older watch", () => {
   const cluster = new Cluster();
   cluster.client({ startRevision: 3 });
   const { watch } = cluster.client({ startRevision: 7 });
@@ -429,7 +427,7 @@ test("a client that starts just before a compaction is told of it, though it sha
   assert.equal(cluster.ended.includes(watch), true);
 });
 
-test("a client that starts inside a batch of the past hears the batches before it not, and its own from there", () => {
+test("a client that starts inside a batch of past events skips earlier batches, and gets events from its start revision", () => {
   const cluster = new Cluster();
   cluster.client({ startRevision: 3 });
   const { heard } = cluster.client({ startRevision: 7 });
@@ -443,7 +441,7 @@ test("a client that starts inside a batch of the past hears the batches before i
   assert.deepEqual(heard, ["@10 created", "@10 put 7"]);
 });
 
-test("progress from a member that is behind takes no watch back: who joined it there would miss what lies between", () => {
+test("progress from a lagging member does not move a watch back", () => {
   const cluster = new Cluster();
   const first = cluster.client({ progressNotify: true });
   const { listener } = cluster.watches[0]!;

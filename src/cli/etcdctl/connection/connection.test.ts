@@ -1,4 +1,4 @@
-/** How etcdctl waits for a server that is away, and which calls it repeats when one gives up on them. */
+/** Tests how etcdctl waits for a server that is down, and which failed calls it retries. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -20,7 +20,7 @@ import { AuthenticateResponse, AuthService, KVService } from "../../../proto/gen
 import type { MethodInfo } from "../../../proto/message-codec.ts";
 import { Connection, type ConnectionConfig } from "./connection.ts";
 
-/** A server that refuses the first call of each method. */
+/** A server that rejects the first call of each method. */
 async function withRefusals(
   refusal: Readonly<Record<string, string | number>> | "unseen",
   use: (connection: Connection) => Promise<void>,
@@ -50,13 +50,13 @@ async function withRefusals(
   }
 }
 
-test("a call that a member without a leader has given up is repeated where that is safe", () =>
+test("a call that times out on a member without a leader is retried if that is safe", () =>
   withRefusals({ "grpc-status": GrpcCode.DeadlineExceeded }, async (connection) => {
     await connection.call(KVService.range, {}, undefined);
     await assert.rejects(connection.call(KVService.put, {}, undefined), { code: GrpcCode.DeadlineExceeded });
   }));
 
-test("a write that a member could not confirm is not repeated: it may have been done", () =>
+test("a write that a member could not confirm is not retried", () =>
   withRefusals({ "grpc-status": GrpcCode.Unavailable }, async (connection) => {
     await connection.call(KVService.range, {}, undefined);
     for (const method of [KVService.put, KVService.deleteRange, KVService.txn] as MethodInfo[])
@@ -68,7 +68,7 @@ test("a write that a member has certainly not seen is sent again", () =>
     await connection.call(KVService.put, {}, undefined);
   }));
 
-/** Without the pause between two attempts. */
+/** A clock that skips the delay between attempts. */
 class ImpatientClock extends NodeClock {
   readonly #pauseMs: number;
 
@@ -82,7 +82,9 @@ class ImpatientClock extends NodeClock {
   }
 }
 
-/** A member that answers logins with "1", "2" and so on, and puts as `refusal` says for their tokens. */
+/**
+ * A fake member that issues the tokens "1", "2" and so on. `refusal` decides by its token whether a put is rejected.
+ */
 async function loggedIn(
   t: TestContext,
   refusal: (what: "login" | "put", token: string | undefined) => EtcdErrorName | undefined,
@@ -109,18 +111,18 @@ async function loggedIn(
   return connection;
 }
 
-test("a call that is refused for its token is made again with a new one, which is asked for without the old", async (t) => {
+test("a call whose token is rejected is retried with a new one, and the login does not send the old token", async (t) => {
   for (const kind of ["UserEmpty", "InvalidAuthToken", "AuthOldRevision"] as const) {
     const connection = await loggedIn(t, (_what, token) => (token === "1" ? kind : undefined));
     await connection.call(KVService.put, {}, undefined);
   }
 });
 
-test("a token whose connection broke is replaced before it is used without a deadline: a restored cluster would never answer", async (t) => {
+test("a token whose connection broke is replaced before a call without a deadline uses it", async (t) => {
   const tokens: unknown[] = [];
   let logins = 0;
   const login = (call: ServerCall): void => {
-    // The last one is never answered, as without a quorum.
+    // The last login never gets a response, as if there were no quorum.
     if (++logins < 4) call.reply(AuthenticateResponse.encode({ token: String(logins) }));
   };
   const note = (call: ServerCall): void => void tokens.push(call.metadata("token"));
@@ -149,7 +151,7 @@ test("a token whose connection broke is replaced before it is used without a dea
   assert.deepEqual(tokens, ["1", "2", "3", "3"]);
 });
 
-test("a stream that had to be opened with the old token breaks when a login succeeds at last, unless it was answered", async (t) => {
+test("a stream opened with the old token is broken when a login finally succeeds, unless it already got a response", async (t) => {
   const logins: ServerCall[] = [];
   const streams: ServerCall[] = [];
   const router = new Map<string, GrpcMethod>([
@@ -188,7 +190,7 @@ test("a stream that had to be opened with the old token breaks when a login succ
   assert.deepEqual([heard, answered.finished], [[GrpcCode.Unavailable, "message", GrpcCode.Unavailable], false]);
 });
 
-test("a call without a deadline does not leave with a doubted token: it waits for a login, unless the password is refused", async (t) => {
+test("a call without a deadline waits for a login instead of using a token in doubt, unless the password is rejected", async (t) => {
   let answers: (EtcdErrorName | "first" | "second")[] = ["first", "Timeout", "RequestTooManyRequests", "second"];
   const tokens: unknown[] = [];
   const login = (call: ServerCall): void => {
@@ -223,12 +225,12 @@ test("a call without a deadline does not leave with a doubted token: it waits fo
   assert.deepEqual(tokens, ["second"]);
 });
 
-test("a user may be named before authentication is on", async (t) => {
+test("credentials may be given before authentication is enabled", async (t) => {
   const connection = await loggedIn(t, (what) => (what === "login" ? "AuthNotEnabled" : undefined));
   await connection.call(KVService.put, {}, undefined);
 });
 
-test("a call whose tokens are all refused ends: after a hundred attempts, or at once if the token was given", async (t) => {
+test("a call whose tokens are all rejected fails after a hundred attempts, or at once if the user supplied the token", async (t) => {
   for (const [login, expected] of [
     [undefined, 100],
     [{ token: "given" }, 1],
@@ -244,14 +246,14 @@ test("a call whose tokens are all refused ends: after a hundred attempts, or at 
   }
 });
 
-test("a call of a user whom a certificate names is made again when users changed meanwhile", () => {
+test("a call authenticated by certificate is retried if users changed meanwhile", () => {
   const { code, message } = ETCD_ERRORS.AuthOldRevision;
   return withRefusals({ "grpc-status": code, "grpc-message": message }, async (connection) => {
     await connection.call(KVService.put, {}, undefined);
   });
 });
 
-test("an endpoint that is away is dialled five times a second: a short lease outlives a short restart", async () => {
+test("an endpoint that is down is dialled five times a second, so a short lease survives a short restart", async () => {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
@@ -260,7 +262,7 @@ test("an endpoint that is away is dialled five times a second: a short lease out
   const enough = settlement();
   class FastClock extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {
-      // Longer ones are the time limits of dials.
+      // Longer timers are dial timeouts.
       if (delayMs <= 1000 && pausesMs.push(delayMs) === 8) enough.resolve();
       return super.setTimer(delayMs / 100, callback);
     }
@@ -273,7 +275,7 @@ test("an endpoint that is away is dialled five times a second: a short lease out
   assert.ok(Math.max(...pausesMs) <= 200, pausesMs.join(" "));
 });
 
-test("the end of a connection that was told to go away leaves the next one in use", async (t) => {
+test("the close of a connection that received GOAWAY does not affect its replacement", async (t) => {
   const sessions: ServerHttp2Session[] = [];
   const sockets: Socket[] = [];
   const server = createServer().on("session", (session) => void sessions.push(session));
@@ -301,7 +303,7 @@ test("the end of a connection that was told to go away leaves the next one in us
   assert.equal(sessions.length, 2);
 });
 
-test("an endpoint that comes late is dialled although another one is connected", async (t) => {
+test("an endpoint that starts late is dialled although another one is connected", async (t) => {
   const clock = new NodeClock();
   const refuse = (call: ServerCall): void => call.fail(etcdError("NotSupportedForLearner"));
   const answer = (call: ServerCall): void => call.reply(new Uint8Array(0));
@@ -323,7 +325,7 @@ test("an endpoint that comes late is dialled although another one is connected",
   await connection.call(KVService.put, {}, undefined);
 });
 
-test("a call that ran into its deadline tells which endpoints are to blame, and why", async () => {
+test("a call that times out reports which endpoints failed, and why", async () => {
   const accepted: Socket[] = [];
   const silent = createTcpServer((socket) => accepted.push(socket));
   const gone = createTcpServer();
@@ -331,7 +333,7 @@ test("a call that ran into its deadline tells which endpoints are to blame, and 
   const endpoints = [silent, gone].map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
   endpoints.push("127.0.0.1");
   await new Promise<void>((resolve) => gone.close(() => resolve()));
-  /** The deadline is over once the first dial has failed. */
+  /** The deadline passes once the first dial has failed. */
   class LateClock extends NodeClock {
     #lateMs = 0;
     override now(): number {
@@ -359,7 +361,7 @@ test("a call that ran into its deadline tells which endpoints are to blame, and 
   ]);
 });
 
-test("a call without an answer names the endpoint that owes it, and those that could not have been asked", async () => {
+test("a call without a response reports the endpoint that it waited on, and those that were unreachable", async () => {
   const server = createServer();
   server.on("stream", () => undefined);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -1,4 +1,4 @@
-/** Each error that a client can get is explained. */
+/** Tests that every error that a client can get is explained. */
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { unproposedRefusal } from "../../../core/kv/response-estimate.ts";
 import { errorHint } from "./failure-hint.ts";
 
 const LIMITS = { sendBytesMax: 2 << 20, receiveBytesMax: 1000 };
-/** The runbook quotes an error, or a telling part of it, in backquotes in the first column of a table. */
+/** The runbook quotes an error, or a distinctive part of it, in backquotes in the first column of a table. */
 const QUOTED = readFileSync(`${repository}/docs/guide/runbook.md`, "utf8")
   .split("\n")
   .flatMap((line) => (line.startsWith("| ") ? (line.split("|")[1]!.match(/`[^`]+`/g) ?? []) : []))
@@ -28,7 +28,7 @@ test("each error of etcd's table has a hint or is in the runbook", () => {
   assert.equal(isExplained("etcdserver: a new error"), false);
 });
 
-test("each refusal whose text is written outside the table has a hint or is in the runbook", () => {
+test("each error whose text is defined outside the table has a hint or is in the runbook", () => {
   const files = readdirSync(`${repository}/src`, { recursive: true, encoding: "utf8" }).filter(
     (path) => /^(api|core|server|proxy|net.transport.(server|grpc))\b/.test(path) && /(?<!\.test)\.ts$/.test(path),
   );
@@ -38,7 +38,7 @@ test("each refusal whose text is written outside the table has a hint or is in t
     return [...calls].map((call) => call[2]!.replace(/\$\{.*?\}/g, "1"));
   });
   assert.ok(texts.length > 15, `${texts.length} texts`);
-  // What grpc-go says to a client that ends its call without a request.
+  // grpc-go's error for a client that closes its call without sending a request.
   assert.deepEqual(
     texts.filter((text) => text !== "EOF" && !isExplained(text)),
     [],
@@ -64,7 +64,7 @@ test("an exceeded limit names its flag and the side that enforces it", () => {
   for (const [text, hint] of cases) assert.match(errorHint(text, LIMITS) ?? "", hint);
 });
 
-test("an HTTP error is not taken for a slow or broken member", () => {
+test("an HTTP error is not mistaken for a slow or broken member", () => {
   const hint = (status: number): string =>
     errorHint(`unexpected HTTP status code received from server: ${status}`, LIMITS)!;
   assert.match(hint(404), /not as etcd's client port/);

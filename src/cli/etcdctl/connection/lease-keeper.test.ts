@@ -19,7 +19,7 @@ import { keepLease } from "./lease-keeper.ts";
 
 const SPEED = 10;
 
-test("a lease is renewed each third of its time, also when the connection breaks, and given up when no answer has come for all of it", async () => {
+test("a lease is renewed every third of its TTL across broken connections, and given up after a TTL without a response", async () => {
   const etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const { id } = await client.lease(20);
@@ -45,7 +45,7 @@ test("a lease is renewed each third of its time, also when the connection breaks
   }
 });
 
-test("a lease is kept through another endpoint when a learner refuses: a program would run on without its lock", async (t) => {
+test("a lease is kept alive through another endpoint when a learner rejects the stream", async (t) => {
   let refusals = 0;
   const refuse: GrpcMethod = {
     kind: "stream",
@@ -62,7 +62,7 @@ test("a lease is kept through another endpoint when a learner refuses: a program
   const endpoints = [learner.port, etcd.port].map((port) => `127.0.0.1:${port}`);
   const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints }, new NodeClock());
   t.after(() => connection.close());
-  // The endpoints take turns.
+  // The endpoints are used round-robin.
   while (refusals === 0) {
     const lease = await client.lease(2);
     const told: string[] = [];
@@ -74,7 +74,7 @@ test("a lease is kept through another endpoint when a learner refuses: a program
   }
 });
 
-test("a renewal is due after a third of the time, and is sent again with a new token until it is answered", async () => {
+test("a renewal is due after a third of the TTL, and is resent with a new token until it gets a response", async () => {
   const played = new PlayedConnection();
   const told: unknown[] = [];
   void keepLease(played.connection, 1n, ({ ttl }) => told.push(ttl)).then(() => told.push("expired"));
@@ -90,7 +90,7 @@ test("a renewal is due after a third of the time, and is sent again with a new t
   assert.deepEqual(told, [30, "expired"]);
 });
 
-test("the first answer has five seconds, or one more than a longer --dial-timeout", async () => {
+test("the first response may take five seconds, or one second more than a longer --dial-timeout", async () => {
   for (const [dialTimeoutMs, waitMs] of [
     [2000, 5000],
     [20_000, 21_000],
@@ -109,7 +109,7 @@ test("the first answer has five seconds, or one more than a longer --dial-timeou
   }
 });
 
-test("a renewal that waited with an old token is made again at once with the new one", async () => {
+test("a renewal that was stuck with an old token is resent at once with the new one", async () => {
   const played = new PlayedConnection();
   void keepLease(played.connection, 1n, () => undefined);
   await turn();

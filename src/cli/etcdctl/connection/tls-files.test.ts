@@ -1,4 +1,4 @@
-/** Which servers etcdctl believes with the files it was given. */
+/** Tests which servers etcdctl trusts with the TLS files that it was given. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ import { tlsFromFlags, tlsWithoutFlags } from "./tls-files.ts";
 const folder = mkdtempSync(join(tmpdir(), "tls-files-"));
 after(() => rmSync(folder, { recursive: true }));
 
-/** Resolves to undefined, or to the reason for which the server is not believed. */
+/** Resolves to the reason why the server is not trusted, or to undefined if it is. */
 async function refusal(server: TestCertificate, authority: CertificateAuthority): Promise<string | undefined> {
   const cacert = join(folder, "ca.pem");
   writeFileSync(cacert, authority.cert);
@@ -36,14 +36,14 @@ async function refusal(server: TestCertificate, authority: CertificateAuthority)
   return reason;
 }
 
-test("an authority below a root is trusted without it", async () => {
+test("an intermediate CA is trusted without its root", async () => {
   const root = new CertificateAuthority("root");
   const intermediate = new CertificateAuthority("intermediate", root);
   assert.equal(await refusal(intermediate.issue(), intermediate), undefined);
   assert.notEqual(await refusal(root.issue(), intermediate), undefined);
 });
 
-test("a server's common name proves nothing", async () => {
+test("a server's common name is not used for verification", async () => {
   const root = new CertificateAuthority("root");
   const named = await refusal(root.issue({ commonName: "localhost", hosts: [] }), root);
   assert.equal(named, "x509: certificate is not valid for any names, but wanted to match localhost");
@@ -51,14 +51,14 @@ test("a server's common name proves nothing", async () => {
   assert.equal(addressed, named);
 });
 
-test("a key in the place of the authorities is refused by the name of its file", () => {
+test("a key file given as the CA file is rejected with the file's name", () => {
   const cacert = join(folder, "key.pem");
   writeFileSync(cacert, new CertificateAuthority("root").issue().key);
   const flags = { cert: "", key: "", cacert, serverName: "", insecureTransport: true, insecureSkipVerify: false };
   assert.throws(() => tlsFromFlags(flags), { message: `${cacert} holds no PEM certificate` });
 });
 
-test("a server on a Unix socket proves the name of the file, without a port, as for Go", async (t) => {
+test("a server on a Unix socket is verified against the socket's file name without a port, as in Go", async (t) => {
   const root = new CertificateAuthority("root");
   const cacert = join(folder, "ca.pem");
   writeFileSync(cacert, root.cert);
@@ -74,13 +74,13 @@ test("a server on a Unix socket proves the name of the file, without a port, as 
   await assert.rejects(dial("other.sock"), /not other\.sock/);
 });
 
-test("the machine's authorities are read and parsed once for all connections", () => {
+test("the system's CAs are read and parsed once for all connections", () => {
   const { secureContext } = tlsWithoutFlags();
   assert.notEqual(secureContext, undefined);
   assert.equal(tlsWithoutFlags().secureContext, secureContext);
 });
 
-test("a renewed certificate is shown at the next connection, as by Go, once its key is there too", async (t) => {
+test("a renewed certificate is presented on the next connection once its key is also there, as in Go", async (t) => {
   const root = new CertificateAuthority("root");
   const write = (name: string, content: string): string => {
     writeFileSync(join(folder, name), content);

@@ -1,4 +1,4 @@
-/** Watches of etcdctl whose stream breaks: each event comes once. */
+/** Tests that etcdctl's watches deliver each event exactly once when their stream breaks. */
 
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -33,7 +33,7 @@ function watchInto(stream: WatchStream, key: string, told: string[], startRevisi
   );
 }
 
-test("a watch that begins while the stream is away does not give the others their events twice", async () => {
+test("a watch that starts while the stream is down does not duplicate the events of other watches", async () => {
   const etcd = await startEtcd();
   const proxy = await CutProxy.start(etcd.port);
   const connection = await Connection.open(
@@ -63,7 +63,7 @@ test("a watch that begins while the stream is away does not give the others thei
   }
 });
 
-test("without a leader the watches end where that is wanted, and begin again elsewhere", async () => {
+test("without a leader, watches end if endsWithoutLeader is set, and otherwise restart", async () => {
   const etcd = await startEtcd();
   const connection = await Connection.open(
     { ...PLAIN_CONNECTION, endpoints: [`127.0.0.1:${etcd.port}`] },
@@ -94,7 +94,7 @@ test("without a leader the watches end where that is wanted, and begin again els
   }
 });
 
-test("progress is no news of a watch that the server does not have yet: it would miss its events after a broken connection", async () => {
+test("a progress notification does not advance a watch that the server has not created yet", async () => {
   const etcd = await startEtcd();
   const connection = await Connection.open(
     { ...PLAIN_CONNECTION, endpoints: [`127.0.0.1:${etcd.port}`] },
@@ -126,7 +126,7 @@ test("progress is no news of a watch that the server does not have yet: it would
   }
 });
 
-test("a watch goes on with a new token when a server that was started again has forgotten the old one", async () => {
+test("a watch continues with a new token when a restarted server has forgotten the old one", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-etcdctl-watch-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port, clientUrl } = etcd;
@@ -160,7 +160,7 @@ test("a watch goes on with a new token when a server that was started again has 
   }
 });
 
-test("when authentication is enabled, a watch goes on if there is a password, and otherwise ends", async (t) => {
+test("when authentication is enabled, a watch continues if there is a password, and otherwise ends", async (t) => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   const auth = { username: "root", password: "secret" };
   await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
@@ -184,7 +184,7 @@ test("when authentication is enabled, a watch goes on if there is a password, an
   ]);
 });
 
-test("a watch that begins while another call logs in again is not refused for want of a token", async (t) => {
+test("a watch that starts while another call logs in again is not rejected for a missing token", async (t) => {
   await using etcd = await startEtcd();
   const auth = { username: "root", password: "secret" };
   await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
@@ -196,7 +196,7 @@ test("a watch that begins while another call logs in again is not refused for wa
   const endpoints = [`127.0.0.1:${etcd.port}`];
   const connection = await Connection.open({ ...PLAIN_CONNECTION, ...auth, endpoints }, new NodeClock());
   t.after(() => connection.close());
-  // As the lease of `lock` does after a restart of the server, while its watch comes back.
+  // The lease of `lock` logs in like this after a server restart, while its watch reconnects.
   const renewed = connection.renewToken(new ClientError("", GrpcCode.Unauthenticated, "InvalidAuthToken"), undefined);
   const stream = new WatchStream(connection);
   const told: string[] = [];
@@ -206,7 +206,7 @@ test("a watch that begins while another call logs in again is not refused for wa
   assert.deepEqual(told, ["value"]);
 });
 
-/** A stream with one watch from now on, whose server is played by hand. */
+/** A stream to a fake server, with one watch that has no start revision. */
 async function playedWatch() {
   const played = new PlayedConnection();
   const stream = new WatchStream(played.connection);
@@ -217,7 +217,7 @@ async function playedWatch() {
   return { played, stream, end, tell, lastRequest: () => WatchRequest.decode(played.call.sent.at(-1)!) };
 }
 
-test("a watch begins again behind its creation or its last event, though the store was further then", async () => {
+test("a watch resumes after its creation or its last event, even if the store was further ahead", async () => {
   const { played, tell, lastRequest } = await playedWatch();
   tell({ header: { revision: 5 }, created: true });
   await played.breakOff();
@@ -228,28 +228,28 @@ test("a watch begins again behind its creation or its last event, though the sto
   assert.equal(lastRequest().createRequest?.startRevision, 8);
 });
 
-test("a new stream asks for a leader, and is paused if the one before it was", async () => {
+test("a new stream requires a leader, and is paused if the previous one was", async () => {
   const { played, stream } = await playedWatch();
   stream.pause();
   await played.breakOff();
   assert.deepEqual([played.metadata, played.call.receiving], [{ hasleader: "true" }, false]);
 });
 
-test("a watch that is ended is cancelled at the server", async () => {
+test("stopping a watch cancels it on the server", async () => {
   const { end, tell, lastRequest } = await playedWatch();
   tell({ created: true });
   end();
   assert.equal(lastRequest().cancelRequest?.watchId, 3);
 });
 
-test("a watch that is refused because users have changed begins again with a new token", async () => {
+test("a watch that is rejected because users have changed restarts with a new token", async () => {
   const { played, tell, lastRequest } = await playedWatch();
   tell({ created: true, canceled: true, cancelReason: ETCD_ERRORS.AuthOldRevision.message });
   await played.breakOff(GrpcCode.Canceled);
   assert.deepEqual([played.renewedAfter, lastRequest().createRequest?.key], [["AuthOldRevision"], utf8("k")]);
 });
 
-test("a response finds its watch without a walk over all, and by the numbers of the present stream only", async () => {
+test("a response finds its watch without a scan, and only by the IDs of the current stream", async () => {
   const { played, stream, tell } = await playedWatch();
   const told: string[] = [];
   watchInto(stream, "other", told);
