@@ -1,7 +1,7 @@
 /** Flags and signal handling shared by `etcdctl console` and `etcd dev`. */
 import type { FlagSet, FlagSpec } from "./cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "./cobra/program.ts";
-import { endsWithTerminal } from "./signals.ts";
+import { exitsWithTerminal } from "./signals.ts";
 
 export const CONSOLE_FLAGS: readonly FlagSpec[] = [
   { name: "port", kind: "int", default: "0", usage: "Port of the console on 127.0.0.1 (default: any free port)" },
@@ -28,7 +28,7 @@ export function flagInRange(flags: FlagSet, name: string, { min, max }: Record<"
  * second time.
  */
 export function interruption(): Promise<void> {
-  const signals = ["SIGINT", "SIGTERM", ...(endsWithTerminal() ? ["SIGHUP"] : [])];
+  const signals = ["SIGINT", "SIGTERM", ...(exitsWithTerminal() ? ["SIGHUP"] : [])];
   return new Promise((resolve) => {
     for (const signal of signals) process.on(signal, () => resolve());
   });

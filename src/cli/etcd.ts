@@ -30,14 +30,14 @@ import { serverCommand } from "./config/server-command.ts";
 import { startFields } from "./config/start-fields.ts";
 import { failureAdvice, removalStep } from "./failure/failure-advice.ts";
 import { diskAdvice } from "./failure/system-advice.ts";
-import { beginWithLargerHeap } from "./larger-heap.ts";
+import { restartWithLargerHeap } from "./larger-heap.ts";
 import { logProcessWarnings } from "./log/process-warnings.ts";
 import { openLogger, type ServerLogger } from "./log/zap-logger.ts";
 import { writeError, writeOut } from "./print/output.ts";
-import { endWhenUncaught, stackOf } from "./print/uncaught.ts";
+import { exitOnUncaughtException, stackOf } from "./print/uncaught.ts";
 import { machineFields, programVersions } from "./program-versions.ts";
 import { prepareProcess } from "./server-process.ts";
-import { endBySignal, endsWithTerminal, signalText } from "./signals.ts";
+import { exitBySignal, exitsWithTerminal, signalText } from "./signals.ts";
 import { notifySystemd } from "./systemd.ts";
 import { isNpmStart, printWelcome } from "./welcome.ts";
 
@@ -62,7 +62,7 @@ async function startServer(): Promise<void> {
 
 async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   logProcessWarnings(logger);
-  endWhenUncaught((error) => {
+  exitOnUncaughtException((error) => {
     logger.fatal("the program failed and ends", {
       error: reasonOf(error),
       stacktrace: stackOf(error),
@@ -81,28 +81,28 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     isStopping = true;
     logger.info("received signal; shutting down", { signal: signalText(signal) });
     void (async () => {
-      await server?.close().catch((error: unknown) => endAfterFailure(error, config, logger));
+      await server?.close().catch((error: unknown) => exitAfterFailure(error, config, logger));
       logger.flushSync();
-      endBySignal(signal);
+      exitBySignal(signal);
     })();
   };
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
   // On a terminal, SIGHUP means that the terminal closed, and stops the member. Without one (a service, nohup), it
   // comes from logrotate and reopens the log files.
-  if (endsWithTerminal()) process.on("SIGHUP", onSignal);
+  if (exitsWithTerminal()) process.on("SIGHUP", onSignal);
   else process.on("SIGHUP", () => void reopenLogs(logger));
   if (!inspectDataDir(config.dataDir, logger)) process.exit(1);
   try {
     const { db, wal } = dataDir(config.dataDir, config.walDir);
-    beginWithLargerHeap(db, logger);
+    restartWithLargerHeap(db, logger);
     const memberInitialized = await walExists(outside.fileSystem, wal);
     logger.info("starting an etcd server", { ...machineFields(), ...startFields(config, { memberInitialized }) });
     server = await startEtcdServer(config, outside);
   } catch (error) {
     if (isStopping) return;
-    await endIfDamaged(error, config, outside);
-    endAfterFailedStart(error, config, logger);
+    await exitIfDamaged(error, config, outside);
+    exitAfterFailedStart(error, config, logger);
   }
   notifySystemd(process.env, logger);
   if (isNpmStart(process.env)) void printWelcome(server, config, logger);
@@ -114,8 +114,8 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     logger.flushSync();
     process.exit(0);
   }
-  await endIfDamaged(reason, config, outside);
-  endAfterFailure(reason, config, logger);
+  await exitIfDamaged(reason, config, outside);
+  exitAfterFailure(reason, config, logger);
 }
 
 /** Reopens the log files on SIGHUP. DIVERGES: SIGHUP terminates etcd. */
@@ -131,7 +131,7 @@ async function reopenLogs(logger: ServerLogger): Promise<void> {
  * If the error means damaged data or another cluster's database, logs the next step and exits with status 1.
  * DIVERGES: etcd's last log line is "discovery failed", or it panics.
  */
-async function endIfDamaged(
+async function exitIfDamaged(
   error: unknown,
   config: ServerConfig,
   { logger, ...machine }: { fileSystem: FileSystem; clock: NodeClock; logger: ServerLogger },
@@ -157,7 +157,7 @@ async function endIfDamaged(
   process.exit(1);
 }
 
-function endAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLogger): never {
+function exitAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLogger): never {
   const advice = failureAdvice(reason, config);
   logger.fatal("the member failed and stops", {
     error: reasonOf(reason),
@@ -168,7 +168,7 @@ function endAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLo
 }
 
 /** Logs why the server did not start and what to do about it, then exits with status 1. */
-function endAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
+function exitAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
   const { discovery } = config;
   if (error instanceof DiscoveryError) {
     logger.warn("failed to bootstrap; discovery token was already used", {

@@ -2,11 +2,11 @@
 import { processSurroundings } from "./etcdutl/process-surroundings.ts";
 import { runEtcdutl } from "./etcdutl/run-etcdutl.ts";
 import { processArguments } from "./exact-process.ts";
-import { endWhenUncaught } from "./print/uncaught.ts";
-import { takeSignals } from "./signals.ts";
+import { exitOnUncaughtException } from "./print/uncaught.ts";
+import { installSignalHandlers } from "./signals.ts";
 
-endWhenUncaught();
-takeSignals();
+exitOnUncaughtException();
+installSignalHandlers();
 void runEtcdutl(processArguments(), processSurroundings()).then((status) => {
   process.exitCode = status;
 });

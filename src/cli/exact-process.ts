@@ -9,7 +9,7 @@ const REPLACEMENT = "\ufffd";
 
 /** Returns the arguments after the program name. Bytes that are not UTF-8 are represented as raw-text.ts describes. */
 export function processArguments(): readonly string[] {
-  return exactArguments(process.argv.slice(2), () => given("cmdline"));
+  return exactArguments(process.argv.slice(2), () => readProcFile("cmdline"));
 }
 
 /** Returns an environment variable. Bytes that are not UTF-8 are represented as raw-text.ts describes. */
@@ -17,12 +17,12 @@ export function environmentVariable(name: string): string | undefined {
   const value = process.env[name];
   if (value?.includes(REPLACEMENT) !== true) return value;
   const start = `${name}=`;
-  return textsUpToZeros(given("environ"))
+  return splitNulTerminated(readProcFile("environ"))
     .find((text) => text.startsWith(start))
     ?.slice(start.length);
 }
 
-function given(what: "cmdline" | "environ"): Uint8Array {
+function readProcFile(what: "cmdline" | "environ"): Uint8Array {
   try {
     return readFileSync(`/proc/self/${what}`);
   } catch {
@@ -33,11 +33,11 @@ function given(what: "cmdline" | "environ"): Uint8Array {
 /** Recovers the exact bytes of `args` from a command line of NUL-terminated words. Exported for tests. */
 export function exactArguments(args: readonly string[], commandLine: () => Uint8Array): readonly string[] {
   if (!args.some((arg) => arg.includes(REPLACEMENT))) return args;
-  const words = textsUpToZeros(commandLine());
+  const words = splitNulTerminated(commandLine());
   return words.length < args.length ? args : words.slice(words.length - args.length);
 }
 
-function textsUpToZeros(bytes: Uint8Array): string[] {
+function splitNulTerminated(bytes: Uint8Array): string[] {
   const texts: string[] = [];
   for (let at = 0; at < bytes.length; ) {
     const end = bytes.indexOf(0, at);

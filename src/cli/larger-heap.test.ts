@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { beginWithLargerHeap } from "./larger-heap.ts";
+import { restartWithLargerHeap } from "./larger-heap.ts";
 
 test("a database that cannot be examined causes no restart with a larger heap", (t) => {
   const { execve } = process as { execve?: unknown };
   const restart = t.mock.fn();
   Object.assign(process, { execve: restart });
   t.after(() => Object.assign(process, { execve }));
-  beginWithLargerHeap(`/${"long".repeat(100)}/db`);
+  restartWithLargerHeap(`/${"long".repeat(100)}/db`);
   assert.equal(restart.mock.callCount(), 0);
 });

@@ -15,7 +15,7 @@ import type { ServerLogger } from "./log/zap-logger.ts";
  * empty.
  */
 const HEAP_PER_DATABASE = 5;
-const CHOSEN_HEAP = /max[-_](old[-_]space|heap)[-_]size/;
+const HEAP_SIZE_OPTION = /max[-_](old[-_]space|heap)[-_]size/;
 
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
@@ -23,10 +23,10 @@ type Execve = (file: string, args: readonly string[], environment: NodeJS.Proces
  * Re-executes the program (execve, Node 22.15 and later) with a larger heap if the database may need more than the
  * current limit. Does nothing if the user has set a heap size.
  */
-export function beginWithLargerHeap(database: string, logger?: ServerLogger): void {
+export function restartWithLargerHeap(database: string, logger?: ServerLogger): void {
   const { execve } = process as { execve?: Execve };
   const { execArgv, env, execPath, argv } = process;
-  if (execve === undefined || CHOSEN_HEAP.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
+  if (execve === undefined || HEAP_SIZE_OPTION.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
   const databaseBytes = sizeOf(database);
   const heapBytes = getHeapStatistics().heap_size_limit;
   const largerBytes = memoryLimit() / 2;

@@ -8,10 +8,10 @@ import { writeError, writeOut } from "./print/output.ts";
 import { MACHINE_NAMES } from "./proxy/proxy-surroundings.ts";
 import { runProxy } from "./proxy/run-proxy.ts";
 import { prepareProcess } from "./server-process.ts";
-import { takeSignals } from "./signals.ts";
+import { installSignalHandlers } from "./signals.ts";
 
 prepareProcess();
-takeSignals();
+installSignalHandlers();
 void proxyMain(process.argv.slice(2)).then((status) => {
   if (status !== 0) process.exit(status);
 });

@@ -5,12 +5,12 @@
 import { writeFileSync } from "node:fs";
 import { allowEarlyCollections } from "../io/node/dead-buffers.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
-import { endWhenUncaught } from "./print/uncaught.ts";
-import { outliveUserSignals } from "./signals.ts";
+import { exitOnUncaughtException } from "./print/uncaught.ts";
+import { ignoreUserSignals } from "./signals.ts";
 import { prepareNotification } from "./systemd.ts";
 import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
 
-const HEAP_LOOK_MS = 1000;
+const HEAP_CHECK_INTERVAL_MS = 1000;
 
 export function prepareProcess(): void {
   const memoryBytes = memoryLimit();
@@ -18,13 +18,13 @@ export function prepareProcess(): void {
   setInterval(() => {
     paceCollections(memoryBytes);
     limitYoungGeneration();
-  }, HEAP_LOOK_MS).unref();
+  }, HEAP_CHECK_INTERVAL_MS).unref();
   allowEarlyCollections();
   optimizeSooner();
   nameProcess();
-  outliveUserSignals();
+  ignoreUserSignals();
   prepareNotification(process.env);
-  endWhenUncaught();
+  exitOnUncaughtException();
 }
 
 /**

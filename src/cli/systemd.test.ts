@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type LogFields, SILENT_LOGGER } from "../io/logger.ts";
-import { notifyByProgram, passesOnSysAdmin } from "./systemd.ts";
+import { childInheritsSysAdmin, notifyByProgram } from "./systemd.ts";
 
 /** Calls notifyByProgram() and resolves to the last line that it logs. */
 function notify(environment: Record<string, string>, hasSysAdmin = true): Promise<[string, LogFields | undefined]> {
@@ -33,12 +33,12 @@ test("notifyByProgram() runs systemd-notify --ready, and logs when that cannot w
   rmSync(folder, { recursive: true });
 });
 
-test("passesOnSysAdmin() checks capabilities, which root may lack and other users may have", () => {
+test("childInheritsSysAdmin() checks capabilities, which root may lack and other users may have", () => {
   const passes = (uid: number, effective: string, ambient: string): boolean =>
-    passesOnSysAdmin(`Uid:\t${uid}\t${uid}\t${uid}\t${uid}\nCapEff:\t${effective}\nCapAmb:\t${ambient}\n`);
+    childInheritsSysAdmin(`Uid:\t${uid}\t${uid}\t${uid}\t${uid}\nCapEff:\t${effective}\nCapAmb:\t${ambient}\n`);
   assert.equal(passes(0, "000001ffffffffff", "0"), true);
   assert.equal(passes(0, "000001ffffdfffff", "0"), false);
   assert.equal(passes(1000, "200000", "0"), false);
   assert.equal(passes(1000, "200000", "200000"), true);
-  assert.equal(passesOnSysAdmin(""), false);
+  assert.equal(childInheritsSysAdmin(""), false);
 });

@@ -47,7 +47,7 @@ function sendReady(send: SendDatagram, address: string, logger: Logger): void {
 }
 
 /** True if a child of this process would have CAP_SYS_ADMIN. `status` is the content of /proc/self/status. */
-export function passesOnSysAdmin(status: string): boolean {
+export function childInheritsSysAdmin(status: string): boolean {
   // Unless the user is root, a child process gets only the ambient capabilities.
   const line = /^Uid:\s+\d+\s+0\s/m.test(status) ? /^CapEff:\s+([0-9a-f]+)$/m : /^CapAmb:\s+([0-9a-f]+)$/m;
   return (BigInt(`0x${line.exec(status)?.[1] ?? 0}`) & CAP_SYS_ADMIN) !== 0n;
@@ -60,18 +60,18 @@ export function passesOnSysAdmin(status: string): boolean {
 export function notifyByProgram(
   environment: Environment,
   logger: Logger,
-  hasSysAdmin: () => boolean = () => passesOnSysAdmin(systemText("/proc/self/status") ?? ""),
+  hasSysAdmin: () => boolean = () => childInheritsSysAdmin(systemText("/proc/self/status") ?? ""),
 ): void {
-  const told = (error: Error | null): void => {
+  const onExit = (error: Error | null): void => {
     if (error !== null) logger.error("failed to notify systemd for readiness", { error: error.message.trim() });
     else if (!hasSysAdmin())
       logger.warn("systemd hears that this serves only with NotifyAccess=all in the unit; else the start times out");
     else logger.info("successfully notified init daemon");
   };
   try {
-    execFile("systemd-notify", ["--ready"], { env: environment }, told);
+    execFile("systemd-notify", ["--ready"], { env: environment }, onExit);
   } catch (error) {
     // Some spawn failures are thrown synchronously (EPERM, E2BIG). None of them should stop the server.
-    told(error as Error);
+    onExit(error as Error);
   }
 }

@@ -5,17 +5,17 @@ import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.
 /** Only Node 20's V8 has --interrupt-budget. Later versions use other flags, and print an error for this one. */
 const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");
 /** V8's default for how much bytecode a function executes between checks on whether to optimize it. */
-const USUAL_INTERRUPT_BUDGET = 67_584;
-const USUAL_GROWTH_FACTOR = 2;
+const DEFAULT_INTERRUPT_BUDGET = 67_584;
+const DEFAULT_GROWTH_FACTOR = 2;
 
-let growthFactor = USUAL_GROWTH_FACTOR;
+let growthFactor = DEFAULT_GROWTH_FACTOR;
 
 /**
  * Halves the interrupt budget on Node 20. It has no fast mid-tier compiler, so the many small functions of a request
  * would stay unoptimized for thousands of calls.
  */
 export function optimizeSooner(): void {
-  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${USUAL_INTERRUPT_BUDGET / 2}`);
+  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET / 2}`);
 }
 
 /**
@@ -36,8 +36,8 @@ export function limitYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
   if (young === undefined) return;
   const semiSpaceBytes = young.space_used_size + young.space_available_size;
-  const mayGrow = semiSpaceBytes * USUAL_GROWTH_FACTOR <= semiSpaceBytesMax(getHeapStatistics().used_heap_size);
-  setGrowthFactor(mayGrow ? USUAL_GROWTH_FACTOR : 1);
+  const mayGrow = semiSpaceBytes * DEFAULT_GROWTH_FACTOR <= semiSpaceBytesMax(getHeapStatistics().used_heap_size);
+  setGrowthFactor(mayGrow ? DEFAULT_GROWTH_FACTOR : 1);
 }
 
 function setGrowthFactor(factor: number): void {
@@ -50,7 +50,7 @@ function setGrowthFactor(factor: number): void {
  * starting process has (ADR 0041).
  */
 export function restoreFlags(): void {
-  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${USUAL_INTERRUPT_BUDGET}`);
+  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET}`);
   setFlagsFromString("--heap-growing-percent=0");
-  setFlagsFromString(`--semi-space-growth-factor=${USUAL_GROWTH_FACTOR}`);
+  setFlagsFromString(`--semi-space-growth-factor=${DEFAULT_GROWTH_FACTOR}`);
 }

@@ -28,7 +28,7 @@ import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { isOneStep } from "../etcdutl/member-flags.ts";
 import { oneStepOptions } from "../etcdutl/one-step-options.ts";
-import { copyToStdout, TERMINAL_REFUSAL } from "../print/binary-output.ts";
+import { copyToStdout, TERMINAL_OUTPUT_ERROR } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { csvField, repeatedCommand, withHistoryCommands } from "./history-commands.ts";
@@ -73,7 +73,7 @@ export async function restore(
     index: givenNumber(flags, "to-index"),
   };
   const isPiped = flags.text("output") === "-";
-  if (isPiped && isatty(1)) throw new ToolError(TERMINAL_REFUSAL, ExitCode.BadArgs);
+  if (isPiped && isatty(1)) throw new ToolError(TERMINAL_OUTPUT_ERROR, ExitCode.BadArgs);
   const write = isOneStep(flags) ? toMember : isPiped ? toStdout : flags.changed("output") ? toFile : toDataDir;
   const fixed = target.timeMs === undefined ? {} : { "to-time": momentText(target.timeMs) };
   const { nextSteps, oneStep, ...outcome } = await withHistoryCommands(invocation, { url, fixed }, () =>
@@ -85,7 +85,7 @@ export async function restore(
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
   for (const history of outcome.otherHistories ?? []) {
-    const words = repeatedCommand(invocation, { ...fixed, ...vacantPaths(flags, outcome.path, history), history });
+    const words = repeatedCommand(invocation, { ...fixed, ...alternativePaths(flags, outcome.path, history), history });
     stderr(`To restore the data of history ${history} instead, run:\n  ${shellCommand(changing`${words}`)}\n`);
   }
   const lines = [
@@ -103,7 +103,7 @@ export async function restore(
  * Returns path flags with which a second restore does not collide with the first one's output. None are needed with
  * --member, which sets old data aside, or for stdout.
  */
-function vacantPaths(flags: FlagSet, written: string, history: string): Record<string, string> {
+function alternativePaths(flags: FlagSet, written: string, history: string): Record<string, string> {
   if (isOneStep(flags) || flags.text("output") === "-") return {};
   const beside = (path: string): string => `${resolve(path)}.${history}`;
   if (flags.changed("output")) return { output: beside(written) };

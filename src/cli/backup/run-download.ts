@@ -17,21 +17,21 @@ import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 /** A download that receives nothing for this long fails, so that later scheduled backups still run. */
 const STALL_MS = 120_000;
 
-export interface DownloadParts extends CommandSurroundings {
+export interface DownloadDeps extends CommandSurroundings {
   readonly client: EtcdClient;
   readonly hasTlsFlags: boolean;
   readonly route: SnapshotRoute;
 }
 
 export async function download(
-  { client, hasTlsFlags, route, environment: { clock, fileSystem } }: DownloadParts,
+  { client, hasTlsFlags, route, environment: { clock, fileSystem } }: DownloadDeps,
   { endpoint, header, version, dbSize }: StatusResponse & { endpoint: string },
   path: string,
   onBytes: (received: number) => void,
 ): Promise<FetchedSnapshot> {
   const isStockEtcdOverTls = parseEndpoint(endpoint, hasTlsFlags).tls && (await mayBeStockEtcd(client, endpoint));
   const attempts = new SnapshotAttempts(clock, dbSize);
-  for (let heardMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
+  for (let lastDataMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
     const abort = new AbortController();
     const timeoutMs = attempts.begin(() => abort.abort());
     const limits = { timeoutMs, signal: abort.signal };
@@ -52,7 +52,7 @@ export async function download(
         if (arrived.length === 0) continue;
         const chunk = concatBytes(arrived);
         timeMs ||= Math.floor(clock.wallNow());
-        heardMs = clock.now();
+        lastDataMs = clock.now();
         attempts.received(chunk.length);
         received += chunk.length;
         onBytes(received);
@@ -67,13 +67,13 @@ export async function download(
       return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
     } catch (error) {
       const isRepeated = attempts.end() || route.hasGatewayFailed;
-      if (!isRepeated || clock.now() - heardMs >= STALL_MS) throw explained(error, endpoint);
+      if (!isRepeated || clock.now() - lastDataMs >= STALL_MS) throw downloadError(error, endpoint);
       await client.maintenance.disconnect(endpoint);
     }
   }
 }
 
-function explained(error: unknown, endpoint: string): unknown {
+function downloadError(error: unknown, endpoint: string): unknown {
   if (error instanceof StreamEnded) return new ToolError(`the snapshot of ${endpoint} has timed out`);
   return error instanceof GrpcError ? new ToolError(`the snapshot of ${endpoint} has failed: ${error.details}`) : error;
 }

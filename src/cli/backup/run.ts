@@ -29,12 +29,12 @@ import { withClient } from "../etcdctl/connection/flag-client.ts";
 import { processSurroundings } from "../etcdutl/process-surroundings.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
-import { type DownloadParts, download } from "./run-download.ts";
+import { type DownloadDeps, download } from "./run-download.ts";
 import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 const RETRY_MS = 60_000;
 
-interface Schedule extends DownloadParts {
+interface Schedule extends DownloadDeps {
   readonly url: string;
   readonly endpoints: readonly string[];
   readonly archive: Archive;

@@ -12,7 +12,7 @@ import { type Clock, sleep } from "../../io/clock.ts";
 import { writeError } from "../print/output.ts";
 
 const PAUSES_MS = [2000, 8000, 30_000, 60_000];
-const FORGOTTEN_MS = 600_000;
+const FAILURE_EXPIRY_MS = 600_000;
 
 interface Failures {
   readonly count: number;
@@ -36,7 +36,7 @@ export async function withPauseAfterFailures<T>(
   const path = join(tmpdir(), `etcdctl-failed-snapshots-${name.slice(0, 16)}`);
   const found = readFailures(path);
   const endedMs = Math.min(found?.endedMs ?? Number.POSITIVE_INFINITY, clock.wallNow());
-  const count = found === undefined || clock.wallNow() - endedMs > FORGOTTEN_MS ? 0 : found.count;
+  const count = found === undefined || clock.wallNow() - endedMs > FAILURE_EXPIRY_MS ? 0 : found.count;
   if (count > 0) {
     // Store the start time of the backoff, so that it still expires if the command is killed while waiting.
     writeFailures(path, { count, endedMs });
@@ -44,16 +44,16 @@ export async function withPauseAfterFailures<T>(
     if (waitMs > 2000 && isatty(2)) writeError(`The last snapshot failed; waiting ${Math.ceil(waitMs / 1000)} s\n`);
     if (waitMs > 0) await sleep(clock, waitMs);
   }
-  let hasBegun = false;
+  let hasStarted = false;
   try {
     const result = await save(() => {
-      hasBegun = true;
+      hasStarted = true;
       writeFailures(path, { count: count + 1 });
     });
     writeFailures(path, undefined);
     return result;
   } catch (error) {
-    if (hasBegun) writeFailures(path, { count: count + 1, endedMs: clock.wallNow() });
+    if (hasStarted) writeFailures(path, { count: count + 1, endedMs: clock.wallNow() });
     throw error;
   }
 }

@@ -56,9 +56,9 @@ export interface ProgramSpec extends CommandSpec {
   /** If true, the root command declares `-h, --help` itself and hides the flag from its usage text. */
   readonly hideRootHelpFlag?: boolean;
   /** If true, a command-line error is printed again after the usage text, as etcdutl does. */
-  readonly repeatsRefusal?: boolean;
-  /** Like {@link repeatsRefusal}, but without the `Error:` prefix and the newline, as the subcommands of `etcd` do. */
-  readonly echoesRefusal?: boolean;
+  readonly repeatsUsageError?: boolean;
+  /** Like {@link repeatsUsageError}, but without the `Error:` prefix and the newline, as the subcommands of `etcd` do. */
+  readonly echoesUsageError?: boolean;
   /** Written to stdout after every help text. */
   readonly helpFooter?: string;
   /** Commands of other programs to suggest, such as "etcdctl snapshot save". */
@@ -222,8 +222,8 @@ export class Command {
     const exact = this.commands.find((child) => child.name === word);
     if (exact !== undefined || this.program.prefixMatching !== true) return exact;
     const matches = this.commands.filter((child) => child.name.startsWith(word));
-    const ofEtcd = matches.filter((child) => child.spec.isExtension !== true);
-    const preferred = ofEtcd.length > 0 ? ofEtcd : matches;
+    const etcdCommands = matches.filter((child) => child.spec.isExtension !== true);
+    const preferred = etcdCommands.length > 0 ? etcdCommands : matches;
     return preferred.length === 1 ? preferred[0] : undefined;
   }
 

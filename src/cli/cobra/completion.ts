@@ -77,7 +77,7 @@ function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
   // DIVERGES: cobra returns all choices and lets its scripts filter them by prefix.
   return {
     directive: "Default",
-    candidates: beginning(
+    candidates: withPrefix(
       start,
       (formats ?? spec.choices ?? []).map((choice) => [choice]),
     ),
@@ -87,8 +87,11 @@ function valuesOf(command: Command, { spec }: Flag, start: string): Completion {
 /** Completes a flag name. While required flags are missing, only those are offered. */
 function flagsOf(command: Command, typed: string): Completion {
   const required = flagNames(command, typed, isMissing);
-  const mayCome = ({ spec, changed }: Flag): boolean => !changed || spec.kind === "stringSlice";
-  return { directive: "NoFileComp", candidates: required.length > 0 ? required : flagNames(command, typed, mayCome) };
+  const isOfferable = ({ spec, changed }: Flag): boolean => !changed || spec.kind === "stringSlice";
+  return {
+    directive: "NoFileComp",
+    candidates: required.length > 0 ? required : flagNames(command, typed, isOfferable),
+  };
 }
 
 function wordsOf(command: Command, words: readonly string[], typed: string): Completion {
@@ -97,7 +100,7 @@ function wordsOf(command: Command, words: readonly string[], typed: string): Com
     const named = command.root.find(words);
     return {
       directive: "NoFileComp",
-      candidates: named.refusal === undefined ? beginning(typed, commandsOf(named.command)) : [],
+      candidates: named.refusal === undefined ? withPrefix(typed, commandsOf(named.command)) : [],
     };
   }
   const isFirst = words.length === 0 && !command.flags().lookup("help")!.changed;
@@ -106,7 +109,7 @@ function wordsOf(command: Command, words: readonly string[], typed: string): Com
     : [];
   return {
     directive: names.length > 0 ? "NoFileComp" : "Default",
-    candidates: [...beginning(typed, names), ...flagNames(command, typed, isMissing)],
+    candidates: [...withPrefix(typed, names), ...flagNames(command, typed, isMissing)],
   };
 }
 
@@ -134,9 +137,9 @@ function flagNames(command: Command, typed: string, isWanted: (flag: Flag) => bo
     names.push([`--${name}`, usage]);
     if (shorthand !== undefined) names.push([`-${shorthand}`, usage]);
   }
-  return beginning(typed, names);
+  return withPrefix(typed, names);
 }
 
-function beginning(start: string, candidates: readonly Candidate[]): Candidate[] {
+function withPrefix(start: string, candidates: readonly Candidate[]): Candidate[] {
   return candidates.filter(([word]) => word.startsWith(start));
 }

@@ -51,14 +51,14 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   if (!command.runnable && stray !== undefined && stray !== "help") {
     const reason = found.refusal ?? `unknown command ${goQuote(stray)} for "${command.path}"`;
     output.stderr(`Error: ${reason}\nRun '${command.path} --help' for usage.\n`);
-    if (spec.repeatsRefusal === true && found.refusal !== undefined) output.stderr(`Error: ${reason}\n`);
+    if (spec.repeatsUsageError === true && found.refusal !== undefined) output.stderr(`Error: ${reason}\n`);
     return reportExit(new CommandExit(ExitCode.Error, undefined, commandHint(command, stray)), output);
   }
   const refuse = (reason: string, hint?: string): number => {
     output.stderr(`Error: ${reason}\n${usageText(command)}\n`);
-    if (spec.repeatsRefusal === true) output.stderr(`Error: ${reason}\n`);
+    if (spec.repeatsUsageError === true) output.stderr(`Error: ${reason}\n`);
     if (hint !== undefined) output.stderr(`Hint: ${hint}\n`);
-    if (spec.echoesRefusal === true) output.stderr(reason);
+    if (spec.echoesUsageError === true) output.stderr(reason);
     return ExitCode.Error;
   };
   if (!parsed.ok) return refuse(parsed.reason, flagHint(command, found.args));

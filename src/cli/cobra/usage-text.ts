@@ -62,14 +62,14 @@ function defaultPart(kind: string, text: string): string {
 export function usageText(command: Command): string {
   let out = "Usage:";
   if (command.runnable) out += `\n  ${command.useLine()}`;
-  const ofEtcd = command.commands.filter((child) => !isExtension(child));
-  const listed = ofEtcd.filter((child) => child.available || child.name === "help");
+  const etcdCommands = command.commands.filter((child) => !isExtension(child));
+  const listed = etcdCommands.filter((child) => child.available || child.name === "help");
   const hasAvailable = command.commands.some((child) => child.available);
   if (hasAvailable) out += `\n  ${command.path} [command]`;
   if (command.spec.example !== undefined && command.spec.example !== "")
     out += `\n\nExamples:\n${command.spec.example}`;
   if (hasAvailable) {
-    const width = Math.max(NAME_PADDING_MIN, ...ofEtcd.map((child) => child.name.length));
+    const width = Math.max(NAME_PADDING_MIN, ...etcdCommands.map((child) => child.name.length));
     const lines = (children: readonly Command[]): string =>
       children.map((child) => `\n  ${child.name.padEnd(width)} ${child.spec.short}`).join("");
     const groups = command.spec.groups ?? [];

@@ -16,7 +16,7 @@ import { splitUrls } from "../flags/natural-values.ts";
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** The `ServerConfig` fields that a draft omits, because no flag sets them, or declares with another type. */
-type Formed =
+type ConvertedFields =
   | "advertiseClientUrls"
   | "autoCompaction"
   | "backendCacheBytes"
@@ -34,7 +34,7 @@ type Formed =
   | "tracing"
   | "walSegmentBytes";
 
-export interface ConfigDraft extends Mutable<Omit<Required<ServerConfig>, Formed>> {
+export interface ConfigDraft extends Mutable<Omit<Required<ServerConfig>, ConvertedFields>> {
   /** Undefined if --listen-client-urls was given without --advertise-client-urls, which validation rejects. */
   advertiseClientUrls: readonly GoUrl[] | undefined;
   backendFreelistType: string;

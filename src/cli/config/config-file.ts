@@ -75,7 +75,7 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
   draft.clientTls.allowedCNs = (values.get("client-transport-security.allowed-cn") ?? []) as readonly string[];
   draft.clientTls.skipClientSanVerification =
     values.get("client-transport-security.skip-client-san-verification") === true;
-  const reason = takeSingleNames(draft.clientTls, "Client", text) ?? takeSingleNames(draft.peerTls, "Peer", text);
+  const reason = applyLegacyNames(draft.clientTls, "Client", text) ?? applyLegacyNames(draft.peerTls, "Peer", text);
   return reason === undefined ? { kind: "ok", draft } : refused(reason);
 }
 
@@ -83,7 +83,7 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
  * Copies the legacy `AllowedCN` and `AllowedHostname` keys into the corresponding lists. Returns an error message if
  * the list is set too.
  */
-function takeSingleNames(
+function applyLegacyNames(
   tls: ConfigDraft["peerTls"],
   side: "Client" | "Peer",
   text: (name: string) => string,

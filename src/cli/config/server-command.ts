@@ -78,34 +78,32 @@ const EARLY_LOG: LoggingConfig = { level: "info", format: "json", outputs: ["std
 const DEFAULT_PEER_URL = "http://localhost:2380";
 const DEFAULT_CLIENT_URL = "http://localhost:2379";
 
-export function serverCommand(outside: Outside): ServerCommand {
+export function serverCommand(deps: Outside): ServerCommand {
   const flags = new FlagSet(SERVER_FLAGS);
-  const parsed = flags.parse(outside.args.slice(1));
+  const parsed = flags.parse(deps.args.slice(1));
   if (parsed.kind === "help") {
-    outside.stderr(`${USAGE}\n`);
-    outside.stdout(`${flagsHelp(OPTIONS)}\n`);
+    deps.stderr(`${USAGE}\n`);
+    deps.stdout(`${flagsHelp(OPTIONS)}\n`);
     return exit(0);
   }
   if (parsed.kind === "refused") {
-    const names = outside.args.map((arg) => arg.replace(/^--?/, "").replace(/=.*/s, ""));
-    outside.stderr(
-      [redactUrls(parsed.reason), ...renamedFlags(names), ...flagHints(parsed.name), USAGE, ""].join("\n"),
-    );
+    const names = deps.args.map((arg) => arg.replace(/^--?/, "").replace(/=.*/s, ""));
+    deps.stderr([redactUrls(parsed.reason), ...renamedFlags(names), ...flagHints(parsed.name), USAGE, ""].join("\n"));
     return exit(EXIT_REFUSED_FLAGS);
   }
   const isCheck = flags.bool("check-config");
   const wording = { form: FLAGS_FORM, options: SERVER_OPTIONS };
-  const context: Context = { ...outside, isCheck, warnings: [], wording, ...(isCheck && { openLogger: silentLogger }) };
-  if (parsed.rest.length > 0) return refuseWord(context, outside.args.length - parsed.rest.length);
+  const context: Context = { ...deps, isCheck, warnings: [], wording, ...(isCheck && { openLogger: silentLogger }) };
+  if (parsed.rest.length > 0) return rejectStrayArgument(context, deps.args.length - parsed.rest.length);
   if (flags.bool("version")) {
-    outside.stdout(versionLines(outside.versions));
+    deps.stdout(versionLines(deps.versions));
     return exit(0);
   }
-  const path = flags.text("config-file") || outside.environment.ETCD_CONFIG_FILE || "";
-  context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(outside.environment, path));
+  const path = flags.text("config-file") || deps.environment.ETCD_CONFIG_FILE || "";
+  context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(deps.environment, path));
   const form: SettingsForm =
     path === ""
-      ? formWithoutFile((name) => flags.given(name), outside.environment)
+      ? formWithoutFile((name) => flags.given(name), deps.environment)
       : { usual: "file", path: resolve(path), exceptions: [] };
   const formed = { ...context, wording: { ...wording, form } };
   return path === "" ? fromFlags(formed, flags) : fromFile(formed, path);
@@ -115,10 +113,10 @@ function silentLogger(): LoggerResult {
   return { ok: true, logger: createLogger({ level: "fatal", format: "json", sinks: [], wallNow: () => 0 }) };
 }
 
-function refuseWord(outside: Context, index: number): ServerCommand {
-  const refused = refuse(outside, undefined, `${goQuote(redactArguments(outside.args)[index]!)} is not a valid flag`);
-  const hint = wordHint(outside.args, index);
-  if (hint !== undefined) outside.stderr(`${hint}\n`);
+function rejectStrayArgument(context: Context, index: number): ServerCommand {
+  const refused = refuse(context, undefined, `${goQuote(redactArguments(context.args)[index]!)} is not a valid flag`);
+  const hint = wordHint(context.args, index);
+  if (hint !== undefined) context.stderr(`${hint}\n`);
   return refused;
 }
 
@@ -141,39 +139,39 @@ function exit(status: number): ServerCommand {
 
 /** Logs why the configuration is invalid and returns exit status 1. Without `logger`, logs to stderr. */
 function refuse(
-  outside: Context,
+  context: Context,
   logger: ServerLogger | undefined,
   reason: string,
   advertiseMissing = false,
 ): ServerCommand {
-  if (outside.isCheck) return verdict(outside, [reason]);
-  const log = (logger ?? earlyLog(outside)).with({ caller: "etcdmain/etcd.ts" });
-  log.info("Running: ", { args: redactArguments(outside.args) });
-  logWarnings(outside, log);
+  if (context.isCheck) return verdict(context, [reason]);
+  const log = (logger ?? earlyLog(context)).with({ caller: "etcdmain/etcd.ts" });
+  log.info("Running: ", { args: redactArguments(context.args) });
+  logWarnings(context, log);
   log.warn("failed to verify flags", { error: redactUrls(reason) });
   if (advertiseMissing) log.warn("advertise client URLs are not set", { error: reason });
   log.flushSync();
   return exit(EXIT_REFUSED_CONFIG);
 }
 
-function earlyLog(outside: Context): ServerLogger {
-  const opened = outside.openLogger(EARLY_LOG);
+function earlyLog(context: Context): ServerLogger {
+  const opened = context.openLogger(EARLY_LOG);
   if (!opened.ok) throw new Error(opened.reason);
   return opened.logger;
 }
 
-function fromFlags(outside: Context, flags: FlagSet): ServerCommand {
-  const early = earlyLog(outside);
+function fromFlags(context: Context, flags: FlagSet): ServerCommand {
+  const early = earlyLog(context);
   const log = early.with({ caller: "flags/flag.ts" });
-  const { ETCD_VERSION: version, ...environment } = outside.environment;
+  const { ETCD_VERSION: version, ...environment } = context.environment;
   if (version)
     early
       .with({ caller: "etcdmain/config.ts" })
       .warn("cannot set special environment variable", { key: "ETCD_VERSION", value: version });
   const outcome = setFromEnvironment(flags, environment, log);
   if (outcome.kind === "conflict") {
-    if (outside.isCheck)
-      return verdict(outside, [`${outcome.variable} and its flag have different values; remove one`]);
+    if (context.isCheck)
+      return verdict(context, [`${outcome.variable} and its flag have different values; remove one`]);
     log.fatal(
       "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))",
       { "environment-variable": outcome.variable },
@@ -181,16 +179,16 @@ function fromFlags(outside: Context, flags: FlagSet): ServerCommand {
     return exit(EXIT_REFUSED_CONFIG);
   }
   early.flushSync();
-  if (outcome.kind === "refused") return refuse(outside, undefined, outcome.reason);
+  if (outcome.kind === "refused") return refuse(context, undefined, outcome.reason);
   const draft = draftFromFlags(flags);
   raiseRaftTimeouts(draft, early);
   if (draft.program.discoveryFallback === "proxy")
     return refuse(
-      outside,
+      context,
       undefined,
       `v2 proxy is deprecated, and --discovery-fallback can't be configured as "proxy"`,
     );
-  return finish(outside, draft, undefined);
+  return finish(context, draft, undefined);
 }
 
 function raiseRaftTimeouts(draft: ConfigDraft, early: ServerLogger): void {
@@ -206,46 +204,46 @@ function raiseRaftTimeouts(draft: ConfigDraft, early: ServerLogger): void {
   early.flushSync();
 }
 
-function fromFile(outside: Context, path: string): ServerCommand {
+function fromFile(context: Context, path: string): ServerCommand {
   let bytes: Uint8Array;
   try {
-    bytes = outside.readFile(path);
+    bytes = context.readFile(path);
   } catch (error) {
     if (codeOf(error) === "") throw error;
-    return refuse(outside, undefined, readErrorText(path, error));
+    return refuse(context, undefined, readErrorText(path, error));
   }
   const source = yamlText(bytes);
-  if (!source.ok) return refuse(outside, undefined, source.reason);
-  const read = draftFromFile(source.text, outside.warnings);
+  if (!source.ok) return refuse(context, undefined, source.reason);
+  const read = draftFromFile(source.text, context.warnings);
   if (read.kind === "exit") {
-    outside.stderr(redactUrls(read.text));
+    context.stderr(redactUrls(read.text));
     return exit(read.status);
   }
-  if (read.kind === "refused") return refuse(outside, undefined, read.reason + typingHint(source.text));
-  return finish(outside, read.draft, path);
+  if (read.kind === "refused") return refuse(context, undefined, read.reason + typingHint(source.text));
+  return finish(context, read.draft, path);
 }
 
 /** Opens the logger, validates the remaining settings and fills in the defaults that depend on the machine. */
-function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
-  const { wording } = outside;
+function finish(context: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
+  const { wording } = context;
   // Rewrite option names the way the user gave them. The log keeps etcd's own messages as they are, but --check-config
   // need not match etcd and rewrites all.
-  const advice = (text: string): string => (outside.isCheck ? reworded : logText)(text, wording);
+  const advice = (text: string): string => (context.isCheck ? reworded : logText)(text, wording);
   const warn = (warnings: readonly SettingWarning[]): void => {
-    for (const { setting, message } of warnings) outside.warnings.push({ setting, message: advice(message) });
+    for (const { setting, message } of warnings) context.warnings.push({ setting, message: advice(message) });
   };
   const nameOf = (name: string): string => optionName(name, wording);
   warn(valueWarnings(draft, ({ name }) => nameOf(name)));
   warn(rotationWarnings(draft.program.log, nameOf("log-rotation-config-json")));
   const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
-    outside.stderr(logging.text);
+    context.stderr(logging.text);
     return exit(EXIT_REFUSED_FLAGS);
   }
-  if (logging.kind === "refused") return refuse(outside, undefined, advice(logging.reason));
-  outside.onDataDir?.(draft.dataDir || `${draft.name}.etcd`);
-  const opened = outside.openLogger(logging.logging);
-  if (!opened.ok) return refuse(outside, undefined, opened.reason);
+  if (logging.kind === "refused") return refuse(context, undefined, advice(logging.reason));
+  context.onDataDir?.(draft.dataDir || `${draft.name}.etcd`);
+  const opened = context.openLogger(logging.logging);
+  if (!opened.ok) return refuse(context, undefined, opened.reason);
   const { logger } = opened;
   const validation = validateDraft(draft, logging.logging);
   const checks = logger.with({ caller: "embed/config.ts" });
@@ -254,7 +252,7 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
   // As in etcd, an invalid configuration file is reported on stderr, not in the log that the file configures.
   if (!result.ok && path !== undefined) {
     logger.flushSync();
-    return refuse(outside, undefined, advice(result.reason), result.advertiseMissing);
+    return refuse(context, undefined, advice(result.reason), result.advertiseMissing);
   }
   const main = logger.with({ caller: "etcdmain/config.ts" });
   if (path !== undefined) {
@@ -264,24 +262,24 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
     );
   }
   for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
-  if (!result.ok) return refuse(outside, logger, advice(result.reason), result.advertiseMissing);
+  if (!result.ok) return refuse(context, logger, advice(result.reason), result.advertiseMissing);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
-  log.info("Running: ", { args: redactArguments(outside.args) });
-  const config = withDefaultHost(result.config, outside.defaultHost(), log);
+  log.info("Running: ", { args: redactArguments(context.args) });
+  const config = withDefaultHost(result.config, context.defaultHost(), log);
   const dataDir = config.dataDir || `${config.name}.etcd`;
-  const sources = { readFile: outside.readFile, nowMs: Date.now(), nameOf };
+  const sources = { readFile: context.readFile, nowMs: Date.now(), nameOf };
   warn([...addressWarnings(config, draft.given, nameOf), ...certificateWarnings(config, sources)]);
-  if (outside.isCheck) {
-    const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
+  if (context.isCheck) {
+    const { settings, errors } = checkConfig({ ...config, dataDir }, draft, context.readFile);
     // Only --check-config needs this warning. A running member knows whether authentication is enabled, and warns by
     // itself.
     const shared = peerPortWarning(config, sources);
     if (shared?.hasUsers === true) warn([shared]);
     const remark = shared?.hasUsers === false ? `# If authentication is enabled, ${advice(shared.message)}\n` : "";
-    outside.stdout(settings + remark);
-    return verdict(outside, errors.map(advice));
+    context.stdout(settings + remark);
+    return verdict(context, errors.map(advice));
   }
-  logWarnings(outside, log);
+  logWarnings(context, log);
   const defaultDataDir = config.dataDir === "";
   if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
   const started = { config: { ...config, dataDir }, logger: rewordedLogger(logger, wording) };

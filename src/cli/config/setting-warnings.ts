@@ -20,7 +20,7 @@ export interface SettingWarning {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const BESIDE_FILE = "with a configuration file, flags and ETCD_* variables are ignored; set it in the file";
+const IGNORED_WITH_FILE = "with a configuration file, flags and ETCD_* variables are ignored; set it in the file";
 /**
  * ETCD_* variables that are not meant as options. Kubernetes sets most of them for a Service whose name starts with
  * `etcd`.
@@ -36,7 +36,7 @@ export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[]
   return SERVER_FLAGS.filter(({ name }) => flags.given(name)).flatMap(({ name, kind }) => {
     const flag = `--${name}`;
     if (kind === "ignored") return noEffect(flag, name === "config" ? "did you mean --config-file?" : "it is obsolete");
-    if (hasFile && OPTIONS.some((option) => option.name === name)) return noEffect(flag, BESIDE_FILE);
+    if (hasFile && OPTIONS.some((option) => option.name === name)) return noEffect(flag, IGNORED_WITH_FILE);
     if (!flags.overridden.has(name)) return [];
     return { setting: flag, message: `${flag} is given more than once, and only its last value has an effect` };
   });
@@ -53,7 +53,7 @@ export function variableWarnings(environment: Environment, file: string): Settin
   return set.flatMap((variable) => {
     if (variable === "ETCD_CONFIG_FILE")
       return environment[variable] === file ? [] : noEffect(variable, "--config-file overrides it");
-    if (known.includes(variable)) return file === "" ? [] : noEffect(variable, BESIDE_FILE);
+    if (known.includes(variable)) return file === "" ? [] : noEffect(variable, IGNORED_WITH_FILE);
     if (FOREIGN_VARIABLE.test(variable)) return [];
     const name = variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
     const [closest] = closestNames(variable, known);
@@ -137,8 +137,8 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   const hasFiles = tls.certFile !== "" || tls.keyFile !== "";
   const option = name.slice(prefix.length);
   if (option === "auto-tls") return hasFiles ? `${prefix}cert-file takes its place` : undefined;
-  const judgesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
-  if (!judgesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
+  const verifiesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
+  if (!verifiesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
   if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
   // Peer allow lists and revocation lists also apply to outgoing connections, so they always have some effect.
   // `harmfulValue` warns about them instead.

@@ -150,12 +150,16 @@ function hostRefusal(urls: readonly GoUrl[]): string | undefined {
  * Returns the error for the first URL that lacks `host:port` or whose host is not acceptable. Unix socket URLs are
  * skipped.
  */
-function addressRefusal(urls: readonly GoUrl[], willDo: (host: string) => boolean, reason: string): string | undefined {
+function addressRefusal(
+  urls: readonly GoUrl[],
+  isValidHost: (host: string) => boolean,
+  reason: string,
+): string | undefined {
   for (const url of urls) {
     if (url.scheme === "unix" || url.scheme === "unixs") continue;
     const parts = splitHostPort(url.host);
     if (!parts.ok) return parts.reason;
-    if (!willDo(parts.host)) return `${reason} (${url.text})`;
+    if (!isValidHost(parts.host)) return `${reason} (${url.text})`;
   }
   return undefined;
 }

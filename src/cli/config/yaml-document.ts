@@ -48,7 +48,7 @@ export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text:
  * Go reads `name: e1` and `data-dir: .` as strings. The `yaml` package would read them as numbers, although no digit
  * precedes the exponent.
  */
-const NO_NUMBER: ScalarTag = {
+const NOT_A_NUMBER_TAG: ScalarTag = {
   tag: "tag:yaml.org,2002:str",
   default: true,
   test: /^[-+]?(\.|\.?[eE][-+]?[0-9]+)$/,
@@ -81,7 +81,7 @@ export function readYaml(text: string): YamlResult {
     // are removed.
     version: "1.1",
     customTags: (tags) => [
-      NO_NUMBER,
+      NOT_A_NUMBER_TAG,
       LARGE_EXPONENT,
       ...tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp"))),
     ],
@@ -152,14 +152,14 @@ function reasonWithoutLine(error: YAMLParseError, lineBefore: string): string {
     return "mapping values are not allowed in this context";
   if (error.code === "TAB_AS_INDENT") {
     // After an unquoted value, the tab could continue that value, and Go then reports a different error.
-    const isBehindPlainValue = /[^\s:"'\]}]$/.test(lineBefore) && !/(^|\s)#/.test(lineBefore);
-    return `found ${isBehindPlainValue ? "a tab character that violates indentation" : "character that cannot start any token"}`;
+    const isAfterPlainValue = /[^\s:"'\]}]$/.test(lineBefore) && !/(^|\s)#/.test(lineBefore);
+    return `found ${isAfterPlainValue ? "a tab character that violates indentation" : "character that cannot start any token"}`;
   }
   const [first = error.code] = error.message.split("\n", 1);
   return first.replace(/ at line \d+, column \d+:$/, "");
 }
 
-const TYPING_SLIPS: readonly (readonly [RegExp, string])[] = [
+const TYPING_MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^ *\t+[^\s"{}[\]]/, "is indented with a tab; use spaces"],
   [/^[^#]*\u00a0/, "has a no-break space; use a plain one"],
   [/^\s*\/[/*]/, "has a comment that must start with #"],
@@ -169,7 +169,7 @@ const TYPING_SLIPS: readonly (readonly [RegExp, string])[] = [
 /** Returns a likely typing mistake to append to the error for an invalid file, or "" if none is found. */
 export function typingHint(text: string): string {
   const lines = text.split("\n");
-  for (const [pattern, hint] of TYPING_SLIPS) {
+  for (const [pattern, hint] of TYPING_MISTAKES) {
     const index = lines.findIndex((line) => pattern.test(line));
     if (index >= 0) return ` (line ${index + 1} ${hint})`;
   }

@@ -29,8 +29,8 @@ interface Workload {
 }
 
 /** This namespace is deleted soon after the start, so that there is something to undelete. */
-const DOOMED = "staging";
-const DOOMED_AFTER_MS = 10_000;
+const DELETED_NAMESPACE = "staging";
+const DELETE_AFTER_MS = 10_000;
 const RETRY_MS = 500;
 const EVENT_TTL_SECONDS = 45;
 
@@ -53,10 +53,12 @@ export async function startDemo(client: EtcdClient): Promise<void> {
   );
   await addUsers(client);
 
-  const active = workloads.filter(({ app }) => app.namespace !== DOOMED);
-  const doomed = objects.filter(({ key }) => key.split("/").includes(DOOMED)).map(({ key }) => op.delete(key));
+  const active = workloads.filter(({ app }) => app.namespace !== DELETED_NAMESPACE);
+  const doomed = objects
+    .filter(({ key }) => key.split("/").includes(DELETED_NAMESPACE))
+    .map(({ key }) => op.delete(key));
   const deletion = client.txn().then(...doomed);
-  setTimeout(() => void retried(() => deletion.commit()), DOOMED_AFTER_MS);
+  setTimeout(() => void retried(() => deletion.commit()), DELETE_AFTER_MS);
   void repeat(40, () => client.get(pick(objects).key));
   void repeat(200, () => update(client, pick(leases), renewal()));
   void repeat(2000, () => roll(client, pick(active)));

@@ -1,13 +1,13 @@
 /** Sets up the process (signals, uncaught errors, exit code) for running one etcdctl command. */
 import type { ProgramOutput } from "../cobra/program-output.ts";
 import { writeError, writeOut } from "../print/output.ts";
-import { endWhenUncaught } from "../print/uncaught.ts";
-import { takeSignals } from "../signals.ts";
+import { exitOnUncaughtException } from "../print/uncaught.ts";
+import { installSignalHandlers } from "../signals.ts";
 
 /** Calls `run`, and exits with the code that it resolves to. */
 export function runProcess(args: readonly string[], run: (output: ProgramOutput) => Promise<number>): void {
-  endWhenUncaught();
-  takeSignals();
+  exitOnUncaughtException();
+  installSignalHandlers();
   // Update process.argv in place, because `watch` parses the raw command line again, as in etcd's etcdctl.
   process.argv.splice(2, Infinity, ...args);
   void run({ stdout: writeOut, stderr: writeError }).then(process.exit);

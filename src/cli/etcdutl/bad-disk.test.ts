@@ -50,9 +50,9 @@ before(async () => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (let i = 0; i < 50; i++) await client.put(`k/${i}`, "v".repeat(500));
-  const pieces: Uint8Array[] = [];
-  for await (const piece of client.maintenance.snapshot()) pieces.push(piece);
-  snapshot = concatBytes(pieces);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of client.maintenance.snapshot()) chunks.push(chunk);
+  snapshot = concatBytes(chunks);
 });
 
 /** A timer that fires immediately. The commands use dynamic imports, which a simulated clock would not wait for. */

@@ -19,7 +19,7 @@ export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
     use: "etcdutl",
     short: "An administrative command line tool for etcd3.",
     prefixMatching: true,
-    repeatsRefusal: true,
+    repeatsUsageError: true,
     ...RELATED_TO_ETCDUTL,
     persistentFlags: [
       {

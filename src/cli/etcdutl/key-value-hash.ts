@@ -83,7 +83,7 @@ async function hashWithIndex(
   revision: number,
 ): Promise<KeyValueHash> {
   const { clock } = environment;
-  const restore = new StoreRestore({ backend: new DiscardingBackend(reader), leases: new AllLeases(), crc32c });
+  const restore = new StoreRestore({ backend: new DiscardingBackend(reader), leases: new NoopLeaseHooks(), crc32c });
   await reader.scanSlices(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
     if (!restore.add(StoredEntry.of(key, value)))
       throw new ToolError("the key bucket holds an entry that is damaged or out of order");
@@ -144,7 +144,7 @@ class DiscardingBackend implements Backend {
 }
 
 /** Lease hooks that report every lease as existing, because leases do not affect the hash. */
-class AllLeases implements LeaseHooks {
+class NoopLeaseHooks implements LeaseHooks {
   has(): boolean {
     return true;
   }

@@ -4,7 +4,7 @@ import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { MACHINE_RESOLVER } from "../../server/cluster/discovery/name-resolver.ts";
-import { beginWithLargerHeap } from "../larger-heap.ts";
+import { restartWithLargerHeap } from "../larger-heap.ts";
 import { writeError, writeOut } from "../print/output.ts";
 import { ConsoleLogger } from "./console-logger.ts";
 
@@ -20,6 +20,6 @@ export function processSurroundings(): CommandSurroundings {
       return undefined;
     }
   };
-  const environment = { fileSystem, clock, logger, resolve, makeRoomForKeys: beginWithLargerHeap };
+  const environment = { fileSystem, clock, logger, resolve, makeRoomForKeys: restartWithLargerHeap };
   return { environment, stdout: writeOut, stderr: writeError };
 }

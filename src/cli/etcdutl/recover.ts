@@ -61,7 +61,12 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
     const directories: StoppedMember[] = [];
     try {
       for (const [at, path] of args.entries()) {
-        const options = { walDir: walDirs[at] ?? ownLog(member, path), scratch, entryCheck, keepsLog: args.length > 1 };
+        const options = {
+          walDir: walDirs[at] ?? ownWalDir(member, path),
+          scratch,
+          entryCheck,
+          keepsLog: args.length > 1,
+        };
         directories.push(await openStoppedMember(environment, path, options));
       }
       const commandFor = (history: string, candidates: readonly string[]): PrintedCommand => {
@@ -73,7 +78,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
         makePlan(environment, directories, flags, scratch),
       );
       const revisionBump = member.revisionBump + (plan.archive?.revisionsAhead ?? 0);
-      await followPlan(surroundings, plan, { ...member, revisionBump }, flags);
+      await executePlan(surroundings, plan, { ...member, revisionBump }, flags);
     } catch (error) {
       throw error instanceof ConflictError ? withCommands(error, invocation, directories) : error;
     } finally {
@@ -83,7 +88,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
 }
 
 /** Returns the member's --wal-dir if `source` is the member's own data directory. */
-function ownLog({ dataDir, walDir }: NewMember | OneStepOptions, source: string): string | undefined {
+function ownWalDir({ dataDir, walDir }: NewMember | OneStepOptions, source: string): string | undefined {
   return resolve(source) === resolve(dataDir) ? walDir : undefined;
 }
 
@@ -158,7 +163,7 @@ function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCom
   return changing`etcdutl backup restore ${absoluteArchiveUrl(flags.text("backup-url"))} ${options}`;
 }
 
-async function followPlan(
+async function executePlan(
   { environment, stdout }: CommandSurroundings,
   plan: RecoveryPlan,
   member: NewMember | OneStepOptions,

@@ -44,9 +44,9 @@ before(async () => {
   await client.compact(header.revision - 10);
   revision = header.revision;
   hash = (await client.maintenance.hashKv()).hash;
-  const pieces: Uint8Array[] = [];
-  for await (const piece of client.maintenance.snapshot()) pieces.push(piece);
-  await writeFile(at("snapshot.db"), Buffer.concat(pieces));
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of client.maintenance.snapshot()) chunks.push(chunk);
+  await writeFile(at("snapshot.db"), Buffer.concat(chunks));
 });
 after(() => rm(folder, { recursive: true, force: true }));
 

@@ -93,7 +93,7 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
     return {
       database,
       ...(isReceived ? { received: { isDamaged: false, text: received } } : {}),
-      wal: judgeLog(survey, found),
+      wal: verifyWal(survey, found),
       ...(markers.length === 0 ? {} : { markers: damaged(markers.join(", ")) }),
       start: { isDamaged: false, text: describeStart(found, repairsLeft(survey.markers.repairs, clock.wallNow())) },
     };
@@ -103,7 +103,7 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
     : await whileLocked(environment, dirs.db, verify);
 }
 
-function judgeLog({ dirs, log, database }: Survey, found: Assessment): Verdict {
+function verifyWal({ dirs, log, database }: Survey, found: Assessment): Verdict {
   if (log.state === "absent") return damaged(found.logProblem ?? `wal: ${dirs.wal}: no segment file`);
   if (found.log === "behind" && log.state === "intact")
     return { isDamaged: false, text: `a copy of a running member's, without its last writes: ${found.logProblem}` };
@@ -133,7 +133,7 @@ async function whileLocked<T>({ fileSystem }: ToolEnvironment, path: string, rea
 async function verifyDatabase({ fileSystem, clock }: ToolEnvironment, path: string): Promise<Verdict> {
   try {
     const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit: entryCheck(path) });
-    return await withClosing(bolt, () => judge(bolt));
+    return await withClosing(bolt, () => checkPages(bolt));
   } catch (error) {
     if (error instanceof BoltUnsupportedError) throw new ToolError(error.message);
     if (!(error instanceof BoltDamagedError) && !isUnreadable(error)) throw error;
@@ -141,7 +141,7 @@ async function verifyDatabase({ fileSystem, clock }: ToolEnvironment, path: stri
   }
 }
 
-async function judge(bolt: OfflineBolt): Promise<Verdict> {
+async function checkPages(bolt: OfflineBolt): Promise<Verdict> {
   const { reader } = bolt;
   const { damagedMeta, file } = reader.file;
   const { problems } = await bolt.check();

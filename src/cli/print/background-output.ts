@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { concatBytes } from "../../base/bytes.ts";
 import { rawBytes } from "../../base/text/raw-text.ts";
-import { endForUnwritableOut, type Write } from "./output.ts";
+import { exitOnStdoutError, type Write } from "./output.ts";
 import type { Printer } from "./printer.ts";
 
 /**
@@ -63,7 +63,7 @@ async function writeInThreadPool(bytes: Uint8Array): Promise<void> {
       at += (await promisify(write)(1, bytes.subarray(at))).bytesWritten;
     } catch (error) {
       const failure = error as NodeJS.ErrnoException;
-      if (failure.code !== "EAGAIN") endForUnwritableOut(failure);
+      if (failure.code !== "EAGAIN") exitOnStdoutError(failure);
       await delay(FULL_PIPE_WAIT_MS);
     }
   }

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
 
-export const TERMINAL_REFUSAL = "a snapshot is not written to a terminal: redirect stdout, or give a file name";
+export const TERMINAL_OUTPUT_ERROR = "a snapshot is not written to a terminal: redirect stdout, or give a file name";
 
 /** Writes chunks to stdout. The write may be partial; check `bytesWritten`. */
 export async function writeStdout(chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> {

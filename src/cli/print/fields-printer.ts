@@ -9,7 +9,7 @@ import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { exactInt64 } from "../../proto/writer.ts";
 import { leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { type Write, writePieces } from "./output.ts";
+import { type Write, writeChunkedText } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
@@ -36,10 +36,10 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override del(reply: rpc.DeleteRangeResponse): void {
-    writePieces(this.write, this.#del(reply));
+    writeChunkedText(this.write, this.#del(reply));
   }
   override get(reply: rpc.RangeResponse): void {
-    writePieces(this.write, this.#get(reply));
+    writeChunkedText(this.write, this.#get(reply));
   }
   override put(reply: rpc.PutResponse): void {
     this.write(this.#header(reply) + (reply.prevKv === undefined ? "" : this.#kv("Prev", reply.prevKv)));
@@ -56,7 +56,7 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override watch(result: WatchResult): void {
-    writePieces(this.write, this.#watch(result));
+    writeChunkedText(this.write, this.#watch(result));
   }
 
   override leaseGrant(reply: rpc.LeaseGrantResponse): void {
@@ -70,7 +70,7 @@ export class FieldsPrinter extends MessagePrinter {
   }
 
   override leaseTimeToLive(reply: rpc.LeaseTimeToLiveResponse): void {
-    writePieces(this.write, this.#timeToLive(reply));
+    writeChunkedText(this.write, this.#timeToLive(reply));
   }
 
   override leases(reply: rpc.LeaseLeasesResponse): void {

@@ -11,7 +11,7 @@ import * as rpc from "../../proto/generated/rpc.ts";
 import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
 import { exactInt64 } from "../../proto/writer.ts";
 import { MessagePrinter } from "./message-printer.ts";
-import { type Write, writePieces } from "./output.ts";
+import { type Write, writeChunkedText } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 
 type Fields = readonly (readonly [string, JsonValue | undefined])[];
@@ -169,7 +169,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   #print(value: JsonValue): void {
-    writePieces(this.write, bigJsonPieces(value, "\n"));
+    writeChunkedText(this.write, bigJsonPieces(value, "\n"));
   }
 
   /** Go encodes an empty (nil) slice as null. */

@@ -10,7 +10,7 @@ import { rawBytes } from "../../base/text/raw-text.ts";
 const BROKEN_PIPE_STATUS = 141;
 const UNWRITABLE_STATUS = 1;
 const FULL_PIPE_WAIT_MS = 1;
-const GATHERED_LENGTH = 1 << 16;
+const BATCH_LENGTH = 1 << 16;
 
 /** The type of {@link writeOut} and of its replacements. */
 export type Write = (data: string | Uint8Array) => void;
@@ -23,11 +23,11 @@ export type Write = (data: string | Uint8Array) => void;
  */
 export function writeOut(data: string | Uint8Array): void {
   const failure = writeAll(1, data);
-  if (failure !== undefined) endForUnwritableOut(failure);
+  if (failure !== undefined) exitOnStdoutError(failure);
 }
 
 /** Exits the process after a failed write to stdout, as {@link writeOut} does. */
-export function endForUnwritableOut(failure: NodeJS.ErrnoException): never {
+export function exitOnStdoutError(failure: NodeJS.ErrnoException): never {
   if (failure.code === "EPIPE") process.exit(BROKEN_PIPE_STATUS);
   writeError(`Error: cannot write to stdout: ${failure.message}\n`);
   process.exit(UNWRITABLE_STATUS);
@@ -36,15 +36,15 @@ export function endForUnwritableOut(failure: NodeJS.ErrnoException): never {
 /**
  * Writes text that may exceed V8's string limit of 512 MiB, given as chunks. Small chunks are combined into one write.
  */
-export function writePieces(write: Write, pieces: Iterable<string>): void {
-  let gathered = "";
-  for (const piece of pieces) {
-    gathered += piece;
-    if (gathered.length < GATHERED_LENGTH) continue;
-    write(gathered);
-    gathered = "";
+export function writeChunkedText(write: Write, chunks: Iterable<string>): void {
+  let batch = "";
+  for (const chunk of chunks) {
+    batch += chunk;
+    if (batch.length < BATCH_LENGTH) continue;
+    write(batch);
+    batch = "";
   }
-  write(gathered);
+  write(batch);
 }
 
 /** Writes to stderr. Errors, such as a closed pipe or a full disk, are ignored. */

@@ -4,17 +4,17 @@
  */
 import { writeError } from "./output.ts";
 
-const BROKEN_STATUS = 1;
+const CRASH_STATUS = 1;
 
 /**
  * On an uncaught exception, calls the given reporter and exits with status 1. The default reporter writes the stack to
  * stderr.
  */
-export function endWhenUncaught(say: (error: unknown) => void = writeStack): void {
+export function exitOnUncaughtException(report: (error: unknown) => void = writeStack): void {
   process.removeAllListeners("uncaughtException");
   process.on("uncaughtException", (error) => {
-    say(error);
-    process.exit(BROKEN_STATUS);
+    report(error);
+    process.exit(CRASH_STATUS);
   });
 }
 

@@ -16,7 +16,7 @@ import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
-import { StartRefusal, startOrExit } from "./start-refusal.ts";
+import { ProxyStartError, startOrExit } from "./start-refusal.ts";
 
 export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
   return {
@@ -70,7 +70,7 @@ export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
   };
 }
 
-const refusal = (text: string): StartRefusal => new StartRefusal("stdout", text);
+const refusal = (text: string): ProxyStartError => new ProxyStartError("stdout", text);
 
 /** Resolves once the gateway is listening. */
 async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, logger: ServerLogger): Promise<void> {

@@ -29,7 +29,7 @@ import type { ServerLogger } from "../log/zap-logger.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
 import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
-import { StartRefusal, startOrExit } from "./start-refusal.ts";
+import { ProxyStartError, startOrExit } from "./start-refusal.ts";
 
 const SECOND_OPINION = CERTIFICATE_OPTIONS.tlsSecondOpinion;
 
@@ -51,7 +51,7 @@ export function grpcProxyCommand(surroundings: ProxySurroundings): CommandSpec {
 const SEND_BYTES_DEFAULT = 2 * 1024 * 1024;
 const RECEIVE_BYTES_DEFAULT = 2 ** 31 - 1;
 
-const refusal = (text: string): StartRefusal => new StartRefusal("stderr", text);
+const refusal = (text: string): ProxyStartError => new ProxyStartError("stderr", text);
 
 async function startGrpcProxy(flags: FlagSet, surroundings: ProxySurroundings): Promise<void> {
   const reason = grpcProxyRefusal(flags);

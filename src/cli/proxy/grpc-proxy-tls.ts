@@ -81,7 +81,7 @@ export function ownListenerTls(
 
 /** The TLS options with which the proxy dials its own address. */
 export function ownDialTls({ settings }: OwnTls, outside: TlsOutside): ConnectionOptions {
-  return followed(dialTls(settings, outside));
+  return withCurrentContext(dialTls(settings, outside));
 }
 
 export interface ClusterTls {
@@ -105,7 +105,7 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);
   if (certFile !== "") requireNoCommonName(certFile);
-  const options = followed(dialTls(clusterSettings(files, skipsVerification), outside));
+  const options = withCurrentContext(dialTls(clusterSettings(files, skipsVerification), outside));
   return { options, text: isAsked ? tlsText(files) : undefined };
 }
 
@@ -140,7 +140,7 @@ function requireReadable(paths: readonly string[]): void {
 }
 
 /** Returns TLS options whose `secureContext` is looked up at each use, so that reloaded certificates take effect. */
-function followed(current: () => ConnectionOptions): ConnectionOptions {
+function withCurrentContext(current: () => ConnectionOptions): ConnectionOptions {
   const { secureContext: _now, ...rest } = current();
   return Object.defineProperty(rest, "secureContext", { enumerable: true, get: () => current().secureContext });
 }

@@ -21,7 +21,7 @@ function proxyProgram(surroundings: ProxySurroundings): ProgramSpec {
   return {
     use: "etcd",
     short: "etcd server",
-    echoesRefusal: true,
+    echoesUsageError: true,
     commands: [gatewayCommand(surroundings), grpcProxyCommand(surroundings)],
   };
 }

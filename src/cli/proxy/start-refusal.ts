@@ -8,8 +8,8 @@ import type { ProxySurroundings } from "./proxy-surroundings.ts";
  * A startup error whose message is written verbatim to `output`. No newline is added, because some of etcd's messages
  * have none.
  */
-export class StartRefusal extends Error {
-  override readonly name = "StartRefusal";
+export class ProxyStartError extends Error {
+  override readonly name = "ProxyStartError";
   readonly output: "stdout" | "stderr";
 
   constructor(output: "stdout" | "stderr", message: string) {
@@ -19,7 +19,7 @@ export class StartRefusal extends Error {
 }
 
 /**
- * Awaits `start`. Prints a {@link StartRefusal} verbatim, and any other error as a line on stderr. Rejects only with
+ * Awaits `start`. Prints a {@link ProxyStartError} verbatim, and any other error as a line on stderr. Rejects only with
  * {@link CommandExit}.
  */
 export async function startOrExit(
@@ -32,7 +32,7 @@ export async function startOrExit(
   } catch (error) {
     if (error instanceof CommandExit) throw error;
     logger.flushSync();
-    if (error instanceof StartRefusal) surroundings[error.output](error.message);
+    if (error instanceof ProxyStartError) surroundings[error.output](error.message);
     else surroundings.stderr(`${reasonOf(error)}\n`);
     throw new CommandExit(1, undefined);
   }

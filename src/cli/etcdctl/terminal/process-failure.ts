@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go/go-quote.ts";
 import { fileErrorText } from "../../../io/node/file-error.ts";
-import { endProcessTree, type Marks } from "./process-tree.ts";
+import { killProcessTree, type Marks } from "./process-tree.ts";
 
 /** Go's names for the signals that terminate a process. */
 const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
@@ -23,7 +23,7 @@ const SIGNAL_TEXTS: Readonly<Partial<Record<NodeJS.Signals, string>>> = {
   SIGTERM: "terminated",
 };
 
-export interface ProcessEnd {
+export interface ProcessExit {
   readonly error?: Error | undefined;
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -33,20 +33,20 @@ export interface ProcessEnd {
  * Runs a program and resolves when it has exited. It inherits stdout and stderr, and has no stdin. When `stop.when`
  * resolves, the program and its descendants are terminated.
  */
-export async function runToEnd(
+export async function runUntilExit(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
   stop?: { readonly when: Promise<unknown>; readonly marks: Marks },
-): Promise<ProcessEnd> {
+): Promise<ProcessExit> {
   const [program, ...args] = command;
   try {
     const child = spawn(program!, args, { env, stdio: ["ignore", "inherit", "inherit"] });
     let ending: Promise<void> | undefined;
     void stop?.when.then(() => {
       const isRunning = child.exitCode === null && child.signalCode === null;
-      if (isRunning && child.pid !== undefined) ending = endProcessTree(child.pid, stop.marks);
+      if (isRunning && child.pid !== undefined) ending = killProcessTree(child.pid, stop.marks);
     });
-    return await new Promise<ProcessEnd>((resolve, reject) => {
+    return await new Promise<ProcessExit>((resolve, reject) => {
       child.once("error", reject);
       child.once("close", (status, signal) => resolve({ status, signal }));
     }).finally(() => ending);
@@ -61,7 +61,7 @@ export async function runToEnd(
  * Returns the error message for a program that could not be started, was killed by a signal, or exited with a non-zero
  * code.
  */
-export function processFailure(program: string, { error, status, signal }: ProcessEnd): string {
+export function processFailure(program: string, { error, status, signal }: ProcessExit): string {
   if (error !== undefined) {
     if (program === "") return "exec: no command";
     if (program.includes("/")) return `fork/exec ${program}: ${fileErrorText(error)}`;

@@ -20,7 +20,7 @@ export type Marks = Readonly<Record<string, string>>;
  * Sends SIGTERM to the process tree, and SIGKILL to the processes that remain after two seconds. A descendant whose
  * parent has exited is found only on Linux, by its `marks`.
  */
-export async function endProcessTree(rootPid: number, marks: Marks): Promise<void> {
+export async function killProcessTree(rootPid: number, marks: Marks): Promise<void> {
   let tree = withDescendants([rootPid], marks);
   for (const pid of tree) send(pid, "SIGTERM");
   for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {

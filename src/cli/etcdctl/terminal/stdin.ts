@@ -72,7 +72,7 @@ export class StdinLines {
  * Yields the lines of stdin without their newlines, as they arrive and without blocking the event loop. A last line
  * without a newline is dropped.
  */
-export async function* arrivingLines(): AsyncGenerator<string> {
+export async function* streamLines(): AsyncGenerator<string> {
   let begun: Uint8Array[] = [];
   for await (const chunk of process.stdin as AsyncIterable<Uint8Array>) {
     let start = 0;
@@ -122,16 +122,16 @@ const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as 
  */
 async function readTerminalLine(): Promise<string> {
   const { ReadStream } = process.getBuiltinModule("node:tty");
-  const pieces: Buffer[] = [];
+  const chunks: Buffer[] = [];
   // Leaving the loop destroys the stream, but the terminal stays open.
-  for await (const piece of new ReadStream(0) as AsyncIterable<Buffer>) {
-    pieces.push(piece);
-    if (piece.includes(10)) break;
+  for await (const chunk of new ReadStream(0) as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    if (chunk.includes(10)) break;
   }
-  return rawText(Buffer.concat(pieces)).split("\n", 1)[0]!;
+  return rawText(Buffer.concat(chunks)).split("\n", 1)[0]!;
 }
 
-const ENDING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
+const TERMINATING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
 let writePrompt: (text: string) => void = writeOut;
 
@@ -153,7 +153,7 @@ export async function askPassword(prompt: string): Promise<Passwords> {
     process.exit(255);
   };
   const isTerminal = isatty(0);
-  if (isTerminal) for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  if (isTerminal) for (const signal of TERMINATING_SIGNALS) process.on(signal, onSignal);
   setTerminal("-echo");
   writePrompt(prompt);
   try {
@@ -161,7 +161,7 @@ export async function askPassword(prompt: string): Promise<Passwords> {
     const lines = readPipedLine();
     return possiblePasswords(trimmedLine(lines[0]), lines);
   } finally {
-    for (const signal of ENDING_SIGNALS) process.removeListener(signal, onSignal);
+    for (const signal of TERMINATING_SIGNALS) process.removeListener(signal, onSignal);
     setTerminal("echo");
     writePrompt("\n");
   }

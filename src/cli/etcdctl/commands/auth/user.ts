@@ -114,7 +114,7 @@ interface NewPassword {
 const FIRST_WORD_WARNING =
   "only the first word of the line was stored as the password: --interactive=false stops at a space, as in etcd. " +
   "To store the whole line, type or pipe it twice to `etcdctl user passwd`, without that flag.";
-const MARK_WARNING =
+const BOM_WARNING =
   "the input begins with a byte order mark, which was stored as part of the password, as in etcd. The same file " +
   "logs in, but the typed password does not. Save the file without the mark, and set it with `etcdctl user passwd`.";
 const ENCODING_WARNING =
@@ -128,7 +128,7 @@ async function readNewPassword(name: string, isInteractive: boolean): Promise<Ne
   const warnings = [
     ...(password === "" ? [EMPTY_WARNING] : []),
     ...(password === trimmedLine(line) ? [] : [FIRST_WORD_WARNING]),
-    ...(password === withoutMark(password) ? [] : [MARK_WARNING]),
+    ...(password === withoutMark(password) ? [] : [BOM_WARNING]),
     ...(password.includes("\ufffd") ? [ENCODING_WARNING] : []),
   ];
   return { password, warnings };

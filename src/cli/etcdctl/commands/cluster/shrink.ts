@@ -36,7 +36,7 @@ export async function runShrink(invocation: Invocation): Promise<void> {
   } catch (error) {
     await clients?.close();
     if (!maySkip || !(error instanceof EtcdError || error instanceof CommandExit)) throw error;
-    say(`Skipped: --size-file shows no decrease, and the members cannot be listed: ${reasonOf(error)}`);
+    printLine(`Skipped: --size-file shows no decrease, and the members cannot be listed: ${reasonOf(error)}`);
     return;
   }
   await withClosing(clients, () => shrink(clients, goal, clock.now() + flags.durationMs("wait")));
@@ -84,7 +84,7 @@ async function shrink(clients: MemberClients, goal: ShrinkGoal, endMs: number): 
     if (outcome === "done") return;
     if (outcome === "progress") continue;
     if (outcome.kind === "refuse" || clock.now() >= endMs) throw failure(outcome.reason);
-    if (outcome.reason !== lastReason) say(`Waiting: ${outcome.reason}`);
+    if (outcome.reason !== lastReason) printLine(`Waiting: ${outcome.reason}`);
     lastReason = outcome.reason;
     await sleep(clock, RETRY_MS);
   }
@@ -102,15 +102,17 @@ async function advance(clients: MemberClients, goal: ShrinkGoal): Promise<Outcom
         await sleep(clock, RETRY_MS);
         return "progress";
       }
-      say(`No member of --remove is in the cluster. Its members are ${members.map(memberText).sort().join(", ")}`);
+      printLine(
+        `No member of --remove is in the cluster. Its members are ${members.map(memberText).sort().join(", ")}`,
+      );
       return "done";
     case "move-leader":
       await clients.moveLeader(step);
-      say(`Moved the leadership to ${memberText(step.to)}`);
+      printLine(`Moved the leadership to ${memberText(step.to)}`);
       return "progress";
     case "remove":
       await clients.remove(step);
-      say(`Removed ${memberText(step.member)}`);
+      printLine(`Removed ${memberText(step.member)}`);
       // A learner that keeps adding itself back must not keep the command running beyond --wait.
       return step.member.isLearner && clients.removals > goal.remove.length
         ? { kind: "wait", reason: `${step.member.peerURLs.join()} keeps joining: stop its process` }
@@ -120,6 +122,6 @@ async function advance(clients: MemberClients, goal: ShrinkGoal): Promise<Outcom
   }
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   writeOut(`${terminalText(line)}\n`);
 }

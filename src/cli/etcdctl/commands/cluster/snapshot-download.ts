@@ -47,13 +47,13 @@ export interface DownloadTarget {
 }
 
 /** Creates the error with which `snapshot save` exits when it has no snapshot. */
-export function refusal(reason: string): CommandExit {
+export function snapshotError(reason: string): CommandExit {
   return new CommandExit(ExitCode.Interrupted, reason);
 }
 
-export function unwritten(path: string, error: unknown): CommandExit {
+export function writeFailure(path: string, error: unknown): CommandExit {
   if (error instanceof CommandExit) return error;
-  return refusal(`could not write snapshot: write ${path}: ${fileErrorText(error)}`);
+  return snapshotError(`could not write snapshot: write ${path}: ${fileErrorText(error)}`);
 }
 
 /** Downloads one snapshot into one file. */
@@ -76,7 +76,7 @@ export class SnapshotDownload {
   bytes: number;
   version: string;
 
-  /** `syncs` must report its failures as a {@link refusal}. */
+  /** `syncs` must report its failures as a {@link snapshotError}. */
   constructor(file: DownloadTarget, path: string, syncs: IncrementalSync) {
     this.#file = file;
     this.#path = path;
@@ -124,7 +124,7 @@ export class SnapshotDownload {
   }
 
   async #discard(): Promise<void> {
-    await this.#file.truncate?.().catch((error: unknown) => Promise.reject(unwritten(this.#path, error)));
+    await this.#file.truncate?.().catch((error: unknown) => Promise.reject(writeFailure(this.#path, error)));
     this.#hash = createHash("sha256");
     this.#tail = new Uint8Array(0);
     this.#paused = false;
@@ -166,9 +166,11 @@ export class SnapshotDownload {
       if (this.bytes === 0) {
         if (cause instanceof ClientError && cause.code === GrpcCode.Unavailable) return cause;
         // Report the stream's gRPC status unchanged.
-        throw cause instanceof ClientError && cause.cause instanceof GrpcError ? refusal(cause.cause.message) : cause;
+        throw cause instanceof ClientError && cause.cause instanceof GrpcError
+          ? snapshotError(cause.cause.message)
+          : cause;
       }
-      throw refusal(`could not write snapshot: ${(cause as Error).message}`);
+      throw snapshotError(`could not write snapshot: ${(cause as Error).message}`);
     } finally {
       while (this.#writing !== undefined) await this.#writing;
       this.#progress.end();
@@ -216,7 +218,7 @@ export class SnapshotDownload {
         }
       }
     } catch (error) {
-      this.#failure = unwritten(this.#path, error);
+      this.#failure = writeFailure(this.#path, error);
       this.#queue = [];
       this.#call?.cancel();
     } finally {

@@ -24,7 +24,7 @@ import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import { withPauseAfterFailures } from "../../../backup/snapshot-pause.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { TERMINAL_REFUSAL, writeStdout } from "../../../print/binary-output.ts";
+import { TERMINAL_OUTPUT_ERROR, writeStdout } from "../../../print/binary-output.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import type { Connection, ConnectionConfig } from "../../connection/connection.ts";
 import {
@@ -39,11 +39,11 @@ import {
 import { promptOnStderr } from "../../terminal/stdin.ts";
 import {
   type DownloadLimits,
-  refusal,
   SHA256_BYTES,
   SnapshotDownload,
-  unwritten,
+  snapshotError,
   writeAll,
+  writeFailure,
 } from "./snapshot-download.ts";
 import { SnapshotSpool } from "./snapshot-spool.ts";
 
@@ -66,7 +66,7 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   const path = invocation.args[0]!;
   const isPiped = path === "-";
   if (!isPiped) await refuseDevice(path);
-  else if (isatty(1)) throw badArgs(TERMINAL_REFUSAL);
+  else if (isatty(1)) throw badArgs(TERMINAL_OUTPUT_ERROR);
   else promptOnStderr();
   const settings = await clientSettings(invocation);
   const config = settings.config();
@@ -135,11 +135,11 @@ async function refuseDevice(path: string): Promise<void> {
   const found = await stat(systemPath(path)).catch(() => undefined);
   const isPlain = found === undefined || found.isFile() || found.isDirectory();
   if (!isPlain || dirname(resolve(path)) === "/dev")
-    throw refusal(`could not save to ${path}: not a regular file, and the snapshot would take its place`);
+    throw snapshotError(`could not save to ${path}: not a regular file, and the snapshot would take its place`);
 }
 
-function unsynced(error: unknown): never {
-  throw refusal(`could not fsync snapshot: ${fileErrorText(error)}`);
+function throwSyncError(error: unknown): never {
+  throw snapshotError(`could not fsync snapshot: ${fileErrorText(error)}`);
 }
 
 /**
@@ -154,8 +154,8 @@ async function syncStepBytes(path: string): Promise<number> {
 
 function requireChecksum(download: SnapshotDownload): void {
   if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
-    throw refusal(`sha256 checksum not found [bytes: ${download.bytes}]`);
-  if (!download.checksumMatches()) throw refusal("sha256 checksum does not match the received data");
+    throw snapshotError(`sha256 checksum not found [bytes: ${download.bytes}]`);
+  if (!download.checksumMatches()) throw snapshotError("sha256 checksum does not match the received data");
 }
 
 /**
@@ -168,14 +168,14 @@ async function pipe(source: Source): Promise<string> {
   source.begin();
   if (spool === undefined) return await pipeDirectly(source, sizeBytes);
   return await withClosing(spool, async () => {
-    const syncs = new IncrementalSync(() => spool.file.datasync().catch(unsynced));
+    const syncs = new IncrementalSync(() => spool.file.datasync().catch(throwSyncError));
     const download = new SnapshotDownload(spool, tmpdir(), syncs);
     await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes!)));
     requireChecksum(download);
     try {
       for await (const chunk of spool.chunks()) await writeAll({ writev: writeStdout }, [chunk], 0);
     } catch (error) {
-      throw unwritten("stdout", error);
+      throw writeFailure("stdout", error);
     }
     return download.version;
   });
@@ -209,7 +209,7 @@ async function pipeDirectly(source: Source, sizeBytes: number | undefined): Prom
     .run(source.connection, source, { begin, received: () => undefined, end: () => false })
     .catch((error) => {
       throw hasStalled
-        ? refusal(`could not write snapshot: stdout took nothing for ${RECEIVER_STALL_MS / 1000} s`)
+        ? snapshotError(`could not write snapshot: stdout took nothing for ${RECEIVER_STALL_MS / 1000} s`)
         : error;
     });
   requireChecksum(download);
@@ -219,20 +219,22 @@ async function pipeDirectly(source: Source, sizeBytes: number | undefined): Prom
 async function save(source: Source, path: string): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
-  const syncs = new IncrementalSync(() => file.datasync().catch(unsynced), await syncStepBytes(partPath));
+  const syncs = new IncrementalSync(() => file.datasync().catch(throwSyncError), await syncStepBytes(partPath));
   const download = new SnapshotDownload(file, partPath, syncs);
   try {
     const sizeBytes = (await databaseBytes(source)) ?? 0;
     if (!(await mayFitCompressed(partPath, sizeBytes)))
-      throw refusal(`could not write snapshot: write ${partPath}: no space left on device`);
+      throw snapshotError(`could not write snapshot: write ${partPath}: no space left on device`);
     source.begin();
     await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes)));
     requireChecksum(download);
-    await file.sync().catch(unsynced);
+    await file.sync().catch(throwSyncError);
     await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
-      throw refusal(`could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`);
+      throw snapshotError(
+        `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`,
+      );
     });
-    await new NodeFileSystem().syncDirectory(dirname(path)).catch(unsynced);
+    await new NodeFileSystem().syncDirectory(dirname(path)).catch(throwSyncError);
   } catch (error) {
     // Ignore cleanup errors: the first error matters more, and the next save overwrites a leftover file.
     await rm(systemPath(partPath), { force: true, recursive: true }).catch(() => undefined);
@@ -241,7 +243,7 @@ async function save(source: Source, path: string): Promise<string> {
   }
   // Close last. Closing releases the lock, after which another process may own the `.part` name.
   await file.close().catch((error: unknown) => {
-    throw refusal(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
+    throw snapshotError(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
   });
   return download.version;
 }
@@ -252,20 +254,20 @@ async function save(source: Source, path: string): Promise<string> {
  * snapshot.
  */
 async function openPart(path: string): Promise<FileHandle> {
-  const unopened = (error: unknown): never => {
-    throw refusal(`could not open ${path} (open ${path}: ${fileErrorText(error)})`);
+  const throwOpenError = (error: unknown): never => {
+    throw snapshotError(`could not open ${path} (open ${path}: ${fileErrorText(error)})`);
   };
   for (;;) {
-    const file = await open(systemPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(unopened);
+    const file = await open(systemPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(throwOpenError);
     const end = await runOnDescriptor("flock", ["-xn", "3"], file.fd);
     if (end.kind === "exit" && end.status === 1) {
       await file.close();
-      throw refusal(`could not open ${path}: another snapshot is being saved to it`);
+      throw snapshotError(`could not open ${path}: another snapshot is being saved to it`);
     }
-    const { ino, size } = await file.stat().catch(unopened);
-    const found = await stat(systemPath(path)).catch((error) => (isAbsent(error) ? undefined : unopened(error)));
+    const { ino, size } = await file.stat().catch(throwOpenError);
+    const found = await stat(systemPath(path)).catch((error) => (isAbsent(error) ? undefined : throwOpenError(error)));
     if (found?.ino === ino) {
-      if (size > 0) await file.truncate().catch(unopened);
+      if (size > 0) await file.truncate().catch(throwOpenError);
       return file;
     }
     // The previous lock holder renamed this file after we opened it, so it is a finished snapshot. Retry with a new

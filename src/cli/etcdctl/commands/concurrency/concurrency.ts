@@ -83,7 +83,7 @@ export class Contender {
       undefined,
       { repeatable: true },
     );
-    const reply = await this.#orLeave(joining);
+    const reply = await this.#leaveOnError(joining);
     this.header = reply.header;
     const mine = reply.responses[0]?.responseRange?.kvs[0];
     this.createRevision = reply.succeeded ? (reply.header?.revision ?? 0) : (mine?.createRevision ?? 0);
@@ -105,20 +105,20 @@ export class Contender {
         },
         undefined,
       );
-      const reply = await this.#orLeave(reading);
+      const reply = await this.#leaveOnError(reading);
       const before = reply.kvs[0];
       if (before === undefined) return;
       const request = { key: before.key, startRevision: reply.header?.revision ?? 0 };
       const isGone = ({ events }: WatchResult): boolean => events.some(({ type }) => type === EventType.DELETE);
-      await this.#orLeave(watchUntil(this.#watches, request, this.#stop, isGone));
+      await this.#leaveOnError(watchUntil(this.#watches, request, this.#stop, isGone));
     }
   }
 
   get(): Promise<RangeResponse> {
-    return this.#orLeave(this.#connection.call(KVService.range, { key: rawBytes(this.key) }, undefined));
+    return this.#leaveOnError(this.#connection.call(KVService.range, { key: rawBytes(this.key) }, undefined));
   }
 
-  async #orLeave<T>(work: Promise<T>): Promise<T> {
+  async #leaveOnError<T>(work: Promise<T>): Promise<T> {
     try {
       return await unlessStopped(work, this.#stop);
     } catch (error) {
@@ -129,7 +129,7 @@ export class Contender {
 
   /** Leaves the queue by deleting the key. Returns false if the key was already gone. */
   async leave(): Promise<boolean> {
-    const reply = await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.lastMoment());
+    const reply = await this.#connection.call(KVService.deleteRange, { key: rawBytes(this.key) }, this.leaveDeadline());
     return reply.deleted > 0;
   }
 
@@ -145,7 +145,7 @@ export class Contender {
    * The deadline for leaving the queue: one TTL from now. Waiting longer for an unreachable cluster is pointless,
    * because the lease then expires and deletes the key. etcd's etcdctl waits forever.
    */
-  lastMoment(): Deadline {
+  leaveDeadline(): Deadline {
     return this.#connection.clock.now() + this.#ttlMs;
   }
 

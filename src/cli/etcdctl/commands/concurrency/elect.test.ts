@@ -18,8 +18,8 @@ type Open = Connection["open"];
  * Observes an election and returns the printed leaders. A second leader is elected once the first is printed. `opened`
  * replaces the call that opens the first watch.
  */
-async function leadersTold(
-  opened: (open: Open, args: Parameters<Open>, reign: () => Promise<void>) => ReturnType<Open>,
+async function printedLeaders(
+  opened: (open: Open, args: Parameters<Open>, electAndResign: () => Promise<void>) => ReturnType<Open>,
 ): Promise<string[]> {
   const etcd = await startEtcd();
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -27,7 +27,7 @@ async function leadersTold(
     { ...PLAIN_CONNECTION, endpoints: [`127.0.0.1:${etcd.port}`] },
     new NodeClock(),
   );
-  const reign = async (): Promise<void> => {
+  const electAndResign = async (): Promise<void> => {
     await client.put("office/1", "brief");
     await client.delete("office/1");
   };
@@ -35,22 +35,22 @@ async function leadersTold(
   connection.open = (...args) => {
     if (args[0] !== WatchService.watch.path) return open(...args);
     connection.open = open;
-    return opened(open, args, reign);
+    return opened(open, args, electAndResign);
   };
-  const told: string[] = [];
+  const printed: string[] = [];
   let second: Promise<unknown> | undefined;
   const printer = new SimplePrinter(() => undefined, false);
   const isDone = new Promise<void>((resolve) => {
     printer.get = ({ kvs }) => {
-      told.push(...kvs.map(({ value }) => utf8Text(value)));
-      if (told.length === 1) second = client.put("office/2", "next");
+      printed.push(...kvs.map(({ value }) => utf8Text(value)));
+      if (printed.length === 1) second = client.put("office/2", "next");
       else resolve();
     };
   });
   const observing = observe({ connection, printer, deadline: undefined }, "office");
   try {
     await Promise.race([isDone, observing, delay(10_000, undefined, { ref: false })]);
-    return told;
+    return printed;
   } finally {
     process.emit("SIGINT");
     await Promise.all([observing, second]);
@@ -61,24 +61,24 @@ async function leadersTold(
 }
 
 test("elect -l moves on to the next leader when one response has both the election and the resignation of the first", async () => {
-  const told = await leadersTold(async (open, args, reign) => {
-    await reign();
+  const printed = await printedLeaders(async (open, args, electAndResign) => {
+    await electAndResign();
     return open(...args);
   });
-  assert.deepEqual(told, ["brief", "next"]);
+  assert.deepEqual(printed, ["brief", "next"]);
 });
 
 test("elect -l moves on to the next leader when the first one's election and resignation arrive together in two responses", async () => {
-  const told = await leadersTold(async (open, [path, listener, ...rest], reign) => {
+  const printed = await printedLeaders(async (open, [path, listener, ...rest], electAndResign) => {
     const held: Uint8Array[] = [];
     let count = 0;
     const onMessage = (bytes: Uint8Array): void => {
       held.push(bytes.slice());
       // The first response confirms that the watch was created.
-      if (++count === 1) void reign();
+      if (++count === 1) void electAndResign();
       if (count >= 3) for (const each of held.splice(0)) listener.onMessage(each);
     };
     return open(path, { onMessage, onEnd: (status) => listener.onEnd(status) }, ...rest);
   });
-  assert.deepEqual(told, ["brief", "next"]);
+  assert.deepEqual(printed, ["brief", "next"]);
 });

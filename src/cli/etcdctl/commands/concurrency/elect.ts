@@ -64,7 +64,7 @@ async function resign(connection: Connection, contender: Contender): Promise<voi
       ],
       success: [{ requestDeleteRange: { key } }],
     },
-    contender.lastMoment(),
+    contender.leaveDeadline(),
   );
 }
 

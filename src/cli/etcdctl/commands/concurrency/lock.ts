@@ -6,7 +6,7 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { printInBackground } from "../../../print/background-output.ts";
 import { badArgs, failed, openSession } from "../../connection/session.ts";
-import { processFailure, runToEnd } from "../../terminal/process-failure.ts";
+import { processFailure, runUntilExit } from "../../terminal/process-failure.ts";
 import { Contender, firstSignal, newLeaseSession } from "./concurrency.ts";
 import { Tenure } from "./tenure.ts";
 
@@ -57,7 +57,7 @@ async function runHolding(mutex: Contender, tenure: Tenure, command: readonly st
   const marks = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0) };
   // As in etcdctl, ETCD_LOCK_* variables inherited from an outer `etcdctl lock` take precedence. Processes with those
   // values belong to the outer lock, so only this lock's own values select the processes to terminate.
-  const running = runToEnd(command, { ...marks, ...process.env }, { when: tenure.lost, marks });
+  const running = runUntilExit(command, { ...marks, ...process.env }, { when: tenure.lost, marks });
   const loss = await tenure.holdUntil(running);
   const done = await running;
   if (loss !== undefined) throw new CommandExit(ExitCode.Error, `lock lost, so the command was ended: ${loss}`);

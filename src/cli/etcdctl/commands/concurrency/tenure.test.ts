@@ -70,9 +70,13 @@ test("a lock is lost when its restored key has another create revision", options
   assert.equal(await tenure.lost, "deleted");
 });
 
-test("a lock whose key was restored is held until the key is deleted, even at a lower revision than before", options, async (t) => {
-  const { tenure, client, key } = await afterRestore(t, (own) => [own]);
-  assert.equal(await Promise.race([tenure.lost, client.get(key).then(() => "held")]), "held");
-  await client.delete(key);
-  assert.equal(await tenure.lost, "deleted");
-});
+test(
+  "a lock whose key was restored is held until the key is deleted, even at a lower revision than before",
+  options,
+  async (t) => {
+    const { tenure, client, key } = await afterRestore(t, (own) => [own]);
+    assert.equal(await Promise.race([tenure.lost, client.get(key).then(() => "held")]), "held");
+    await client.delete(key);
+    assert.equal(await tenure.lost, "deleted");
+  },
+);

@@ -14,7 +14,7 @@ import { WatchStream } from "../../connection/watch-stream.ts";
 import type { Contender, LeaseSession } from "./concurrency.ts";
 
 const RETRY_MS = 500;
-const EXPLAIN_MS = 1000;
+const LEASE_CHECK_TIMEOUT_MS = 1000;
 
 export class Tenure {
   readonly lost: Promise<"expired" | "deleted">;
@@ -72,7 +72,7 @@ export class Tenure {
   }
 
   #hasLease(): Promise<boolean> {
-    const deadline = this.#connection.clock.now() + EXPLAIN_MS;
+    const deadline = this.#connection.clock.now() + LEASE_CHECK_TIMEOUT_MS;
     return this.#connection.call(LeaseService.leaseTimeToLive, { id: this.#lease }, deadline).then(
       ({ ttl }) => ttl >= 0,
       () => true,

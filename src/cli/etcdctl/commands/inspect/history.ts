@@ -9,10 +9,10 @@ import { badArgs } from "../../connection/session.ts";
 import { changeText, shownJson } from "./entry-text.ts";
 import { outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
-import { isFolder } from "./prefix-hint.ts";
+import { isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine } from "./report-text.ts";
 
-const FOLDER_HINT = "history takes one key. For a prefix, use `etcdctl diff PREFIX --rev N`";
+const PREFIX_HINT = "history takes one key. For a prefix, use `etcdctl diff PREFIX --rev N`";
 
 export async function runHistory(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
@@ -30,7 +30,7 @@ export async function runHistory(invocation: Invocation): Promise<void> {
         ? `history before revision ${compactRevision} was compacted; an older backup may have it (--from)`
         : undefined;
     if (versions.length === 0) {
-      const hints = [(await isFolder(source, key)) ? FOLDER_HINT : undefined, compacted].filter(Boolean);
+      const hints = [(await isKeyPrefix(source, key)) ? PREFIX_HINT : undefined, compacted].filter(Boolean);
       throw new CommandExit(
         ExitCode.Error,
         `no version of ${terminalText(key)} was found`,

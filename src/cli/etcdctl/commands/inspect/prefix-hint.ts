@@ -7,7 +7,7 @@ import type { Source } from "../../../../inspect/source/source.ts";
 export const ADD_PREFIX_HINT = "other keys start with this one: add --prefix to select them.";
 
 /** True if `key` is a prefix of longer keys, either now or in the retained history. */
-export async function isFolder(source: Source, key: Uint8Array): Promise<boolean> {
+export async function isKeyPrefix(source: Source, key: Uint8Array): Promise<boolean> {
   const span = { ...prefixSpan(key), from: keyAfter(key) };
   let isFound = Boolean(await unless("PermissionDenied", source.count(span)));
   if (!isFound)

@@ -9,7 +9,7 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";
 import { outputFormat, revisionFlag, rootsFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
-import { ADD_PREFIX_HINT, isFolder } from "./prefix-hint.ts";
+import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { originText } from "./report-text.ts";
 import { PlanPrinter, type PlanSummary } from "./write-plan.ts";
 
@@ -37,7 +37,7 @@ export async function runRevert(invocation: Invocation): Promise<void> {
       onProgress: inspection.onProgress,
     });
     if (plan.unchanged === 0 && plan.items.every(({ reason }) => reason === CREATED_SINCE)) {
-      const needsPrefix = !isPrefix && plan.items.length === 0 && (await isFolder(source, key));
+      const needsPrefix = !isPrefix && plan.items.length === 0 && (await isKeyPrefix(source, key));
       const hint = needsPrefix ? ADD_PREFIX_HINT : "choose another state, or add --delete-new to delete newer keys.";
       throw new CommandExit(ExitCode.Error, `${terminalText(key)} did not exist at revision ${plan.revision}`, hint);
     }

@@ -15,7 +15,7 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";
 import { outputFormat, revisionFlag, rootsFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
-import { ADD_PREFIX_HINT, isFolder } from "./prefix-hint.ts";
+import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine, originText } from "./report-text.ts";
 
 const OLDER_STATE_HINT =
@@ -84,7 +84,7 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
     onProgress: inspection.onProgress,
   });
   if (plan.items.length + plan.existing > 0) return plan;
-  const needsPrefix = "key" in selection && (await isFolder(source, selection.key));
+  const needsPrefix = "key" in selection && (await isKeyPrefix(source, selection.key));
   const hint = needsPrefix ? `${ADD_PREFIX_HINT} For this key alone, ${OLDER_STATE_HINT}` : OLDER_STATE_HINT;
   throw new CommandExit(ExitCode.Error, `found nothing to undelete at revision ${plan.revision}`, hint);
 }

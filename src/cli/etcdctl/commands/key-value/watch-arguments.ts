@@ -48,13 +48,13 @@ function commandArguments({ processArgs, args, envKey, envRangeEnd }: WatchInput
   const hasCommand = separator >= 0;
   if (hasCommand && separator === raw.length - 1) return refuse(NO_COMMANDS);
   if (!hasCommand && raw.length < 1 && envKey === "") return refuse(BAD_NUMBER);
-  if (hasCommand && envKey !== "" && reachesSeparator(args, raw, separator)) return refuse(CONFLICT);
+  if (hasCommand && envKey !== "" && hasKeyBeforeSeparator(args, raw, separator)) return refuse(CONFLICT);
   if (!hasCommand && args.length > 0 && envKey !== "") return refuse(CONFLICT);
   return assemble(args, raw, { envKey, envRangeEnd }, undefined);
 }
 
 /** True if a key argument precedes the `--` separator, which conflicts with a key from the environment. */
-function reachesSeparator(args: readonly string[], raw: readonly string[], separator: number): boolean {
+function hasKeyBeforeSeparator(args: readonly string[], raw: readonly string[], separator: number): boolean {
   let rawAt = raw.length - 1;
   for (let at = args.length - 1; at >= 0; at--) {
     if (args[at] === raw[rawAt]) rawAt--;

@@ -19,8 +19,8 @@ import { splitArguments } from "../../arguments/argument-text.ts";
 import { prefixRange } from "../../arguments/operations.ts";
 import { badArgs, openSession } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
-import { processFailure, runToEnd } from "../../terminal/process-failure.ts";
-import { arrivingLines } from "../../terminal/stdin.ts";
+import { processFailure, runUntilExit } from "../../terminal/process-failure.ts";
+import { streamLines } from "../../terminal/stdin.ts";
 import { type WatchArguments, watchArguments } from "./watch-arguments.ts";
 
 type WatchPrinter = Pick<Printer, "watch">;
@@ -65,7 +65,7 @@ async function runInteractive(
 ): Promise<void> {
   const { connection, printer } = await openSession(invocation);
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
-  for await (const line of arrivingLines()) {
+  for await (const line of streamLines()) {
     const words = splitArguments(line);
     if (words === undefined) throw new CommandExit(ExitCode.InvalidInput, "invalid syntax");
     if (words.length < 1) writeError(`Invalid command: ${line} (watch and progress supported)\n`);
@@ -78,7 +78,7 @@ async function runInteractive(
       if (!parsed.ok) throw badArgs(parsed.reason);
       const request = watchRequest(parsed.flags!, parsed.keys);
       if (typeof request === "string") writeError(`Invalid command ${line} (${request})\n`);
-      else stream.watch(request, new PrintingListener(ownPrinter ?? printer, parsed.command, endBy));
+      else stream.watch(request, new PrintingListener(ownPrinter ?? printer, parsed.command, exitOnWatchError));
     }
   }
   throw new CommandExit(
@@ -92,7 +92,7 @@ async function runInteractive(
  * Exits the process if a watch failed with a CommandExit. In interactive mode no caller awaits an individual watch, so
  * the error cannot be thrown.
  */
-function endBy(error: Error | undefined): void {
+function exitOnWatchError(error: Error | undefined): void {
   if (!(error instanceof CommandExit)) return;
   if (error.reason !== undefined) writeError(`Error: ${error.reason}\n`);
   process.exit(error.code);
@@ -116,29 +116,29 @@ function watchRequest(flags: FlagSet, keys: readonly string[]): Init<WatchCreate
 class PrintingListener {
   readonly #printer: WatchPrinter;
   readonly #command: readonly string[];
-  readonly #onOver: (error: Error | undefined) => void;
+  readonly #onFinished: (error: Error | undefined) => void;
   #last: WatchResult | undefined;
   /** Settles when the per-event program has run for all events received so far. */
   #runs: Promise<void>;
 
-  constructor(printer: WatchPrinter, command: readonly string[], onOver: (error: Error | undefined) => void) {
+  constructor(printer: WatchPrinter, command: readonly string[], onFinished: (error: Error | undefined) => void) {
     this.#printer = printer;
     this.#command = command;
-    this.#onOver = onOver;
+    this.#onFinished = onFinished;
     this.#last = undefined;
     this.#runs = Promise.resolve();
   }
 
   onResult(result: WatchResult): void {
-    this.#inTurn(() => this.#take(result));
+    this.#enqueue(() => this.#take(result));
   }
 
   onEnd(reason: string | undefined): void {
-    this.#inTurn(() => this.#end(reason));
+    this.#enqueue(() => this.#end(reason));
   }
 
   /** Queues work behind this watch's running per-event program, if any. Other watches are not delayed. */
-  #inTurn(work: () => void | Promise<void>): void {
+  #enqueue(work: () => void | Promise<void>): void {
     if (this.#command.length === 0) void work();
     else this.#runs = this.#runs.then(work);
   }
@@ -162,7 +162,7 @@ class PrintingListener {
         this.#last ?? { header, events: [], compactRevision: 0, canceled: true, created: false, cancelReason: "" },
       )
     )
-      this.#onOver(undefined);
+      this.#onFinished(undefined);
   }
 
   /** Prints a result. Returns false if the output format does not support watch results, which fails the command. */
@@ -172,14 +172,14 @@ class PrintingListener {
       return true;
     } catch (error) {
       if (!(error instanceof CommandExit)) throw error;
-      this.#onOver(error);
+      this.#onFinished(error);
       return false;
     }
   }
 
   async #run(result: WatchResult, event: WatchResult["events"][number]): Promise<void> {
     const empty = new Uint8Array(0);
-    const done = await runToEnd(this.#command, {
+    const done = await runUntilExit(this.#command, {
       ...process.env,
       ETCD_WATCH_REVISION: String(result.header.revision),
       ETCD_WATCH_EVENT_TYPE: event.type === EventType.DELETE ? '"DELETE"' : '"PUT"',

@@ -46,7 +46,7 @@ export async function runCheckPerf(invocation: Invocation): Promise<void> {
         await defragAfterCheck(connection, endpoint);
         connection.close();
       }
-    judge(report, perSecond, writesPerSecond);
+    printVerdict(report, perSecond, writesPerSecond);
   } finally {
     for (const connection of connections) connection.close();
   }
@@ -84,7 +84,7 @@ async function cleanUp(connection: Connection, prefix: string, autoCompact: bool
   }
 }
 
-function judge(report: LoadReport, perSecond: number, limit: number): void {
+function printVerdict(report: LoadReport, perSecond: number, limit: number): void {
   let ok = !printErrors(report);
   const rate = Math.trunc(perSecond) + 1;
   if (perSecond / limit <= 0.9) {

@@ -28,7 +28,7 @@ const ANY_KEY = "foo";
 const PAGE_KEYS = 1000;
 const REPORT_MS = 30_000;
 /** The number of watch responses that may queue for the destination before the watch is paused. */
-const WAITING_MAX = 4;
+const QUEUED_RESPONSES_MAX = 4;
 
 export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -145,7 +145,7 @@ class Mirror {
         onResult: (result) => {
           // Apply back-pressure. DIVERGES: etcdctl keeps reading, and runs out of memory if the destination is
           // unavailable for long.
-          if (++waiting === WAITING_MAX) stream.pause();
+          if (++waiting === QUEUED_RESPONSES_MAX) stream.pause();
           applied = applied.then(() => apply(result));
           applied.catch(reject);
         },
