@@ -1,4 +1,7 @@
-/** A printed command may be run in another directory, so the user's relative paths are repeated as absolute ones. */
+/**
+ * Makes the user's relative paths absolute in commands that are printed for pasting, because those may be run in
+ * another directory.
+ */
 import { resolve } from "node:path";
 import { absoluteArchiveUrl, isArchiveUrl } from "../backup/store/archive-url.ts";
 

@@ -122,7 +122,10 @@ function givenNumber(flags: FlagSet, name: string): number | undefined {
   throw new ToolError(`--${name} must be at most ${Number.MAX_SAFE_INTEGER}`, ExitCode.BadArgs);
 }
 
-/** A replay needs random access, so the snapshot is built in $TMPDIR first. */
+/**
+ * Writes the restored snapshot to stdout. Replaying the backup needs random access, so the snapshot is built in $TMPDIR
+ * first.
+ */
 function toStdout(request: Request): Promise<Outcome> {
   return withTemporaryDirectory(async (directory) => {
     const outcome = await toFile(request, join(directory, "snapshot.db"));

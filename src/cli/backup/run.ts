@@ -55,7 +55,7 @@ export async function run(invocation: Invocation): Promise<void> {
     if (flags.changed("keep") && keep === 0)
       throw new ToolError("--keep must be at least 1; --retention=0 keeps all snapshots", ExitCode.BadArgs);
     const policy = { keep, retentionMs: keep === 0 || flags.changed("retention") ? retentionMs : undefined };
-    // An unset shell variable must not switch encryption off.
+    // An unset shell variable in `--recipient=$KEY` must not switch encryption off.
     if (flags.changed("recipient") && flags.list("recipient").length === 0)
       throw new ToolError("--recipient is empty", ExitCode.BadArgs);
     const store = await openStore(args[0]!);

@@ -22,7 +22,7 @@ export interface CommandGroup {
 }
 
 export interface CommandSpec {
-  /** The first word is the name; the rest documents the arguments. */
+  /** The usage line. Its first word is the command's name, and the rest documents the arguments. */
   readonly use: string;
   readonly short: string;
   readonly long?: string;
@@ -49,7 +49,7 @@ export interface CommandSpec {
   readonly run?: (invocation: Invocation) => void | Promise<void>;
 }
 
-/** Settings of a whole program. */
+/** The spec of the root command, with the settings that apply to the whole program. */
 export interface ProgramSpec extends CommandSpec {
   readonly prefixMatching?: boolean;
   readonly helpGroup?: string;

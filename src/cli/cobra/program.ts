@@ -20,7 +20,7 @@ export class CommandExit extends Error {
   override readonly name = "CommandExit";
   readonly code: number;
   readonly reason: string | undefined;
-  /** The cause and the next step, printed after the reason as `Hint: <hint>`. */
+  /** The cause and the next step, printed after the error message as `Hint: <hint>`. */
   readonly hint: string | undefined;
 
   constructor(code: number, reason: string | undefined, hint?: string) {

@@ -17,7 +17,7 @@ import { FILE_ONLY_OPTIONS } from "./config-file-keys.ts";
 import { fileErrors } from "./file-errors.ts";
 
 export interface ConfigReport {
-  /** One line for each setting. */
+  /** The effective settings as text, one per line. */
   readonly settings: string;
   readonly errors: readonly string[];
 }

@@ -25,7 +25,10 @@ export class DocumentDecoder {
   readonly warnings: SettingWarning[] = [];
   readonly errors: string[] = [];
 
-  /** `written` is `map` with each scalar as it was typed, so that `name: 007` keeps its zeros. */
+  /**
+   * Decodes one section of the file. `written` is `map` with each scalar as the user typed it, so that `name: 007`
+   * keeps its zeros.
+   */
   decode(map: DocumentMap, written: DocumentMap, section: string = ""): void {
     // etcd reads the keys in sorted order, which decides the winner if a file has both `Name` and `name`.
     for (const key of Object.keys(map).sort()) {

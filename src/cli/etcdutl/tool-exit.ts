@@ -6,7 +6,10 @@ import { storageFailure } from "../../offline/tool-environment.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { CommandExit, ExitCode } from "../cobra/program.ts";
 
-/** Rethrows an error that is neither a ToolError nor caused by the disk or a damaged file. */
+/**
+ * Converts an error to a CommandExit. Rethrows an error that is neither a ToolError nor caused by the disk or a damaged
+ * file.
+ */
 export function toolExit(error: unknown, logger: Logger): CommandExit {
   if (error instanceof ToolError) {
     if (error.cause instanceof BoltDamagedError && error.cause.page < 0)

@@ -40,7 +40,10 @@ function library(name: string): unknown {
   return libraries.get(name);
 }
 
-/** dlopen(3) needs a path. A memfd has one even if all file systems are read-only or mounted noexec. */
+/**
+ * Loads a native add-on through a memfd. dlopen(3) needs a path, and a memfd has one even if all file systems are
+ * read-only or mounted noexec.
+ */
 function loadAddon(name: string): unknown {
   const ffi = process.getBuiltinModule("node:ffi") as Ffi;
   const libc = ffi.dlopen("libc.so.6", { memfd_create: { arguments: ["string", "u32"], return: "i32" } });

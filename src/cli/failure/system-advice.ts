@@ -54,7 +54,10 @@ export function listenAdvice({ url, cause, message }: ListenError, config: Serve
   }
 }
 
-/** `code` is an errno name. `path` is the directory that `flag` names, which may not exist yet. */
+/**
+ * Returns advice for a file system error. `code` is an errno name. `path` is the directory that `flag` names, which may
+ * not exist yet.
+ */
 export function diskAdvice(code: string, { flag, path }: { readonly flag: string; readonly path: string }): Advice {
   switch (code) {
     case "EACCES":

@@ -1,4 +1,7 @@
-/** The flags of `etcd`: the option table (`server/config/options`), and the flags that are not settings. */
+/**
+ * The flags of `etcd`: those from the server's option table, plus flags that are not settings, such as --version and
+ * obsolete flags that are ignored.
+ */
 import type { Option } from "../../server/config/options/option.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";
 

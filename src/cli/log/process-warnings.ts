@@ -4,7 +4,10 @@
  */
 import type { ServerLogger } from "./zap-logger.ts";
 
-/** Honours --no-warnings, NODE_NO_WARNINGS and --disable-warning, as Node's own listener does. */
+/**
+ * Replaces Node's warning listener. Honours --no-warnings, NODE_NO_WARNINGS and --disable-warning, as that listener
+ * does.
+ */
 export function logProcessWarnings(logger: Pick<ServerLogger, "warn">): void {
   const printer = process.listeners("warning").find(({ name }) => name === "onWarning");
   if (printer === undefined) return;

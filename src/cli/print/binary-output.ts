@@ -20,7 +20,7 @@ export async function writeStdout(chunks: readonly Uint8Array[]): Promise<{ byte
   }
 }
 
-/** Rejects with ToolError unless the whole file was written. */
+/** Copies a file to stdout. Rejects with ToolError unless the whole file was written. */
 export async function copyToStdout(path: string): Promise<void> {
   try {
     const chunks: AsyncIterable<Uint8Array> = createReadStream(path, { highWaterMark: 1 << 20 });

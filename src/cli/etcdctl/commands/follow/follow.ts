@@ -17,7 +17,7 @@ import { withClient } from "../../connection/flag-client.ts";
 import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
 
-/** A promotion may hash and copy the whole database. */
+/** The timeout for `promote` and `reset`. It is long because a promotion may hash and copy the whole database. */
 const COMMAND_TIMEOUT_MS = 3_600_000;
 
 interface Target {
