@@ -57,7 +57,9 @@ export interface ProgramSpec extends CommandSpec {
   readonly hideRootHelpFlag?: boolean;
   /** If true, a command-line error is printed again after the usage text, as etcdutl does. */
   readonly repeatsUsageError?: boolean;
-  /** Like {@link repeatsUsageError}, but without the `Error:` prefix and the newline, as the subcommands of `etcd` do. */
+  /**
+   * Like {@link repeatsUsageError}, but without the `Error:` prefix and the newline, as the subcommands of `etcd` do.
+   */
   readonly echoesUsageError?: boolean;
   /** Written to stdout after every help text. */
   readonly helpFooter?: string;
