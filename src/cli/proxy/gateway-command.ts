@@ -16,7 +16,7 @@ import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
-import { ProxyStartError, startOrExit } from "./start-refusal.ts";
+import { ProxyStartError, startOrExit } from "./start-error.ts";
 
 export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
   return {

@@ -29,7 +29,7 @@ import type { ServerLogger } from "../log/zap-logger.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
 import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
-import { ProxyStartError, startOrExit } from "./start-refusal.ts";
+import { ProxyStartError, startOrExit } from "./start-error.ts";
 
 const SECOND_OPINION = CERTIFICATE_OPTIONS.tlsSecondOpinion;
 
