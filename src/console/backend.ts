@@ -145,7 +145,8 @@ export class Backend {
     const restoreCommand = changing`etcdutl backup restore ${url} ${identities}`;
     const described = histories.map(({ outages = [], ...history }) => ({
       ...history,
-      // The page selects backups by time, so it shows an outage (a time span that the backup did not record) as a gap.
+      // The page selects backups by time, so it shows an outage as a gap. An outage is an interval in which a standby
+      // was not copying, so the times of its revisions are unknown.
       gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
       origin: originTexts(lineage, history.id).join("; "),

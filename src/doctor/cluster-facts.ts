@@ -108,7 +108,7 @@ export function isHung({ port, statusFailure }: EndpointSurvey): boolean {
 }
 
 export function isServing({ state, endpoint }: RespondingMember): boolean {
-  // A CORRUPT alarm makes reads fail although Raft works.
+  // A CORRUPT alarm makes reads fail although Raft works, so a failed read is ignored while it is raised.
   const isFenced = state.alarms.some(({ type }) => type === "CORRUPT");
   return state.hasLeader && (endpoint.readFailure === undefined || isFenced);
 }

@@ -1,4 +1,4 @@
-/** Masks secrets before they leave the process. */
+/** Masks secret values before they are printed or sent to the console's page. */
 import { isDeepStrictEqual } from "node:util";
 import { isJsonObject } from "../base/text/big-json.ts";
 import { type DecodedValue, isKubernetesObject } from "../kubernetes/decode.ts";
@@ -15,7 +15,7 @@ const PUBLIC_FIELD = /^(apiVersion|kind|type|immutable|metadata\.(?!annotations$
  */
 export function isSecret(key: string, { format, object }: DecodedValue): boolean {
   if (format === "encrypted") return false;
-  // A kubeconfig has an apiVersion and a kind too, but no metadata.
+  // Require metadata, so that a kubeconfig, which has only an apiVersion and a kind, does not count as an API object.
   const isApiObject = isKubernetesObject(object) && valueAt(object, "metadata") !== undefined;
   return textAt(object, "kind") === "Secret" || (!isApiObject && SECRET_KEY.test(key));
 }

@@ -25,7 +25,7 @@ export function isProtobufObject(bytes: Uint8Array): boolean {
   return latin1(bytes.subarray(0, MAGIC.length)) === MAGIC;
 }
 
-/** Decodes one value. Its methods throw ProtoError or DecodeError. */
+/** Decodes one Kubernetes protobuf value. The methods throw ProtoError or DecodeError. */
 export class ProtobufDecoder {
   readonly notes: Set<string> = new Set();
   readonly #budget = new Budget();

@@ -38,7 +38,7 @@ function wireValue(reader: Reader, tag: number): WireValue {
   return `0x${Buffer.from(reader.bytes.subarray(start, reader.at)).reverse().toString("hex")}`;
 }
 
-/** The elements of a packed list of integers. */
+/** Decodes a packed repeated field of varints. */
 export function packedVarints(bytes: Uint8Array, budget: Budget): bigint[] {
   const reader = new Reader(bytes, 0, bytes.length);
   const values: bigint[] = [];

@@ -56,7 +56,7 @@ export class EventLog {
   }
 
   *#elections(survey: Survey, leaderId: string | undefined): Found {
-    // During an election, members may still name a leader that is gone.
+    // During an election, members may still report a leader that is gone. Wait for a later survey.
     if (leaderId === undefined && responding(survey).some(({ state }) => state.hasLeader)) return;
     const leader = responding(survey).find(({ id }) => id === leaderId);
     const metrics = leader && metricsOf(leader);
