@@ -64,7 +64,7 @@ export class Backend {
 
   session(): Session {
     const { target, backup, isDemo = false } = this.#options;
-    const isFollower = this.#connection?.monitor.isFollower === true;
+    const isFollower = this.#connection?.monitor.isStandby === true;
     const allowWrites = this.#options.allowWrites && !isFollower;
     const { kind, warnings } = this.newest();
     const label = "source" in target ? target.label : target.cluster.endpoints.join(", ");

@@ -83,7 +83,7 @@ export function isStockEtcd(member: RespondingMember): boolean {
  * True for a standby (a member started with --follow), not for a Raft follower. A standby is a single-member cluster
  * that accepts no writes.
  */
-export function isFollower({ endpoint }: MemberSurvey): boolean {
+export function isStandby({ endpoint }: MemberSurvey): boolean {
   return endpoint?.follow !== undefined;
 }
 
@@ -154,7 +154,7 @@ export function mayBeFrozen(survey: Survey, member: MemberSurvey): boolean {
 }
 
 /** Explains why a member that did not respond was not checked. */
-export function silenceOf(survey: Survey, member: MemberSurvey): string {
+export function notCheckedReason(survey: Survey, member: MemberSurvey): string {
   if (isCatchingUp(member)) return `${nameOf(member)} is catching up`;
   if (member.activity !== undefined) return `${nameOf(member)} is ${member.activity.kind}`;
   if (isAvailable(survey, member)) return `${nameOf(member)} is up, but not reachable from here`;

@@ -17,10 +17,10 @@ export async function withLeaderContact(
 ): Promise<readonly MemberSurvey[]> {
   const leader = members.filter(isResponding).find((member) => member.state.isLeader && isServing(member));
   if (leader === undefined || !isStockEtcd(leader)) return members;
-  const doubted = members.filter(
+  const possiblyFrozen = members.filter(
     (member) => !isResponding(member) && member.endpoint && !isHung(member.endpoint) && isConnected(leader, member),
   );
-  let silent = doubted;
+  let silent = possiblyFrozen;
   for (let i = 0; i < SCRAPES_MAX && silent.length > 0; i++) {
     await delay(waitMs / SCRAPES_MAX);
     const metrics = await scrape(leader.endpoint.url);
@@ -29,7 +29,7 @@ export async function withLeaderContact(
     silent = silent.filter((member) => bytesFrom(member, metrics.value) === bytesFrom(member, metricsOf(leader)!));
   }
   return members.map((member) =>
-    doubted.includes(member) ? { ...member, isHeardByLeader: !silent.includes(member) } : member,
+    possiblyFrozen.includes(member) ? { ...member, isHeardByLeader: !silent.includes(member) } : member,
   );
 }
 

@@ -14,7 +14,7 @@ import {
   unmigrated,
 } from "./checks/migration.ts";
 import { migrationSteps } from "./checks/migration-steps.ts";
-import { isFollower, nameOf, silenceOf } from "./cluster-facts.ts";
+import { isStandby, nameOf, notCheckedReason } from "./cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "./finding.ts";
 import type { CheckReport, Report } from "./report.ts";
 import { isResponding } from "./survey.ts";
@@ -85,8 +85,8 @@ function unseenMembers({ survey, setups }: MigrationFacts): string[] {
   if (setups.length === 0) return ["no member responded"];
   if (!survey.hasMemberList) return ["the member list is unavailable"];
   return survey.members.flatMap((member) => {
-    if (!isResponding(member)) return silenceOf(survey, member);
-    if (isFollower(member)) return `${nameOf(member)} is a standby; run this check at its source`;
+    if (!isResponding(member)) return notCheckedReason(survey, member);
+    if (isStandby(member)) return `${nameOf(member)} is a standby; run this check at its source`;
     // Authentication always fails on a learner. Its metrics are used instead, so a denial there is ignored.
     const { statusFailure, list } = member.endpoint;
     const denial = [statusFailure, list, member.hash].find((probe) => probe?.ok === false && probe.kind === "denied");

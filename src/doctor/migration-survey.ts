@@ -39,16 +39,20 @@ export interface MemberSetup {
 
 type Prober = Pick<Surveyor, "page" | "status">;
 /** Takes etcd's arguments without the program name, and returns a message for each flag that etcd-ts rejects. */
-type FlagJudge = (args: readonly string[]) => readonly string[];
+type FlagValidator = (args: readonly string[]) => readonly string[];
 
 export const V2_KEYS_PATH = "/v2/keys/?recursive=true";
 
 /** Probes the setup of each member that responded. Never rejects. */
-export function surveySetups(survey: Survey, prober: Prober, refusedFlags: FlagJudge): Promise<MemberSetup[]> {
+export function surveySetups(survey: Survey, prober: Prober, refusedFlags: FlagValidator): Promise<MemberSetup[]> {
   return Promise.all(responding(survey).map((member) => surveySetup(member, prober, refusedFlags)));
 }
 
-async function surveySetup(member: RespondingMember, prober: Prober, refusedFlags: FlagJudge): Promise<MemberSetup> {
+async function surveySetup(
+  member: RespondingMember,
+  prober: Prober,
+  refusedFlags: FlagValidator,
+): Promise<MemberSetup> {
   const { url, statusFailure } = member.endpoint;
   const mayServeV2 = (parseVersion(member.state.version)?.minor ?? 0) < 6;
   const [status, versions, variables, v2] = await Promise.all([
@@ -93,7 +97,11 @@ function fromJson<T>(path: string, page: Probe<Page>, read: (json: JsonObject) =
   return value === undefined ? failure("other", `${path} does not describe this member`) : { ok: true, value };
 }
 
-function commandLineOf(json: JsonObject, { id }: RespondingMember, refusedFlags: FlagJudge): CommandLine | undefined {
+function commandLineOf(
+  json: JsonObject,
+  { id }: RespondingMember,
+  refusedFlags: FlagValidator,
+): CommandLine | undefined {
   const { cmdline, "raft.status": raft } = json;
   // Check the member ID: behind a load balancer or proxy, the page may come from another process.
   if (!isObject(raft) || raft.id !== id || !Array.isArray(cmdline)) return undefined;

@@ -50,7 +50,7 @@ function memberTable(report: Report): string[] {
   const fit = (cell: string, at: number): string =>
     cell.length > widths[at]! ? `${cell.slice(0, widths[at]! - 1)}…` : cell;
   const fitted = rows.map((row) => row.map(fit));
-  const note = members.some(isUpElsewhere) ? ["* up according to its peers, but not reachable from here"] : [];
+  const note = members.some(isUpButUnreachable) ? ["* up according to its peers, but not reachable from here"] : [];
   return [...alignedColumns(fitted, "left"), ...note, ...productLines(report)];
 }
 
@@ -70,7 +70,7 @@ function activityWord({ kind, isStuck }: ReportedActivity): string {
   return isStuck ? "stuck" : kind;
 }
 
-function isUpElsewhere({ role, isAvailable, activity }: MemberReport): boolean {
+function isUpButUnreachable({ role, isAvailable, activity }: MemberReport): boolean {
   return role === "unreachable" && activity === undefined && isAvailable === true;
 }
 
@@ -78,7 +78,7 @@ function memberRow(member: MemberReport, leaderId: string | undefined): string[]
   const { name, id, isLearner, state, catchUp, lagEntries = catchUp?.entriesBehind } = member;
   const voterRole = leaderId === undefined ? "voter" : id === leaderId ? "leader" : "follower";
   const ownRole = member.follow === undefined ? member.role : "standby";
-  const role = isUpElsewhere(member) ? `${isLearner ? "learner" : voterRole}*` : ownRole;
+  const role = isUpButUnreachable(member) ? `${isLearner ? "learner" : voterRole}*` : ownRole;
   const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
   const lagRole = catchUp && (catchUp.problem === undefined ? "catching up" : "behind");
   const cells = [

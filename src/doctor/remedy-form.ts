@@ -16,7 +16,7 @@ import type { Finding, Step } from "./finding.ts";
 import { activeLabels } from "./metrics.ts";
 import type { RespondingMember, Survey } from "./survey.ts";
 
-export interface FormedFinding {
+export interface RewordedFinding {
   readonly finding: Finding;
   /** A hint for the user. Set if the finding names an option and doctor does not know how the member is configured. */
   readonly note?: string;
@@ -31,7 +31,7 @@ const NOTES = {
   others: "A member that does not respond is taken to be configured like the others. If it has flags, use --KEY=VALUE.",
 };
 
-export function inMembersForm(survey: Survey, finding: Finding, options: ServerOptions): FormedFinding {
+export function rewordForMemberConfig(survey: Survey, finding: Finding, options: ServerOptions): RewordedFinding {
   const members = responding(survey);
   const subject = members.find(({ id }) => id === finding.memberId);
   const form = commonForm(subject === undefined ? members : [subject]);

@@ -21,18 +21,18 @@ import { checkAlarms, checkSpace } from "./checks/storage.ts";
 import {
   isAvailabilityUnknown,
   isAvailable,
-  isFollower,
+  isStandby,
   isStuck,
   isUnstarted,
   leaderIdOf,
+  notCheckedReason,
   productOf,
   type Quorum,
   quorumOf,
   responding,
-  silenceOf,
 } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
-import { inMembersForm } from "./remedy-form.ts";
+import { rewordForMemberConfig } from "./remedy-form.ts";
 import {
   isResponding,
   type ListedMember,
@@ -136,7 +136,7 @@ const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, .
 export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, options?: ServerOptions): Report {
   const formNotes = new Set<string>();
   const findings: (Finding & { check: string })[] = [];
-  const applicable = responding(survey).some(isFollower) ? { follow: checkFollow, ...CHECKS } : CHECKS;
+  const applicable = responding(survey).some(isStandby) ? { follow: checkFollow, ...CHECKS } : CHECKS;
   const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
     const reason = standbyReason(survey, name);
     const results = reason === undefined ? [...check(survey, etcdctl)] : [{ skipped: reason }];
@@ -144,7 +144,8 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
     const notes = results.flatMap((result) => ("note" in result ? result.note : []));
     for (const plain of found) {
-      const { finding, note } = options === undefined ? { finding: plain } : inMembersForm(survey, plain, options);
+      const { finding, note } =
+        options === undefined ? { finding: plain } : rewordForMemberConfig(survey, plain, options);
       findings.push({ check: name, ...finding });
       if (note === undefined || formNotes.has(note)) continue;
       formNotes.add(note);
@@ -194,7 +195,7 @@ function needsEachMember(check: Check): Check {
   return needsOneMember(function* (survey, etcdctl): Results {
     if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
     for (const member of survey.members)
-      if (!isResponding(member) && !isUnstarted(member)) yield { skipped: silenceOf(survey, member) };
+      if (!isResponding(member) && !isUnstarted(member)) yield { skipped: notCheckedReason(survey, member) };
     yield* check(survey, etcdctl);
   });
 }

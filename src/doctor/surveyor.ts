@@ -55,7 +55,7 @@ export interface SurveyOptions {
 }
 
 /** The probes of one survey, cached so that each URL is probed once. */
-interface Round extends SurveyOptions {
+interface ProbeCache extends SurveyOptions {
   readonly endpoints: Map<string, Promise<EndpointSurvey>>;
   readonly peerPorts: Map<string, Promise<PortSurvey>>;
 }
@@ -95,19 +95,19 @@ export class Surveyor {
   }
 
   async #observe(options: SurveyOptions): Promise<{ survey: Survey; servingSeconds: number }> {
-    const round: Round = { ...options, endpoints: new Map(), peerPorts: new Map() };
-    const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, round))))];
+    const probes: ProbeCache = { ...options, endpoints: new Map(), peerPorts: new Map() };
+    const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, probes))))];
     const visited: EndpointSurvey[] = [];
     // The map grows during this loop, as member lists reveal more URLs.
-    for (const pending of round.endpoints.values()) visited.push(await pending);
+    for (const pending of probes.endpoints.values()) visited.push(await pending);
     const membership = membershipOf(visited);
     const committedIndex = Math.max(...membership.members.map(({ endpoint }) => endpoint?.state?.committedIndex ?? 0));
     const probed = await Promise.all(
       membership.members.map(async ({ endpoint, ...listed }) => ({
         ...listed,
         state: endpoint?.state,
-        endpoint: endpoint ?? (await round.endpoints.get(this.#addressKey(listed.clientUrls[0] ?? ""))),
-        peerPorts: await Promise.all(listed.peerUrls.flatMap((url) => round.peerPorts.get(url) ?? [])),
+        endpoint: endpoint ?? (await probes.endpoints.get(this.#addressKey(listed.clientUrls[0] ?? ""))),
+        peerPorts: await Promise.all(listed.peerUrls.flatMap((url) => probes.peerPorts.get(url) ?? [])),
         lagEntries: endpoint && (await this.#lag(endpoint, committedIndex)),
       })),
     );
@@ -176,27 +176,27 @@ export class Surveyor {
     return visited.some(({ url, state }) => state?.id === id && keys.includes(this.#addressKey(url)));
   }
 
-  #visit(url: string, round: Round): Promise<EndpointSurvey> {
+  #visit(url: string, probes: ProbeCache): Promise<EndpointSurvey> {
     const key = this.#addressKey(url);
-    if (!round.endpoints.has(key)) round.endpoints.set(key, this.#probeEndpoint(url, round));
-    return round.endpoints.get(key)!;
+    if (!probes.endpoints.has(key)) probes.endpoints.set(key, this.#probeEndpoint(url, probes));
+    return probes.endpoints.get(key)!;
   }
 
-  #visitMember({ clientUrls, peerUrls }: ListedMember, round: Round): void {
-    for (const url of clientUrls) void this.#visit(url, round);
-    for (const url of round.skipPeerPorts === true ? [] : peerUrls)
-      if (!round.peerPorts.has(url)) round.peerPorts.set(url, probePort(url, this.#options));
+  #visitMember({ clientUrls, peerUrls }: ListedMember, probes: ProbeCache): void {
+    for (const url of clientUrls) void this.#visit(url, probes);
+    for (const url of probes.skipPeerPorts === true ? [] : peerUrls)
+      if (!probes.peerPorts.has(url)) probes.peerPorts.set(url, probePort(url, this.#options));
   }
 
-  async #probeEndpoint(url: string, round: Round): Promise<EndpointSurvey> {
+  async #probeEndpoint(url: string, probes: ProbeCache): Promise<EndpointSurvey> {
     const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
-    const asked = this.#status(url, sockets);
-    const listed = asked.then((status) => (status.ok ? this.#call(url, listMembers) : status));
+    const statusProbe = this.#status(url, sockets);
+    const listed = statusProbe.then((status) => (status.ok ? this.#call(url, listMembers) : status));
     // Fetch the activity reports after the member list, so that they cover a member that was just added. The wait is
     // short, so that a hanging port does not cost two timeouts in a row.
     const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
-    const [status, list] = [await asked, await listed];
-    for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
+    const [status, list] = [await statusProbe, await listed];
+    for (const member of list.ok ? list.value : []) this.#visitMember(member, probes);
     // A damaged member rejects reads although it takes part in Raft, so a test read would prove nothing.
     const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
     const lacksCopy = status.ok && status.value.errors.includes(NO_COPY);
@@ -207,9 +207,9 @@ export class Surveyor {
     const samples = metrics.ok ? metrics.value : undefined;
     // Request the follow status only from standbys: stock etcd would count the unknown RPC as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
-    const isFollower = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
+    const isStandby = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     return {
-      ...(isFollower && { follow: status.ok ? await this.#followStatus(url) : status }),
+      ...(isStandby && { follow: status.ok ? await this.#followStatus(url) : status }),
       url,
       state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
       statusFailure: status.ok ? undefined : status,

@@ -42,16 +42,16 @@ export async function archivedTimes(
 function ancestry(outlines: readonly Outline[], { clusterId, revision }: ResponseHeader): Set<Outline> {
   const lineage = lineageOf(outlines);
   const current = lineage.heads.flatMap((head) => withTwins(lineage, head));
-  const line = new Set(
+  const ancestors = new Set(
     outlines.filter((each) => current.includes(each.id) && each.tip && BigInt(`0x${each.clusterId}`) === clusterId),
   );
-  if (line.size === 0) throw new ToolError("the archive has no continuous backup of this cluster");
-  if (line.size > 1) throw new ToolError("several histories of the archive may be this cluster's");
-  if ([...line].some(({ end }) => end.revision > revision))
+  if (ancestors.size === 0) throw new ToolError("the archive has no continuous backup of this cluster");
+  if (ancestors.size > 1) throw new ToolError("several histories of the archive may be this cluster's");
+  if ([...ancestors].some(({ end }) => end.revision > revision))
     throw new ToolError("the archive is ahead of this member, which may be lagging or restored");
-  for (const history of line) {
+  for (const history of ancestors) {
     const parent = outlines.find(({ id }) => id === parentOf(history)?.history);
-    if (parent !== undefined) line.add(parent);
+    if (parent !== undefined) ancestors.add(parent);
   }
-  return line;
+  return ancestors;
 }

@@ -64,7 +64,7 @@ export function* txnBatches<Item extends Sized>(items: readonly Item[]): Iterabl
  * Sends a batch. If the cluster rejects it because its limits are below the defaults, splits the batch in half and
  * retries.
  */
-export async function withinLimits<Item>(
+export async function sendOrSplit<Item>(
   batch: readonly Item[],
   send: (part: readonly Item[]) => Promise<void>,
 ): Promise<void> {
@@ -72,8 +72,8 @@ export async function withinLimits<Item>(
     await send(batch);
   } catch (error) {
     if (batch.length < 2 || !isOverLimit(error)) throw error;
-    await withinLimits(batch.slice(0, batch.length >> 1), send);
-    await withinLimits(batch.slice(batch.length >> 1), send);
+    await sendOrSplit(batch.slice(0, batch.length >> 1), send);
+    await sendOrSplit(batch.slice(batch.length >> 1), send);
   }
 }
 
@@ -106,7 +106,7 @@ export class GuardedWriter implements WriteResult {
    * writes nothing.
    */
   async write(writes: readonly GuardedWrite[]): Promise<void> {
-    for (const batch of txnBatches(writes)) await withinLimits(batch, (part) => this.#commit(part));
+    for (const batch of txnBatches(writes)) await sendOrSplit(batch, (part) => this.#commit(part));
   }
 
   /**

@@ -8,8 +8,8 @@ import type { Source } from "./source/source.ts";
 /**
  * A prefix is recognized by these two namespace keys. Every Kubernetes cluster has both, and they cannot be deleted.
  */
-const LANDMARK = "namespaces/kube-system";
-const SECOND_LANDMARK = "namespaces/default";
+const KUBE_SYSTEM_KEY = "namespaces/kube-system";
+const DEFAULT_NAMESPACE_KEY = "namespaces/default";
 const DEFAULT_NAMESPACES = DEFAULT_ROOTS.map((root) => `${root}namespaces/`);
 
 /**
@@ -23,8 +23,8 @@ export async function kubernetesRoots(source: Source, options: ScanOptions = {})
   const confirmed = new Set<string>();
   for await (const entry of scan(source, spans, { ...options, revision, keysOnly: true })) {
     const key = rawText(entry.key);
-    if (key.endsWith(`/${LANDMARK}`)) found.add(key.slice(0, -LANDMARK.length));
-    if (key.endsWith(`/${SECOND_LANDMARK}`)) confirmed.add(key.slice(0, -SECOND_LANDMARK.length));
+    if (key.endsWith(`/${KUBE_SYSTEM_KEY}`)) found.add(key.slice(0, -KUBE_SYSTEM_KEY.length));
+    if (key.endsWith(`/${DEFAULT_NAMESPACE_KEY}`)) confirmed.add(key.slice(0, -DEFAULT_NAMESPACE_KEY.length));
     if (DEFAULT_NAMESPACES.some((prefix) => key.startsWith(prefix))) for (const root of DEFAULT_ROOTS) found.add(root);
   }
   const isNested = (root: string): boolean => [...found].some((outer) => outer !== root && root.startsWith(outer));

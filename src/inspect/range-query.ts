@@ -23,14 +23,14 @@ export async function* queryRange(source: Source, request: RangeRequest, options
   const first = (entries: Entry[]): Entry[] =>
     entries.sort((a, b) => sign * COMPARATORS[sortTarget]!(a, b)).slice(0, limit);
   const read = { ...options, keysOnly: keysOnly && sortTarget !== SortTarget.VALUE };
-  let held: Entry[] = [];
-  let given = 0;
+  let buffered: Entry[] = [];
+  let yielded = 0;
   for await (const entry of scan(source, [requestSpan(request)], read)) {
     if (!passesFilters(request, entry.modRevision, entry.createRevision)) continue;
     if (isStreamed) {
       yield entry;
-      if (++given === limit) return;
-    } else if (held.push(entry) > 2 * limit) held = first(held);
+      if (++yielded === limit) return;
+    } else if (buffered.push(entry) > 2 * limit) buffered = first(buffered);
   }
-  for (const entry of first(held)) yield keysOnly ? { ...entry, value: EMPTY_BYTES } : entry;
+  for (const entry of first(buffered)) yield keysOnly ? { ...entry, value: EMPTY_BYTES } : entry;
 }

@@ -24,7 +24,7 @@ import { valueDiff } from "./values.ts";
 const KEPT_MAX = 4;
 
 /** Keeps the most recent uploads or plans between the requests of a dialog. */
-class Recent<T> {
+class RecentStore<T> {
   readonly #noun: string;
   readonly #values = new Map<string, T>();
 
@@ -76,8 +76,8 @@ class PlanItems {
 }
 
 export class Plans {
-  readonly #uploads = new Recent<readonly Uint8Array[]>("file");
-  readonly #plans = new Recent<{ listed: readonly Item[]; apply: Apply }>("plan");
+  readonly #uploads = new RecentStore<readonly Uint8Array[]>("file");
+  readonly #plans = new RecentStore<{ listed: readonly Item[]; apply: Apply }>("plan");
   readonly #backend: Backend;
 
   constructor(backend: Backend) {

@@ -11,7 +11,7 @@ type Found = Iterable<Omit<ClusterEvent, "timeMs">>;
 
 const EVENTS_MAX = 100;
 
-const BEGINNINGS: Partial<Record<ActivityKind, string>> = {
+const ACTIVITY_START_TEXTS: Partial<Record<ActivityKind, string>> = {
   joining: "began to join the cluster",
   repairing: "began to repair itself",
   restoring: "began to restore its data",
@@ -21,7 +21,7 @@ const BEGINNINGS: Partial<Record<ActivityKind, string>> = {
  * Event texts for a member that has joined, by the `action` label of `etcd_ts_maintenance_actions_total`. The first
  * entry with a nonzero counter is reported.
  */
-const ARRIVALS = [
+const JOIN_TEXTS = [
   ["replace", "rejoined the cluster under a new ID"],
   ["restore", "restored its data from a backup or snapshot"],
   ["join", "joined the cluster"],
@@ -38,18 +38,18 @@ export class EventLog {
   /** The repair counters from the previous survey, by member ID. */
   readonly #repairs = new Map<string, readonly Sample[]>();
   /** The activity whose start was last reported, by member name. The entry is removed once the member serves again. */
-  readonly #begun = new Map<string, ActivityKind>();
+  readonly #reportedStarts = new Map<string, ActivityKind>();
   /** The IDs of the members whose join or restore has already been reported. */
-  readonly #arrived = new Set<string>();
+  readonly #reportedJoins = new Set<string>();
 
   /** Adds the events that a new survey reveals. Returns all events, newest first. */
   add(survey: Survey, leaderId: string | undefined): readonly ClusterEvent[] {
-    const isFirst = this.#leaderId === undefined && this.#begun.size === 0;
+    const isFirst = this.#leaderId === undefined && this.#reportedStarts.size === 0;
     const found = [
       ...(responding(survey).length === 0 ? [] : [...this.#elections(survey, leaderId), ...this.#alarmChanges(survey)]),
-      ...this.#arrivals(survey, isFirst),
+      ...this.#joins(survey, isFirst),
       ...this.#newRepairs(survey),
-      ...this.#beginnings(survey),
+      ...this.#activityStarts(survey),
     ];
     this.#events = [...found.map((event) => ({ ...event, timeMs: survey.atMs })), ...this.#events].slice(0, EVENTS_MAX);
     return this.#events;
@@ -61,9 +61,9 @@ export class EventLog {
     const leader = responding(survey).find(({ id }) => id === leaderId);
     const metrics = leader && metricsOf(leader);
     const changes = metrics && metricValue(metrics, "etcd_server_leader_changes_seen_total");
-    const isAgain = changes !== undefined && changes > (this.#leaderChanges ?? changes);
+    const isReelected = changes !== undefined && changes > (this.#leaderChanges ?? changes);
     if (leaderId === undefined && this.#leaderId) yield { type: "election", tone: "bad", text: "The leader was lost" };
-    if (leaderId !== undefined && this.#leaderId !== undefined && (leaderId !== this.#leaderId || isAgain))
+    if (leaderId !== undefined && this.#leaderId !== undefined && (leaderId !== this.#leaderId || isReelected))
       yield { type: "election", tone: "info", text: `${nameIn(survey, leaderId)} became the leader` };
     this.#leaderId = leaderId ?? null;
     this.#leaderChanges = changes;
@@ -82,13 +82,14 @@ export class EventLog {
     this.#alarms = alarms;
   }
 
-  *#beginnings(survey: Survey): Found {
-    for (const member of responding(survey)) if (member.activity === undefined) this.#begun.delete(nameOf(member));
+  *#activityStarts(survey: Survey): Found {
+    for (const member of responding(survey))
+      if (member.activity === undefined) this.#reportedStarts.delete(nameOf(member));
     const listed = survey.members.map((member) => ({ name: nameOf(member), activity: member.activity }));
     for (const { name, activity } of [...listed, ...(survey.unlisted ?? [])]) {
-      const text = activity && BEGINNINGS[activity.kind];
-      if (activity === undefined || text === undefined || this.#begun.get(name) === activity.kind) continue;
-      this.#begun.set(name, activity.kind);
+      const text = activity && ACTIVITY_START_TEXTS[activity.kind];
+      if (activity === undefined || text === undefined || this.#reportedStarts.get(name) === activity.kind) continue;
+      this.#reportedStarts.set(name, activity.kind);
       yield { type: "repair", tone: "warn", text: `${name} ${text}` };
     }
   }
@@ -97,13 +98,15 @@ export class EventLog {
    * Reports members that have joined or restored their data. This uses the members' counters, so it works even if no
    * page was open at the time.
    */
-  *#arrivals(survey: Survey, isFirst: boolean): Found {
+  *#joins(survey: Survey, isFirst: boolean): Found {
     for (const member of responding(survey)) {
       const metrics = metricsOf(member);
-      if (metrics === undefined || this.#arrived.has(member.id)) continue;
-      const found = ARRIVALS.find(([action]) => metricValue(metrics, "etcd_ts_maintenance_actions_total", { action }));
+      if (metrics === undefined || this.#reportedJoins.has(member.id)) continue;
+      const found = JOIN_TEXTS.find(([action]) =>
+        metricValue(metrics, "etcd_ts_maintenance_actions_total", { action }),
+      );
       if (found === undefined) continue;
-      this.#arrived.add(member.id);
+      this.#reportedJoins.add(member.id);
       yield {
         type: "repair",
         tone: "good",

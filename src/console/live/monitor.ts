@@ -4,7 +4,7 @@
  */
 
 import type { ServerOptions } from "../../base/text/settings-form.ts";
-import { isFollower } from "../../doctor/cluster-facts.ts";
+import { isStandby } from "../../doctor/cluster-facts.ts";
 import type { Etcdctl } from "../../doctor/finding.ts";
 import { diagnose } from "../../doctor/report.ts";
 import type { Survey } from "../../doctor/survey.ts";
@@ -32,7 +32,7 @@ export class Monitor {
   readonly #events = new EventLog();
   #last: { readonly survey: Survey; readonly status: Status } | undefined;
   #current: Promise<Status> | undefined;
-  #isFollower = false;
+  #isStandby = false;
 
   constructor(options: MonitorOptions) {
     this.#surveyor = new Surveyor(options.cluster);
@@ -45,8 +45,8 @@ export class Monitor {
   }
 
   /** True if the member is a standby (--follow), according to the last survey that reached a member. */
-  get isFollower(): boolean {
-    return this.#isFollower;
+  get isStandby(): boolean {
+    return this.#isStandby;
   }
 
   status(): Promise<Status> {
@@ -71,7 +71,7 @@ export class Monitor {
   async #poll(): Promise<Status> {
     const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true, skipContents: true });
     const health = diagnose(survey, this.#options.etcdctl, this.#options.serverOptions);
-    if (survey.members.length > 0) this.#isFollower = survey.members.some(isFollower);
+    if (survey.members.length > 0) this.#isStandby = survey.members.some(isStandby);
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];
     samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));
@@ -86,7 +86,7 @@ export class Monitor {
  * responding members have a leader, not on how many respond.
  */
 function availabilityOf({ endpoints, members, unlisted = [] }: Survey): Overview["availability"] {
-  if (members.some(({ state }) => state?.hasLeader) || members.some(isFollower)) return "available";
+  if (members.some(({ state }) => state?.hasLeader) || members.some(isStandby)) return "available";
   if (members.some(({ state }) => state !== undefined)) return "no-quorum";
   if (unlisted.length > 0) return "starting";
   return endpoints.some(({ statusFailure }) => statusFailure?.kind === "denied") ? "available" : "unreachable";

@@ -18,7 +18,8 @@ import { isResponding, type Survey } from "../survey.ts";
 import { busyMembers, hasBackup, lostMajority, SEE_MAJORITY_LOST } from "./lost-majority.ts";
 
 const START_OTHERS = "Start the members that are down, and read the log of any that exits again.";
-const RUN_ITS_LINE = 'stop it, run the line that was printed for it, and start it (runbook: "Restoring a backup").';
+const RUN_RESTORE_COMMAND =
+  'stop it, run the line that was printed for it, and start it (runbook: "Restoring a backup").';
 const IF_LOST = 'If they are lost for good, follow "Most members are lost" in the runbook.';
 
 const VERBS: Readonly<Record<Activity["kind"], string>> = {
@@ -75,7 +76,7 @@ function findingOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Finding 
       summary: `member ${name} runs on the data of another cluster`,
       evidence: [`its cluster is ${clusterId}, and that of the members that serve is ${survey.clusterId}`, ...evidence],
       remedy: [
-        { text: `Waiting does not help. If the others were restored or recovered without it: ${RUN_ITS_LINE}` },
+        { text: `Waiting does not help. If the others were restored or recovered without it: ${RUN_RESTORE_COMMAND}` },
         {
           text: 'Otherwise check its --data-dir, or keep its data and replace it: see "One member is lost" in the runbook.',
         },
@@ -117,7 +118,7 @@ function remedyOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Step[] {
   if (!isServed && restored.length > 0 && (data === "none" || data === "stored") && obstacle !== undefined)
     return [
       follow(
-        `It cannot start with what was restored on ${restored.join(", ")}. If you are restoring the cluster: ${RUN_ITS_LINE}`,
+        `It cannot start with what was restored on ${restored.join(", ")}. If you are restoring the cluster: ${RUN_RESTORE_COMMAND}`,
       ),
     ];
   if (kind === "waiting" && isServed) {

@@ -77,7 +77,7 @@ export function agreeingMajority(survey: Survey): MemberSurvey[] {
 
 function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl): Finding {
   const [largest = [], ...rest] = groups.map((group) => group.map(({ member }) => member));
-  const odd = agreeingMajority(survey).includes(largest[0]!) ? rest.flat() : [];
+  const outliers = agreeingMajority(survey).includes(largest[0]!) ? rest.flat() : [];
   const fileOf = ({ id }: MemberSurvey): string => snapshotName(survey, `member-${id}`);
   const save = (member: MemberSurvey) => ({
     text: `Save the data of ${nameOf(member)}:`,
@@ -86,13 +86,16 @@ function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl)
   return {
     code: "hash-mismatch",
     severity: "critical",
-    summary: odd.length > 0 ? `the data of ${namesOf(odd)} differs from the majority's` : "the members' data differs",
+    summary:
+      outliers.length > 0
+        ? `the data of ${namesOf(outliers)} differs from the majority's`
+        : "the members' data differs",
     evidence: groups
       .flat()
       .map(({ member, hash, revision }) => `${nameOf(member)}: hash ${hash} at revision ${revision}`),
     remedy:
-      odd.length > 0
-        ? odd.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")])
+      outliers.length > 0
+        ? outliers.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")])
         : [
             ...[...largest, ...rest.flat()].map(save),
             {

@@ -44,7 +44,7 @@ export function* checkBackupEvidence(survey: Survey): Results {
 /**
  * For a local backup directory, returns a hint on where to run the commands. Doctor often runs on a different machine.
  */
-function placeOf(url: string): string {
+function localDirectoryHint(url: string): string {
   const isDirectory = url.startsWith("file:") || url.startsWith("/");
   return isDirectory ? "Run these commands on the machine that has this directory, as its owner or with sudo. " : "";
 }
@@ -57,7 +57,7 @@ function rivalHistories(url: string, evidence: string, history: string): Finding
     evidence: [evidence, "an empty restart, an old volume or a second cluster at the same URL causes this"],
     remedy: [
       {
-        text: `${placeOf(url)}Compare the histories. If this cluster has lost its data, stop it and restore the other one:`,
+        text: `${localDirectoryHint(url)}Compare the histories. If this cluster has lost its data, stop it and restore the other one:`,
         command: reading`etcdutl backup list ${url}`,
       },
       {

@@ -43,7 +43,7 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
-  const advice = missing.length > 0 ? adviceOnMissing(missing) : adviceOnTwo(survey);
+  const advice = missing.length > 0 ? adviceForMissingVoters(missing) : adviceForTwoVoters(survey);
   yield {
     code: "no-fault-tolerance",
     severity: missing.length > 0 ? "critical" : "warning",
@@ -54,22 +54,22 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 /** Returns advice for a cluster with two voters, both available. A third member may already be joining. */
-function adviceOnTwo(survey: Survey): string {
+function adviceForTwoVoters(survey: Survey): string {
   const behind = survey.members.filter(isCatchingUp);
-  if (behind.length > 0) return adviceOnMissing(behind);
-  const coming = [...survey.members.filter(({ isLearner }) => isLearner), ...(survey.unlisted ?? [])];
-  const names = coming.flatMap(({ name, activity }) => (activity === undefined ? [] : name));
+  if (behind.length > 0) return adviceForMissingVoters(behind);
+  const joining = [...survey.members.filter(({ isLearner }) => isLearner), ...(survey.unlisted ?? [])];
+  const names = joining.flatMap(({ name, activity }) => (activity === undefined ? [] : name));
   if (names.length > 0) return `Let ${names.join(", ")} become a voter before any restart.`;
   const learners = survey.members.filter((member) => member.isLearner && isAvailable(survey, member));
   if (learners.length === 0) return "Add a third member with etcd --join.";
   return `The learner ${namesOf(learners)} can be the third voter. Promote it, unless it joins by itself.`;
 }
 
-function adviceOnMissing(missing: readonly MemberSurvey[]): string {
+function adviceForMissingVoters(missing: readonly MemberSurvey[]): string {
   const down = missing.filter((member) => !isCatchingUp(member) && member.activity === undefined);
   if (down.length > 0) return `Bring back ${namesOf(down)} before any restart.`;
-  const held = missing.filter((member) => member.activity?.kind === "waiting" || isStuck(member));
-  if (held.length > 0) return `Follow the steps for ${namesOf(held)} before you restart any other member.`;
+  const blocked = missing.filter((member) => member.activity?.kind === "waiting" || isStuck(member));
+  if (blocked.length > 0) return `Follow the steps for ${namesOf(blocked)} before you restart any other member.`;
   return `Let ${namesOf(missing)} ${missing.every(isCatchingUp) ? "catch up" : "come back"} before any restart.`;
 }
 

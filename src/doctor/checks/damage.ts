@@ -2,8 +2,8 @@
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   damageOf,
-  isFollower,
   isServing,
+  isStandby,
   isStuck,
   metricsOf,
   nameOf,
@@ -59,8 +59,8 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
               command: reading`${etcdctl(workingEndpoint(survey))} doctor --skip-hashes`,
             },
           ]
-        : isFollower(member)
-          ? followerSteps(survey, member, etcdctl)
+        : isStandby(member)
+          ? standbySteps(survey, member, etcdctl)
           : isAlone
             ? rescueSteps(survey, member, etcdctl)
             : isLastResort
@@ -117,7 +117,7 @@ function lastResortSteps(
  * Steps for a damaged standby (--follow). A restore is the last resort, because it turns the standby into a second
  * cluster that accepts writes.
  */
-function followerSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
+function standbySteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   return [
     {
       text: "Check its disk. If its source is up and has the right data, stop the standby, move its data directory aside, and start it again: it takes a new copy.",

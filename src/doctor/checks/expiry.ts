@@ -114,7 +114,7 @@ function checkBackupAge(survey: Survey): Results {
   const { url, newestMs, ageMsMax, isMissing } = survey.archive;
   if (!newestMs.ok && isMissing === true) return [missingBackup(newestMs.reason)];
   if (!newestMs.ok) return [{ skipped: `cannot read the archive: ${newestMs.reason}` }];
-  return survey.atMs - newestMs.value > ageMsMax ? [staleOrWaiting(survey, newestMs.value, url)] : [];
+  return survey.atMs - newestMs.value > ageMsMax ? [staleUnlessStandbyLags(survey, newestMs.value, url)] : [];
 }
 
 function* checkBackupMetrics(survey: Survey): Results {
@@ -133,7 +133,7 @@ function* checkBackupMetrics(survey: Survey): Results {
   const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
   const hasFailed = shippers.some((metrics) => (metricValue(metrics, "etcd_ts_backup_failures_total") ?? 0) > 0);
   if (newestMs === 0 && hasFailed) yield staleBackup(survey, newestMs, "BACKUP_URL");
-  else if (ageMs > BACKUP_AGE_MS_MAX) yield staleOrWaiting(survey, newestMs, "BACKUP_URL");
+  else if (ageMs > BACKUP_AGE_MS_MAX) yield staleUnlessStandbyLags(survey, newestMs, "BACKUP_URL");
   else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
   else for (const member of responding(survey)) yield* checkMemberBackup(survey, member);
 }
@@ -186,7 +186,7 @@ function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
  * Reports a stale backup, unless a standby's replication lag explains its age. A standby can only back up what it has
  * copied, and the follow check reports that lag.
  */
-function staleOrWaiting(survey: Survey, newestMs: number, url: string): Finding | Skip {
+function staleUnlessStandbyLags(survey: Survey, newestMs: number, url: string): Finding | Skip {
   const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));
   if (lagMs < MINUTE_MS || survey.atMs - lagMs - newestMs > BACKUP_AGE_MS_MAX)
     return staleBackup(survey, newestMs, url);

@@ -2,7 +2,7 @@
 import { progressText } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
-import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import { isStandby, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { activeLabels, metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
@@ -13,7 +13,7 @@ const LAG_SECONDS_MAX = 30;
 type Progress = Pick<FollowStatus, "problem" | "lagSeconds" | "snapshot"> & { readonly state: string };
 
 export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
-  for (const member of responding(survey).filter(isFollower)) {
+  for (const member of responding(survey).filter(isStandby)) {
     const follow = member.endpoint.follow!;
     if (!follow.ok) yield { skipped: `${nameOf(member)} does not give its follow status: ${follow.reason}` };
     const progress = progressOf(member);

@@ -1,6 +1,6 @@
 /** Describes the members whose quota guard is off. This is not a fault in itself, so it produces no finding. */
 import { GUARD_OFF, type GuardOffReason } from "../../base/text/quota-guard-off.ts";
-import { isFollower, metricsOf, namesOf, responding } from "../cluster-facts.ts";
+import { isStandby, metricsOf, namesOf, responding } from "../cluster-facts.ts";
 import { metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
@@ -12,7 +12,7 @@ export function hasKubernetes(survey: Survey): boolean {
 export function guardOffTexts(survey: Survey): string[] {
   return (Object.keys(GUARD_OFF) as GuardOffReason[]).flatMap((reason) => {
     const members = responding(survey).filter(
-      (member) => !isFollower(member) && gauge(member, "etcd_ts_quota_guard_off", { reason }) > 0,
+      (member) => !isStandby(member) && gauge(member, "etcd_ts_quota_guard_off", { reason }) > 0,
     );
     return members.length === 0 ? [] : `the quota guard is off on ${namesOf(members)}: ${GUARD_OFF[reason]}`;
   });

@@ -4,7 +4,7 @@
  */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import { isStandby, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Results } from "../finding.ts";
 import { type Metrics, metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
@@ -32,15 +32,15 @@ export function* checkMemory(survey: Survey): Results {
     if (limit === undefined || needed === undefined) continue;
     const clients = metricValue(metrics, "etcd_ts_memory_clients_bytes") ?? 0;
     const clientsLimit = metricValue(metrics, "etcd_ts_memory_clients_limit_bytes") ?? Number.POSITIVE_INFINITY;
-    const isCrowded = hasManyClients(metrics);
-    if (needed <= LOW_SHARE * limit && !isCrowded) continue;
+    const isNearClientLimit = hasManyClients(metrics);
+    if (needed <= LOW_SHARE * limit && !isNearClientLimit) continue;
     const data = metricValue(metrics, "etcd_ts_memory_data_bytes") ?? 0;
-    const advised = Math.max(needed, isCrowded ? limit : 0) / ADVISED_SHARE;
+    const advised = Math.max(needed, isNearClientLimit ? limit : 0) / ADVISED_SHARE;
     yield {
       code: "memory-low",
       severity: needed > limit ? "critical" : "warning",
       memberId: member.id,
-      summary: isCrowded
+      summary: isNearClientLimit
         ? `member ${nameOf(member)} has little memory left for new watches and connections`
         : `member ${nameOf(member)} needs ${Math.round((100 * needed) / limit)}% of its memory limit`,
       evidence: [
@@ -53,9 +53,9 @@ export function* checkMemory(survey: Survey): Results {
           text: `Raise its memory limit to ${Math.ceil(advised / MIB)} MiB, and restart it. Do so for one member at a time.`,
         },
         {
-          text: isCrowded
+          text: isNearClientLimit
             ? "Look for a client that leaks watches or connections. If Node's heap is the bound, raise --max-old-space-size in NODE_OPTIONS."
-            : isFollower(member)
+            : isStandby(member)
               ? "A standby holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
               : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
         },

@@ -12,7 +12,7 @@ export function* migrationSteps(facts: MigrationFacts, etcdctl: Etcdctl): Iterab
   const { survey, setups } = facts;
   const remaining = unmigrated(facts).sort((a, b) => Number(a.member.state.isLeader) - Number(b.member.state.isLeader));
   const unknown = remaining.map(({ member }) => member).filter((member) => runsEtcdTs(member) === undefined);
-  yield { text: `Read ${GUIDE}#before-you-start. ${wayBack(remaining)}` };
+  yield { text: `Read ${GUIDE}#before-you-start. ${rollbackAdvice(remaining)}` };
   if (remaining.length === setups.length)
     yield {
       text: "Save a snapshot, and keep it. With authentication, this needs the root role:",
@@ -54,7 +54,7 @@ export function* migrationSteps(facts: MigrationFacts, etcdctl: Etcdctl): Iterab
  * Describes how to roll back to etcd. This depends on the oldest release in the cluster, which determines the cluster
  * version.
  */
-function wayBack(remaining: readonly MemberSetup[]): string {
+function rollbackAdvice(remaining: readonly MemberSetup[]): string {
   const minors = remaining.map(({ member }) => minorOf(member.state.version)!);
   const oldest = Math.min(...minors);
   if (oldest > OWN_MINOR) return `For the way between etcd-ts and etcd 3.8, see ${GUIDE}#to-etcd-38`;

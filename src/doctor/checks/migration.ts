@@ -37,7 +37,7 @@ const OLDEST_PATCH = 26;
 const RSA_BITS_MIN = 2048;
 
 /** Codes of regular findings that mean doctor lacks access, not that the cluster is faulty. */
-const BLIND_SPOTS: readonly string[] = ["access-denied", "client-url-unreachable"];
+const NO_ACCESS_CODES: readonly string[] = ["access-denied", "client-url-unreachable"];
 /** The regular checks that must pass before a member can be stopped safely. */
 const HEALTH_CHECKS: readonly string[] = [
   "reachability",
@@ -76,7 +76,7 @@ export function unmigrated({ setups }: MigrationFacts): MemberSetup[] {
 export function* checkHealth({ survey, report }: MigrationFacts): MigrationResults {
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const faults = report.findings.filter(({ check, code, severity }) => {
-    if (BLIND_SPOTS.includes(code)) return false;
+    if (NO_ACCESS_CODES.includes(code)) return false;
     // no-fault-tolerance is ignored, because a healthy cluster of two voters has it too. The migration steps warn of
     // the outage.
     return severity === "critical" || (HEALTH_CHECKS.includes(check) && code !== "no-fault-tolerance");
@@ -89,7 +89,7 @@ export function* checkHealth({ survey, report }: MigrationFacts): MigrationResul
       evidence: faults.map(({ summary, code }) => `${summary} [${code}]`),
       remedy: [{ text: "Follow the steps of these findings." }],
     };
-  for (const { code, summary } of report.findings) if (BLIND_SPOTS.includes(code)) yield { skipped: summary };
+  for (const { code, summary } of report.findings) if (NO_ACCESS_CODES.includes(code)) yield { skipped: summary };
   // A single voter has no peer to compare hashes with, and a learner serves no hash. The regular check reports both
   // cases as skipped, but they must not make this check incomplete.
   const starts = new Set(voters.map(({ hash }) => (hash?.ok ? hash.value.compactRevision : undefined)));

@@ -6,23 +6,23 @@ import {
   isAvailable,
   isCatchingUp,
   isConnected,
-  isFollower,
   isHung,
   isReplaceable,
   isServing,
+  isStandby,
   movedMembersStep,
   nameOf,
   namesOf,
+  notCheckedReason,
   peerCertificateStep,
   replaceStep,
   responding,
-  silenceOf,
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
-const ASK_OTHERS: Step = {
+const USE_OTHER_ENDPOINTS: Step = {
   text: "If its process runs, it may be joining or repairing itself, with its client port closed. Do not restart it: give doctor the URLs of the other members.",
 };
 
@@ -35,8 +35,8 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
     const isNamed = survey.endpoints.includes(member.endpoint);
     if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
-      yield { skipped: silenceOf(survey, member) };
-    else yield { ...silentMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
+      yield { skipped: notCheckedReason(survey, member) };
+    else yield { ...unresponsiveMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
   // A member serves no clients until it has had a quorum, so an endpoint that hangs or drops connections may still be
   // starting.
@@ -45,8 +45,8 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   const unexplained = survey.endpoints.filter(({ url }) => survey.busyEndpoints?.includes(url) !== true);
   const firstHung = responding(survey).length === 0 ? unexplained.find(mayBeStarting) : undefined;
   // True if no member responded that could have relayed the activity of a member whose client port is closed.
-  const isBlind = responding(survey).length === 0 && unexplained.length === survey.endpoints.length;
-  const firstClosed = isBlind
+  const hasNoActivityReports = responding(survey).length === 0 && unexplained.length === survey.endpoints.length;
+  const firstClosed = hasNoActivityReports
     ? unexplained.find(({ port, statusFailure }) => !port.isOpen && statusFailure?.kind === "refused")
     : undefined;
   for (const endpoint of unexplained) {
@@ -54,27 +54,27 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     const { state } = endpoint;
     if (state === undefined) {
       const severity = responding(survey).length === 0 ? "critical" : "warning";
-      const finding = silentEndpoint(endpoint, endpoint.url, etcdctl);
+      const finding = unresponsiveEndpoint(endpoint, endpoint.url, etcdctl);
       yield {
         ...finding,
         severity,
         remedy: [
           ...finding.remedy,
           ...(endpoint === firstHung ? noQuorumSteps(etcdctl) : []),
-          ...(endpoint === firstClosed ? [ASK_OTHERS] : []),
+          ...(endpoint === firstClosed ? [USE_OTHER_ENDPOINTS] : []),
         ],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
   yield* failedCalls(survey, etcdctl);
-  yield* lostMeanwhile(survey, etcdctl);
+  yield* lostDuringSurvey(survey, etcdctl);
 }
 
 /**
  * Reports members that became unreachable during the survey. The hash request is the survey's last call, so its failure
  * reveals them.
  */
-function* lostMeanwhile(survey: Survey, etcdctl: Etcdctl): Results {
+function* lostDuringSurvey(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
     const { hash, endpoint } = member;
     if (hash?.ok !== false || hash.kind !== "refused" || endpoint.statusFailure !== undefined) continue;
@@ -95,10 +95,10 @@ function* lostMeanwhile(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 function noQuorumSteps(etcdctl: Etcdctl): Step[] {
-  const askOthers =
+  const useOtherEndpoints =
     "If other members run, give doctor their URLs first: one that is catching up serves no clients yet.";
   const certificate = peerCertificateStep(etcdctl);
-  return [{ ...certificate, text: `${askOthers} ${certificate.text}` }, movedMembersStep("")];
+  return [{ ...certificate, text: `${useOtherEndpoints} ${certificate.text}` }, movedMembersStep("")];
 }
 
 function isForeign({ clusterId, members }: Survey, { state }: EndpointSurvey): boolean {
@@ -106,9 +106,9 @@ function isForeign({ clusterId, members }: Survey, { state }: EndpointSurvey): b
   return (state.clusterId ?? clusterId) !== clusterId || !members.some(({ id }) => id === state.id);
 }
 
-function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSurvey, etcdctl: Etcdctl): Finding {
+function unresponsiveMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSurvey, etcdctl: Etcdctl): Finding {
   if (isForeign(survey, endpoint)) return foreignEndpoint(survey, endpoint, etcdctl);
-  const finding = silentEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
+  const finding = unresponsiveEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
   if (finding.code !== "unreachable") return finding;
   // A known `release` comes from the member's own report that it is serving, so that member is no longer joining.
   const mayBeJoining = member.isLearner && member.release === undefined && endpoint.statusFailure?.kind === "refused";
@@ -120,7 +120,7 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
       ...finding,
       code: "client-url-unreachable",
       summary: `member ${nameOf(member)} is connected to its peers, but cannot be reached from here`,
-      remedy: [retry(advice, endpoint, etcdctl)],
+      remedy: [confirmStep(advice, endpoint, etcdctl)],
     };
   const remedy = survey.isForwarded
     ? [
@@ -143,14 +143,14 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
   };
 }
 
-function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcdctl): Finding {
+function unresponsiveEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcdctl): Finding {
   const { statusFailure, port, url, state } = endpoint;
   const finding = (code: string, summary: string, advice: string): Finding => ({
     code,
     severity: "warning",
     summary,
     evidence: [statusFailure?.reason ?? `${url} leads to member ${state?.id}`],
-    remedy: [retry(advice, endpoint, etcdctl)],
+    remedy: [confirmStep(advice, endpoint, etcdctl)],
   });
   if (statusFailure?.kind === "denied") return accessDenied(endpoint, etcdctl);
   const failure =
@@ -181,14 +181,14 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
   );
 }
 
-function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {
+function confirmStep(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {
   return { text: `${advice} Then confirm:`, command: reading`${etcdctl(url)} endpoint status` };
 }
 
 function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey, etcdctl: Etcdctl): Finding {
   // One of the two clusters may be the source of a standby. Never advise stopping that source.
-  const hasFollower = follow !== undefined || responding(survey).some(isFollower);
-  const advice = hasFollower
+  const hasStandby = follow !== undefined || responding(survey).some(isStandby);
+  const advice = hasStandby
     ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
     : "Clients that use it see other data. Stop it, or take it out of their endpoints.";
   return {
@@ -214,7 +214,7 @@ function* failedCalls(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of voters) {
     const { statusFailure } = member.endpoint;
     if (statusFailure === undefined || statusFailure.kind === "denied" || isCatchingUp(member)) continue;
-    yield { ...silentEndpoint(member.endpoint, `member ${nameOf(member)}`, etcdctl), memberId: member.id };
+    yield { ...unresponsiveEndpoint(member.endpoint, `member ${nameOf(member)}`, etcdctl), memberId: member.id };
   }
 }
 

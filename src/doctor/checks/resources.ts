@@ -123,12 +123,12 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
     remedy: [
       ...(disarm === undefined ? [] : [disarm]),
       ...culprits.flatMap((culprit) => culpritSteps(culprit, etcdctl(workingEndpoint(survey)))),
-      ...endingSteps(survey, members, etcdctl),
+      ...liftRestrictionSteps(survey, members, etcdctl),
     ],
   };
 }
 
-function endingSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
+function liftRestrictionSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
   const ending =
     "They admit all writes when their files are below the quota. " +
     "If the data must stay, restart them with a higher --quota-backend-bytes.";

@@ -6,7 +6,7 @@ import { STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import {
   alarmedIds,
   clearNoSpaceStep,
-  isFollower,
+  isStandby,
   isStockEtcd,
   metricsOf,
   nameOf,
@@ -69,7 +69,7 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   return {
     code: "alarm-nospace",
     severity: "critical",
-    summary: `the NOSPACE alarm blocks ${members.some(isFollower) ? "copying from the source" : "writes"}`,
+    summary: `the NOSPACE alarm blocks ${members.some(isStandby) ? "copying from the source" : "writes"}`,
     evidence: [
       `raised for ${names.join(", ")}`,
       ...diskFull.map((member) => `${nameOf(member)} reports that its disk is full`),
@@ -201,7 +201,7 @@ function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdc
   return [
     ...(members.some(mayHoldMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
     ...defragmentSteps(members, etcdctl),
-    members.some(isFollower)
+    members.some(isStandby)
       ? { text: "If the file stays large, raise --quota-backend-bytes: a standby needs at least its source's." }
       : { text: "If the file stays large, raise --quota-backend-bytes, or delete keys and run doctor again." },
   ];

@@ -161,9 +161,9 @@ export class ArchiveSource implements Source {
    */
   async #olderDatabase(revision: number): Promise<DatabaseSource> {
     const target = firstRestorable(this.#history, revision);
-    const isFit = (each: DatabaseSource): boolean =>
+    const hasRevision = (each: DatabaseSource): boolean =>
       each.revision === target || (each.compactRevision <= revision && revision <= each.revision);
-    const open = [...this.#readers.keys()].find(isFit);
+    const open = [...this.#readers.keys()].find(hasRevision);
     if (open !== undefined) return open;
     for (const [database, readers] of this.#readers) {
       if (readers === 0 && this.#readers.delete(database)) await database.close();

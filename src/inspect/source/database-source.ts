@@ -99,13 +99,13 @@ export class DatabaseSource implements Source {
 
   async *entries(span: KeySpan, options: EntriesOptions = {}): AsyncIterable<Entry> {
     const revision = this.#checkedRevision(options);
-    let given = 0;
+    let yielded = 0;
     for await (const { start, end } of this.#slices(span, options)) {
       for (let rank = start; rank < end; rank++) {
         const row = this.#index.liveRow(rank, revision);
         if (row === undefined) continue;
         yield this.#entry(row, options);
-        if (++given === options.limit) return;
+        if (++yielded === options.limit) return;
       }
     }
   }

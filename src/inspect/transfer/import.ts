@@ -14,9 +14,9 @@ import {
   type GuardedWrite,
   GuardedWriter,
   requireUnchanged,
+  sendOrSplit,
   txnBytes,
   type WriteResult,
-  withinLimits,
 } from "../guarded-writes.ts";
 import { entryOf } from "../source/cluster-source.ts";
 import { progressCounter, type ScanOptions } from "../source/scan.ts";
@@ -73,7 +73,7 @@ export async function planImport(
   const { leases = "skip" } = options;
   const tally = new Tally();
   let clusterRevision = 0;
-  for await (const { items, revision } of compared(client, { file, leases }, options)) {
+  for await (const { items, revision } of compareBatches(client, { file, leases }, options)) {
     clusterRevision ||= revision;
     for (const item of items) {
       if (item.action !== "skip") requireUnchanged(item.before, options.unchangedSince);
@@ -97,7 +97,7 @@ export function applyImport(client: EtcdClient, plan: ImportPlan, options: PassO
     if (plan.largestWrite === undefined) return;
     await writer.requireFit(plan.largestWrite);
     let added = 0;
-    for await (const { items } of compared(client, plan, options)) {
+    for await (const { items } of compareBatches(client, plan, options)) {
       const writes = items.filter(({ action }) => action !== "skip").map(writeOf);
       for (const { current } of writes) requireUnchanged(current, plan.clusterRevision);
       added += writes.filter(({ current }) => current === undefined).length;
@@ -107,7 +107,7 @@ export function applyImport(client: EtcdClient, plan: ImportPlan, options: PassO
   });
 }
 
-async function* compared(
+async function* compareBatches(
   client: EtcdClient,
   { file, leases }: Pick<ImportPlan, "file" | "leases">,
   options: PassOptions,
@@ -118,7 +118,7 @@ async function* compared(
     let revision = 0;
     // Read the keys one by one. A range could contain any number of other keys, which the user may not be allowed to
     // read.
-    await withinLimits(batch, async (part) => {
+    await sendOrSplit(batch, async (part) => {
       const { header, results } = await client
         .txn()
         .then(...part.map(({ key }) => op.get(key)))

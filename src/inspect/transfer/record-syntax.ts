@@ -47,7 +47,7 @@ const TYPING_MISTAKES: readonly [RegExp, string][] = [
 ];
 
 /** Accumulates the text of a record that is not complete yet. */
-class Pending {
+class PendingRecord {
   readonly line: number;
   text = "";
 
@@ -85,9 +85,9 @@ class JsonSplitter implements Splitter {
    * the last.
    */
   #fieldCount = 0;
-  #record: Pending | undefined;
+  #record: PendingRecord | undefined;
   /** The `get -w json` response whose `kvs` array is being read. */
-  #response: Pending | undefined;
+  #response: PendingRecord | undefined;
   #isInList = false;
 
   constructor(line: number) {
@@ -137,7 +137,7 @@ class JsonSplitter implements Splitter {
   #betweenRecords(character: string): void {
     const response = this.#response;
     if (character === "{") {
-      this.#record = new Pending(this.#line);
+      this.#record = new PendingRecord(this.#line);
       this.#fieldCount = 0;
       this.#depth = 1;
     } else if (character === "]" && response !== undefined) {
@@ -160,7 +160,7 @@ class JsonSplitter implements Splitter {
     return ++this.#depth === 2 && character === "[";
   }
 
-  *#atBoundary(record: Pending): Iterable<RawRecord> {
+  *#atBoundary(record: PendingRecord): Iterable<RawRecord> {
     this.#record = undefined;
     if (this.#depth > 0) {
       if (this.#response !== undefined || !/^\s*\{[^[]*"kvs"\s*:\s*\[$/.test(record.text))
@@ -180,12 +180,12 @@ const NOT_A_RECORD = 'expected a JSON object or a YAML list item with "key" and 
 
 /** Splits a YAML block sequence. An item ends where the next line starts with a dash at the same indentation. */
 class YamlSplitter implements Splitter {
-  #current: Pending;
-  #record: Pending | undefined;
+  #current: PendingRecord;
+  #record: PendingRecord | undefined;
   #indentation: string | undefined;
 
   constructor(line: number) {
-    this.#current = new Pending(line);
+    this.#current = new PendingRecord(line);
   }
 
   *push(text: string): Iterable<RawRecord> {
@@ -193,7 +193,7 @@ class YamlSplitter implements Splitter {
       this.#current.add(part);
       if (!part.endsWith("\n")) continue;
       yield* this.#takeLine(this.#current);
-      this.#current = new Pending(this.#current.line + 1);
+      this.#current = new PendingRecord(this.#current.line + 1);
     }
   }
 
@@ -207,7 +207,7 @@ class YamlSplitter implements Splitter {
     yield { line: record.line, fields, isInResponse: false };
   }
 
-  *#takeLine(line: Pending): Iterable<RawRecord> {
+  *#takeLine(line: PendingRecord): Iterable<RawRecord> {
     const indentation = /^( *)-\s/.exec(line.text)?.[1];
     this.#indentation ??= indentation;
     if (indentation !== undefined && indentation === this.#indentation) {
@@ -222,7 +222,7 @@ class YamlSplitter implements Splitter {
 /**
  * Parses a record with YAML's failsafe schema. Every scalar is a string, so `1.10` and `no` stay as they were typed.
  */
-function parseYaml(record: Pending): ParsedJson {
+function parseYaml(record: PendingRecord): ParsedJson {
   const document = parseDocument(record.text, { schema: "failsafe", prettyErrors: false, logLevel: "error" });
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined)

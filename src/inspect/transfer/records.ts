@@ -49,7 +49,7 @@ export class RecordReader {
     if ("damage" in fields)
       throw lineError(
         line,
-        `the export's source was damaged, so values may be wrong: ${shown(fields["damage"])}`,
+        `the export's source was damaged, so values may be wrong: ${displayText(fields["damage"])}`,
       ).withHint('use another source, or check the values and remove the "damage" field.');
     let key: KeyRecord | undefined;
     if (record.isInResponse || "mod_revision" in fields) key = this.#kv(record);
@@ -77,19 +77,20 @@ export class RecordReader {
   #header(record: RawRecord): void {
     const { line, fields } = record;
     if (this.#lastLine > 0) throw lineError(line, "a header must be the first record");
-    if (fields["format"] !== EXPORT_FORMAT) throw lineError(line, `unknown format "${shown(fields["format"])}"`);
-    if (shown(fields["version"]) !== String(EXPORT_VERSION))
+    if (fields["format"] !== EXPORT_FORMAT) throw lineError(line, `unknown format "${displayText(fields["format"])}"`);
+    if (displayText(fields["version"]) !== String(EXPORT_VERSION))
       throw lineError(
         line,
-        `the export has version "${shown(fields["version"])}", and this release reads version ${EXPORT_VERSION}`,
+        `the export has version "${displayText(fields["version"])}", and this release reads version ${EXPORT_VERSION}`,
       );
     this.prefix = bytesField(record, "prefix");
-    this.revision = Number(shown(fields["revision"])) || 0;
-    if (shown(fields["partial"]) === "true") this.warnings.add("the export has only the keys that its user could read");
+    this.revision = Number(displayText(fields["revision"])) || 0;
+    if (displayText(fields["partial"]) === "true")
+      this.warnings.add("the export has only the keys that its user could read");
   }
 
   #end({ line, fields }: RawRecord): void {
-    const count = shown(fields["count"]);
+    const count = displayText(fields["count"]);
     if (count !== String(this.count))
       throw lineError(line, `the end record counts ${count || "no"} key(s), but the file has ${this.count}`).withHint(
         `if you added or removed keys on purpose, set "count" to ${this.count}.`,
@@ -103,7 +104,7 @@ export class RecordReader {
     requireKnownFields(record, KV_FIELDS);
     // Go's JSON encoding omits the field if the value is empty.
     const value = "value" in fields ? base64Field(record, "value") : EMPTY_BYTES;
-    this.revision = Math.max(this.revision, Number(shown(fields["mod_revision"])) || 0);
+    this.revision = Math.max(this.revision, Number(displayText(fields["mod_revision"])) || 0);
     this.#kvs.count++;
     this.#kvs.hasValue ||= "value" in fields;
     return { line, key: base64Field(record, "key"), value, isLeased: isLeased(record) };
@@ -112,8 +113,8 @@ export class RecordReader {
   #response(record: RawRecord): void {
     const { line, fields } = record;
     requireKnownFields(record, ["header", "kvs", "more", "count"]);
-    if (!["", "[]"].includes(shown(fields["kvs"]))) throw lineError(line, '"kvs" must be a list in JSON');
-    if (fields["more"] === true || Number(shown(fields["count"])) > this.#kvs.count)
+    if (!["", "[]"].includes(displayText(fields["kvs"]))) throw lineError(line, '"kvs" must be a list in JSON');
+    if (fields["more"] === true || Number(displayText(fields["count"])) > this.#kvs.count)
       this.warnings.add("the file has only a part of the range that get read");
     this.#requireValues(line);
     this.#kvs = { count: 0, hasValue: false };
@@ -139,11 +140,12 @@ function keyRecord(record: RawRecord): KeyRecord {
 
 function requireKnownFields({ line, fields }: RawRecord, known: readonly string[]): void {
   const unknown = Object.keys(fields).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw lineError(line, `unknown field "${shown(unknown)}"; expected ${known.join(", ")}`);
+  if (unknown !== undefined)
+    throw lineError(line, `unknown field "${displayText(unknown)}"; expected ${known.join(", ")}`);
 }
 
 function isLeased({ line, fields }: RawRecord): boolean {
-  const lease = shown(fields["lease"]);
+  const lease = displayText(fields["lease"]);
   if (!/^-?[\da-f]*$/i.test(lease)) throw lineError(line, `"lease" is not a lease ID: ${lease}`);
   return !/^0*$/.test(lease);
 }
@@ -179,7 +181,7 @@ function textField({ line, fields }: RawRecord, name: string): string {
  * Converts a field to short text that is safe to print. A JSON number and the equivalent YAML string produce the same
  * text.
  */
-function shown(value: ParsedJson | undefined): string {
+function displayText(value: ParsedJson | undefined): string {
   if (value === undefined || value === null) return "";
   if (typeof value === "object") return Array.isArray(value) && value.length === 0 ? "[]" : "(a list or an object)";
   return terminalText(String(value).slice(0, SHOWN_LENGTH_MAX));

@@ -33,7 +33,7 @@ export async function hasIntactKey(source: Source, span: KeySpan, options: Searc
   for await (const entry of scan(source, [span], options)) {
     if (!options.isAbsent(rawText(entry.key))) continue;
     const object = storedObject(entry, options.roots);
-    requireVisibleDeletion(object);
+    rejectEncryptedNamespace(object);
     if (!object.isTerminating && skipReason(object) === undefined) return true;
   }
   return false;
@@ -57,7 +57,7 @@ export async function beforeLastDeletion(
       const entry = await unless("Compacted", readKey(source, rawBytes(key), { ...options, revision }));
       if (entry === undefined) continue;
       const object = storedObject(entry, options.roots);
-      requireVisibleDeletion(object);
+      rejectEncryptedNamespace(object);
       if (!object.isTerminating && skipReason(object) === undefined)
         return pointBefore(
           start,
@@ -123,7 +123,7 @@ async function deletionStarts(
  * Throws for an encrypted namespace, whose `deletionTimestamp` cannot be read. The last version of a namespace is
  * always terminating, so restoring it would make Kubernetes delete its contents again.
  */
-function requireVisibleDeletion({ path, encryption }: StoredObject): void {
+function rejectEncryptedNamespace({ path, encryption }: StoredObject): void {
   if (path?.resource === "namespaces" && encryption !== undefined)
     throw new ToolError(
       `namespace ${terminalText(path.name)} is encrypted, so the start of its deletion cannot be found; choose a revision or a time`,

@@ -70,9 +70,9 @@ export function decide(
   live: LiveState | undefined,
   sourceDamage?: string,
 ): PlanItem[] {
-  const judge = new Judge(absent, live ?? UNKNOWN_CLUSTER);
-  for (const object of absent.toSorted((a, b) => writeRank(a) - writeRank(b))) judge.verdict(object);
-  return Array.from(judge.items.values(), (item) =>
+  const checker = new RestoreChecker(absent, live ?? UNKNOWN_CLUSTER);
+  for (const object of absent.toSorted((a, b) => writeRank(a) - writeRank(b))) checker.verdict(object);
+  return Array.from(checker.items.values(), (item) =>
     sourceDamage !== undefined && item.action === "restore" ? { ...item, ...refuse(sourceDamage) } : item,
   );
 }
@@ -82,7 +82,7 @@ function writeRank({ path }: StoredObject): number {
   return rank < 0 ? WRITE_ORDER.length : rank;
 }
 
-class Judge {
+class RestoreChecker {
   /**
    * The decided items. An object is decided after all its dependencies, so the insertion order is also the write order.
    */
@@ -106,9 +106,9 @@ class Judge {
     this.#holders = new Map(live.services.flatMap((service) => service.allocations.map((each) => [each, service])));
     for (const object of [...live.objects.values(), ...absent]) {
       if (object.path === undefined || object.unreadable === undefined) continue;
-      const namesakes = this.#unreadableByName.get(object.path.name) ?? [];
-      namesakes.push(object);
-      this.#unreadableByName.set(object.path.name, namesakes);
+      const sameName = this.#unreadableByName.get(object.path.name) ?? [];
+      sameName.push(object);
+      this.#unreadableByName.set(object.path.name, sameName);
     }
   }
 
@@ -205,8 +205,8 @@ class Judge {
   #unreadableOwner(object: StoredObject, { kind, name }: Owner): StoredObject | undefined {
     const stem = kind.toLowerCase().slice(0, -1);
     const namespaces = [undefined, object.path?.namespace];
-    const namesakes = this.#unreadableByName.get(name);
-    return namesakes?.find(({ path }) => path!.resource.startsWith(stem) && namespaces.includes(path!.namespace));
+    const sameName = this.#unreadableByName.get(name);
+    return sameName?.find(({ path }) => path!.resource.startsWith(stem) && namespaces.includes(path!.namespace));
   }
 
   #checkDependency(

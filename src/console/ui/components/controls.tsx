@@ -10,7 +10,7 @@ import { isTransient } from "../state/api.ts";
 import { Notice, type Parent } from "./layout.tsx";
 import { toast } from "./toast.tsx";
 
-export const TYPING_PAUSE_MS = 300;
+export const DEBOUNCE_MS = 300;
 
 interface ButtonProps {
   icon?: LucideIcon;
@@ -110,7 +110,7 @@ export function SearchBox({
     const timer = setTimeout(() => {
       onChange(draft);
       setDraft((current) => (current === draft ? undefined : current));
-    }, TYPING_PAUSE_MS);
+    }, DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [draft]);
   return (

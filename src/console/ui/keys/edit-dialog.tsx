@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { KeyDetail } from "../../protocol.ts";
 import { formatted, syntaxProblem } from "../../syntax.ts";
 import { Code } from "../components/code.tsx";
-import { Button, Choice, Dialog, TYPING_PAUSE_MS } from "../components/controls.tsx";
+import { Button, Choice, DEBOUNCE_MS, Dialog } from "../components/controls.tsx";
 import { Field, TtlField, ttlSecondsOf } from "../components/fields.tsx";
 import { Badge, Name, Notice } from "../components/layout.tsx";
 import { toast } from "../components/toast.tsx";
@@ -94,7 +94,7 @@ function Editor({
   const [check, setCheck] = useState<{ value: string; syntax: Language; problem: string | undefined }>();
   useEffect(() => {
     const run = (): void => setCheck(syntax && { value, syntax, problem: syntaxProblem(value, syntax) });
-    const timer = setTimeout(run, TYPING_PAUSE_MS);
+    const timer = setTimeout(run, DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [value, syntax]);
   const format = (): void => {

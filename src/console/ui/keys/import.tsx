@@ -38,7 +38,7 @@ function ImportDialog({ onClose }: { onClose: () => void }): VNode {
   };
   // Clear the file input on each click. Otherwise, choosing a corrected file with the same name would not read it
   // again.
-  const forget = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
+  const clearFile = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
     currentTarget.value = "";
     setFile(undefined);
   };
@@ -50,7 +50,7 @@ function ImportDialog({ onClose }: { onClose: () => void }): VNode {
           type="file"
           aria-label="File"
           autofocus
-          onClick={forget}
+          onClick={clearFile}
           onChange={(event) => setFile(event.currentTarget.files?.[0])}
         />
         {upload && <span class="muted">{counted(upload.count, "key")}</span>}

@@ -6,7 +6,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { ParamsOf, PlanAction, Preview } from "../../protocol.ts";
-import { Button, Dialog, TYPING_PAUSE_MS } from "../components/controls.tsx";
+import { Button, DEBOUNCE_MS, Dialog } from "../components/controls.tsx";
 import { Badge, CapNote, Name, Notice, type Parent, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
 import { toast } from "../components/toast.tsx";
@@ -44,7 +44,7 @@ export function PlanDialog<Name extends PlanCall>({
   children,
 }: Parent<Props<Name>>): VNode {
   const { allowWrites, isFollower } = useSession();
-  const load: Load<Preview> = useRead(call, params, { delayMs: TYPING_PAUSE_MS });
+  const load: Load<Preview> = useRead(call, params, { delayMs: DEBOUNCE_MS });
   const { id = "", counts } = load.data ?? {};
   const count = counts ? counts.add + counts.change + counts.delete : 0;
   const apply = useWrite("applyPlan", ({ written }) => {
