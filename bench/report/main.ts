@@ -24,7 +24,7 @@ import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { cache, otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
-import { repository } from "../../test/support/repository.ts";
+import { readRepositoryFile, repository } from "../../test/support/repository.ts";
 import { compileAhead } from "../kubeload/compile-ahead.ts";
 import { CHART_PATH, comparable, type Result, type Run, renderChart, renderPage } from "./render.ts";
 import { runSection } from "./run-section.ts";
@@ -45,7 +45,6 @@ const { values: options, positionals: names } = parseArgs({
 });
 const folder = join(repository, ".tmp", options.smoke ? "report-smoke" : "report");
 const resultFile = ({ name }: Section): string => join(folder, `${name}.json`);
-const read = (path: string): string => readFileSync(join(repository, path), "utf8");
 const output = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd: repository, encoding: "utf8" }).trim();
 
@@ -64,7 +63,7 @@ function describeRun(node: string): Run {
       memoryGiB: Math.round(totalmem() / 2 ** 30),
       node: output(node, "--print", "process.versions.node"),
       etcd: /etcd Version: (\S+)/.exec(output(join(REFERENCE_FOLDER, "etcd"), "--version"))![1]!,
-      build: createHash("sha256").update(read("dist/cli/etcd.cjs")).digest("hex"),
+      build: createHash("sha256").update(readRepositoryFile("dist/cli/etcd.cjs")).digest("hex"),
     },
   };
 }
@@ -104,7 +103,8 @@ async function measure(sections: readonly Section[]): Promise<void> {
 }
 
 function writePages(results: readonly Result[]): void {
-  for (const path of [PAGE, "README.md"]) writeFileSync(join(repository, path), renderPage(read(path), results));
+  for (const path of [PAGE, "README.md"])
+    writeFileSync(join(repository, path), renderPage(readRepositoryFile(path), results));
   const chart = renderChart(results);
   if (chart === undefined) rmSync(join(repository, CHART_PATH), { force: true });
   else writeFileSync(join(repository, CHART_PATH), chart);
@@ -127,7 +127,7 @@ const results = comparable(saved);
 for (const { section } of saved.filter((result) => !results.includes(result)))
   console.error(`${section} is left out: it was measured on another machine, version or build`);
 if (options.write) writePages(results);
-else console.log(renderPage(read(PAGE), results));
+else console.log(renderPage(readRepositoryFile(PAGE), results));
 
 const lacking = known.filter((name) => !results.some((result) => result.section === name && "samples" in result));
 if (lacking.length > 0) console.error(`without figures: ${lacking.join(" ")}`);

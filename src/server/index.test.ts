@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
+import { scratchFolder } from "../../test/support/scratch-folder.ts";
 import { until } from "../../test/support/until.ts";
 import { EtcdClient } from "../client/index.ts";
 import { FileError } from "../io/file-system.ts";
@@ -181,8 +182,7 @@ test("a temporary folder goes with its member, also when that does not end well"
 
 test("a member with relative directories goes on when its program changes the working directory", async (t) => {
   const before = process.cwd();
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-embedded-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   process.chdir(folder);
   const etcd = await startEtcd({ dataDir: "data", config: { walDir: "wal" } }).finally(() => process.chdir(before));
   const client = new EtcdClient({ endpoints: [etcd.clientUrl] });

@@ -13,8 +13,9 @@ import { startEtcd } from "../../src/server/index.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
-import { filesIn, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { filesIn, writeBase, writeLog } from "./sample-archive.ts";
 
 const FIXTURE = pathToFileURL(`${repository}/test/golden/backup`).href;
 

@@ -10,7 +10,8 @@ import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { etcdutl } from "../support/etcdutl.ts";
-import { filesIn, scratchFolder, writeBase, writeCompaction, writeLog } from "./sample-archive.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
+import { filesIn, writeBase, writeCompaction, writeLog } from "./sample-archive.ts";
 
 async function sample(t: TestContext, recipients: string[] = []) {
   const folder = scratchFolder(t);

@@ -10,8 +10,8 @@ import { hostUrl, startEtcd } from "../../src/server/index.ts";
 import { untilArchived } from "../support/archived-revision.ts";
 import { freePort } from "../support/free-port.ts";
 import { pasted } from "../support/pasted.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
-import { scratchFolder } from "./sample-archive.ts";
 
 /** One member with fixed flags, in a folder whose name needs quotes. */
 async function machine(t: TestContext) {

@@ -15,9 +15,10 @@ import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 import { MemoryStore } from "./memory-store.ts";
-import { HISTORY, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { HISTORY, pointAt, writeBase, writeLog } from "./sample-archive.ts";
 
 class CountingStore extends MemoryStore {
   listed = 0;

@@ -11,9 +11,9 @@ import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 import { MockBucket } from "./mock-bucket.ts";
-import { scratchFolder } from "./sample-archive.ts";
 import { useTestCredentials } from "./test-credentials.ts";
 
 useTestCredentials();

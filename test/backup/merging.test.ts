@@ -16,8 +16,9 @@ import type { MergeRequest, MergeResult } from "../../src/backup/writer/merging.
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { MemoryStore } from "./memory-store.ts";
-import { HISTORY, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { HISTORY, pointAt, writeBase, writeLog } from "./sample-archive.ts";
 import { isMergedKey } from "./unmerged-twin.ts";
 
 const { environment } = processSurroundings();

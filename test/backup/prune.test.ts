@@ -14,8 +14,9 @@ import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { etcdutl } from "../support/etcdutl.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { MemoryStore } from "./memory-store.ts";
-import { HISTORY as FIRST, filesIn, pointAt, scratchFolder, writeBase, writeLog } from "./sample-archive.ts";
+import { HISTORY as FIRST, filesIn, pointAt, writeBase, writeLog } from "./sample-archive.ts";
 
 const SECOND = "20270101T150000Z-c2-log-00000002";
 const THIRD = "20270101T160000Z-c3-log-00000003";

@@ -8,8 +8,8 @@ import { uploadSnapshot } from "../../src/backup/writer/snapshot-upload.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { ReplayedDatabase } from "../../src/offline/replay/replayed-database.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { MemoryStore } from "./memory-store.ts";
-import { scratchFolder } from "./sample-archive.ts";
 
 const HISTORY = "20270101T140000Z-c1-snapshots-00000001";
 const HOUR_MS = 3_600_000;

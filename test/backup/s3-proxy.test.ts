@@ -8,8 +8,8 @@ import { syncBuiltinESMExports } from "node:module";
 import { type TestContext, test } from "node:test";
 import { checkStore } from "../../src/backup/check/store-check.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { listenOnLoopback, MockBucket } from "./mock-bucket.ts";
-import { scratchFolder } from "./sample-archive.ts";
 import { useTestCredentials } from "./test-credentials.ts";
 
 /** 127.0.0.1 is never reached through a proxy. */

@@ -1,9 +1,8 @@
 /** Random damage to a database: a salvage returns only what was written, and reports whatever is missing or stale. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
@@ -17,9 +16,9 @@ import { BoltBackend } from "../../src/storage/bolt/backend.ts";
 import fc from "../support/fast-check.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
 import { contentsOf, PAGE } from "../support/salvage.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "salvage-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchFolder();
 const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
 
 interface Change {

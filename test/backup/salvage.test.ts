@@ -1,9 +1,8 @@
 /** `recover`, `snapshot restore` and `--from` on damaged data directories. */
 import assert from "node:assert/strict";
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { untilArchived } from "../support/archived-revision.ts";
@@ -11,9 +10,9 @@ import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
 import { contentsOf, editFile, PAGE, spoilBranches, spoilPages } from "../support/salvage.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "salvage-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchFolder();
 let names = 0;
 const fresh = (): string => join(folder, `f${names++}`);
 const db = (dataDir: string): string => join(dataDir, "member/snap/db");

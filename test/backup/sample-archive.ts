@@ -1,9 +1,7 @@
 /** Archives that tests write without a server: every segment holds one put. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
 import { anchorAfter, encodeEntries, UNKNOWN_ANCHOR } from "../../src/backup/archive/entries.ts";
 import { prefetched } from "../../src/backup/store/object-store.ts";
 import type { ArchiveWriter } from "../../src/backup/writer/archive-writer.ts";
@@ -73,13 +71,6 @@ export async function writeCompaction(
     { name, previousAnchor, marks: [point], hashes, minLeaseTtlSeconds: 2 },
     encodeEntries([entry]),
   );
-}
-
-/** Removed after the test. */
-export function scratchFolder(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-backup-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
 }
 
 /** Sorted paths. */

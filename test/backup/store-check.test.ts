@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { checkStore } from "../../src/backup/check/store-check.ts";
 import { openStore } from "../../src/backup/open-archive.ts";
 import { etcdutl } from "../support/etcdutl.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { MockBucket, type Quirks, type Refusal } from "./mock-bucket.ts";
-import { scratchFolder } from "./sample-archive.ts";
 import { useTestCredentials } from "./test-credentials.ts";
 
 useTestCredentials();

@@ -1,8 +1,7 @@
 /** Whom `etcdctl check datascale` believes when it asks for metrics: that request does not go the way of its calls. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { GrpcMethod } from "../../src/net/transport/grpc/server-call.ts";
@@ -10,6 +9,7 @@ import { KVService } from "../../src/proto/generated/rpc.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { echoTransport } from "../support/echo-transport.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 
 const known = new CertificateAuthority("known");
@@ -25,8 +25,7 @@ async function firstLine(
   flags: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<string> {
-  const cwd = await mkdtemp(join(tmpdir(), "etcd-ts-datascale-"));
-  t.after(() => rm(cwd, { recursive: true }));
+  const cwd = scratchFolder(t);
   await writeFile(join(cwd, "known.pem"), known.cert);
   await writeFile(join(cwd, "stranger.pem"), stranger.cert);
   let material = known.issue();

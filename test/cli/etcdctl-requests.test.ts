@@ -6,9 +6,8 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, constants, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, constants, openSync, writeSync } from "node:fs";
 import { Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
@@ -33,6 +32,7 @@ import {
 import type { Init, MethodInfo } from "../../src/proto/message-codec.ts";
 import { echoTransport } from "../support/echo-transport.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
 
@@ -321,8 +321,7 @@ for (const command of ["lock door", "elect office me"])
 
 test("make-mirror mirrors on while nobody reads its reports", { skip }, async (t) => {
   // A named pipe, which another writer has filled. Node's own are sockets, which take a few more short lines.
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-pipe-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   const pipe = join(folder, "stdout");
   assert.equal(spawnSync("mkfifo", [pipe]).status, 0);
   const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);

@@ -2,21 +2,20 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { hostUrl, startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "etcd-ts-operator-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder();
 const PROGRAM = join(repository, "dist/cli/etcdctl.js");
 
 async function etcdctl(

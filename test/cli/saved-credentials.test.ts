@@ -11,11 +11,11 @@ import { readPasswordFile } from "../../src/io/node/password-file.ts";
 import { logInWithAny } from "../../src/net/transport/client/password-login.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
-import { scratchFolder } from "../backup/sample-archive.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { repository } from "../support/repository.ts";
 import { SAVED_PEM_FORMS, SAVED_TEXT_FORMS } from "../support/saved-forms.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 
 const etcd = await startEtcd({ config: { bcryptCost: 4 } });

@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { EtcdClient } from "../../src/client/index.ts";
 import { startEtcd } from "../../src/server/index.ts";
-import { filesIn, scratchFolder } from "../backup/sample-archive.ts";
+import { filesIn } from "../backup/sample-archive.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {

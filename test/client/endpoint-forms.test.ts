@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer, type ListenOptions } from "node:net";
-import { networkInterfaces, tmpdir } from "node:os";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
@@ -17,6 +16,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { echoTransport } from "../support/echo-transport.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 /** Asks once for a key. Nobody answers, so it rejects. */
 type Ask = (endpoint: string, isTlsGiven: boolean) => Promise<unknown>;
@@ -66,8 +66,7 @@ for (const [who, ask] of [
   ["discovery", askAsDiscovery],
 ] as const) {
   test(`${who} speaks TLS to a unix:// endpoint if TLS is configured`, async (t) => {
-    const dir = await mkdtemp(join(tmpdir(), "etcd-ts-"));
-    t.after(() => rm(dir, { recursive: true, force: true }));
+    const dir = scratchFolder(t);
     for (const isTlsGiven of [false, true]) {
       const path = join(dir, String(isTlsGiven));
       assert.equal(await heard(t, { path }, () => ask(`unix://${path}`, isTlsGiven)), isTlsGiven ? "TLS" : PLAIN);
@@ -127,8 +126,7 @@ test("a gRPC proxy whose first endpoint needs no HTTP proxy uses none, as etcd's
 });
 
 test("the gRPC proxy asks a member on unixs:// for its metrics by the name of the socket, as for calls", async (t) => {
-  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-"));
-  t.after(() => rm(dir, { recursive: true, force: true }));
+  const dir = scratchFolder(t);
   const root = new CertificateAuthority("root");
   const { cert, key } = root.issue({ hosts: ["etcd.sock", "127.0.0.1"] });
   const http = (exchange: HttpExchange): void => exchange.respond(200, {}, "metrics");

@@ -1,9 +1,8 @@
 /** Discovery is as strict about certificates as etcdctl is. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer } from "node:tls";
@@ -12,13 +11,13 @@ import { DiscoveryService } from "../../src/server/cluster/discovery/discovery-s
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 const authority = new CertificateAuthority("authority");
 
 /** Asks a service that hangs up after the handshake. */
 async function ask(t: TestContext, pairs: { service: TestCertificate; own: TestCertificate }): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-discovery-"));
-  t.after(() => rm(dir, { recursive: true, force: true }));
+  const dir = scratchFolder(t);
   const files = { cacert: join(dir, "ca.pem"), cert: join(dir, "cert.pem"), key: join(dir, "key.pem") };
   await writeFile(files.cacert, authority.cert);
   await writeFile(files.cert, pairs.own.cert);

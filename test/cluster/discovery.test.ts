@@ -3,8 +3,7 @@
  * told.
  */
 import assert from "node:assert/strict";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { type GoUrl, hostUrl } from "../../src/base/go/go-url.ts";
@@ -29,6 +28,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts
 import { startEtcd } from "../../src/server/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../support/test-certificates.ts";
 import { until } from "../support/until.ts";
 
@@ -56,8 +56,7 @@ test("a member with data starts whatever its initial cluster says", async () => 
 test("with --discovery-srv, members with data expect the names of their peers in certificates, not the domain", {
   timeout: 60_000,
 }, async (t) => {
-  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-discovery-"));
-  t.after(() => rm(dir, { recursive: true, force: true }));
+  const dir = scratchFolder(t);
   const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
   await writeFile(peerTls.certFile, SERVER_CERTIFICATE);
   await writeFile(peerTls.keyFile, SERVER_KEY);
@@ -108,8 +107,7 @@ test("three members that know only the discovery service form one cluster, and a
 });
 
 test("a discovery service with TLS and users is asked as it wants, after an endpoint where nobody listens", async (t) => {
-  const dir = await mkdtemp(join(tmpdir(), "etcd-ts-discovery-"));
-  t.after(() => rm(dir, { recursive: true, force: true }));
+  const dir = scratchFolder(t);
   const paths = { cert: join(dir, "cert.pem"), key: join(dir, "key.pem"), ca: join(dir, "ca.pem") };
   await writeFile(paths.cert, SERVER_CERTIFICATE);
   await writeFile(paths.key, SERVER_KEY);

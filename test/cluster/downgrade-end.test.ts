@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { DowngradeInfoSetRequest } from "../../src/proto/generated/membership.ts";
@@ -20,12 +21,11 @@ test("the leader ends a downgrade to the release that all members run", { timeou
       const request = DowngradeInfoSetRequest.encode({ enabled: true, ver });
       await members[0]!.proposer.request(RequestField.DowngradeInfoSet, request);
     };
-    const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
     await begin("3.6.0");
-    await pause(500);
+    await delay(500);
     assert.deepEqual(infos(), [true, true, true], "3.7 members are not downgraded to 3.6");
     await begin("3.7.0");
-    while (infos().includes(true)) await pause(20);
+    while (infos().includes(true)) await delay(20);
   } finally {
     await cluster.close();
   }

@@ -1,10 +1,8 @@
 /** A member's ports before it has a quorum, and its warning about stored peer URLs. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:https";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
@@ -12,6 +10,7 @@ import { KVService, PutRequest } from "../../src/proto/generated/rpc.ts";
 import { type GoUrl, hostUrl, type LogFields, type PartialServerConfig, startEtcd } from "../../src/server/index.ts";
 import { enveloped, GrpcWire } from "../real/parity/grpc-wire.ts";
 import { freePort } from "../support/free-port.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 
 const freeUrl = async (scheme = "http"): Promise<GoUrl> => hostUrl(scheme, `127.0.0.1:${await freePort()}`);
@@ -61,8 +60,7 @@ const outcomeAt = (url: GoUrl): Promise<number | string> =>
   );
 
 test("a member that restarts without a quorum sends clients away, and still passes a TCP probe", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-starting-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   const [a, b, client] = [await freeUrl(), await freeUrl(), await freeUrl()];
   const initialCluster = `a=${a.text},b=${b.text}`;
   const quick = { heartbeatIntervalMs: 20, electionTimeoutMs: 200 };
@@ -90,8 +88,7 @@ test("a failed start frees its ports", async () => {
 });
 
 test("a stored peer URL that differs from the configured one is named in a warning", async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), "etcd-ts-peer-url-"));
-  t.after(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = scratchFolder(t);
   const warningsOf = async (config: PartialServerConfig): Promise<string> => {
     let text = "";
     const warn = (message: string, fields?: LogFields): void => {

@@ -4,19 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 const library = join(repository, "dist/server/index.js");
 
 test("members in two workers have a port each, and none takes that of the other", {
   skip: !existsSync(library) && "dist/ is not built",
 }, (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-workers-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   const script = `
     import cluster from "node:cluster";
     import { once } from "node:events";

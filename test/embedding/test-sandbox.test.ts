@@ -1,15 +1,14 @@
 /** Jest runs a test, and what it requires, in a context with globals and a `require` of its own. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire, isBuiltin } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { compileFunction, createContext, runInContext } from "node:vm";
 import type * as Client from "../../src/client/index.ts";
 import type * as Server from "../../src/server/index.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 const nodeRequire = createRequire(import.meta.url);
@@ -39,8 +38,7 @@ function loadInSandbox(name: "client" | "server", replaced: object = {}): unknow
 test("a member in a sandbox checks passwords and signs tokens", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
   const { startEtcd } = loadInSandbox("server") as typeof Server;
   const { EtcdClient } = loadInSandbox("client") as typeof Client;
-  const folder = await mkdtemp(join(tmpdir(), "etcd-ts-sandbox-"));
-  t.after(() => rm(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   const secret = join(folder, "secret");
   writeFileSync(secret, "s".repeat(64));
   await using etcd = await startEtcd({ config: { authToken: `jwt,priv-key=${secret},sign-method=HS256` } });

@@ -7,6 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { CloseCode, closeFrame } from "../../src/api/http/websocket-frames.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { json, post, text64 } from "../support/gateway-client.ts";
@@ -94,7 +95,7 @@ test("a watch ends with its client, whatever that sent behind it", async () => {
   assert.equal((await watch.next())?.["result"].created, true);
   // More than fits into the buffers.
   watch.send("x".repeat(1_000_000));
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await delay(100);
   watch.close();
   await until(async () => (await metric(etcd, "etcd_debugging_mvcc_watcher_total")) === 0);
 });

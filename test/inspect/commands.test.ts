@@ -1,21 +1,20 @@
 /** The inspection commands of the built etcdctl, and the package's `kubernetes` export. */
 import assert from "node:assert/strict";
 import { execFile, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { shellCommand } from "../../src/base/text/shell-quote.ts";
 import { jsonValue, message, protobufValue } from "../support/kubernetes-values.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { servedClient } from "../support/served-client.ts";
 
 const { etcd, client } = await servedClient();
-const folder = mkdtempSync(join(tmpdir(), "inspect-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchFolder();
 const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 const KEY = "/registry/configmaps/shop/colors";
 const SNAPSHOT = join(folder, "snapshot.db");

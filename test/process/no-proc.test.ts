@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 const library = join(repository, "dist/server/index.js");
 const hidden = ["-m", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh"];
@@ -30,8 +31,7 @@ test("a member starts without /proc, and its metrics say 0 for what they cannot 
 test("without /proc and flock(1), a member starts after a crash though the id of its process is in use again", {
   skip,
 }, (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), "etcd-ts-no-proc-"));
-  t.after(() => rmSync(dataDir, { recursive: true, force: true }));
+  const dataDir = scratchFolder(t);
   const script = `
     process.env.PATH = "/nowhere";
     const { startEtcd } = await import(${JSON.stringify(library)});

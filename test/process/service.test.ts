@@ -6,10 +6,10 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../support/free-port.ts";
 import { notifySocket } from "../support/notify-socket.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
+import { poller } from "../support/until.ts";
 
 const skip = SKIP_WITHOUT_PROGRAM || (process.platform !== "linux" && "needs Linux");
 const withoutPython = spawnSync("python3", ["-V"]).status !== 0 && "python3 is not installed";
@@ -47,12 +47,7 @@ function start(cwd: string, args: readonly string[], env: object = {}): AsyncDis
   };
 }
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  for (let waited = 0; !holds(); waited += 20) {
-    assert.ok(waited < 60_000, `waited for ${what}`);
-    await delay(20);
-  }
-}
+const until = poller({ limitMs: 60_000, intervalMs: 20 });
 
 function logged(path: string, text: string): Promise<void> {
   return until(`${text} in ${path}`, () => fs.existsSync(path) && fs.readFileSync(path, "utf8").includes(text));

@@ -2,15 +2,14 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "etcd-ts-warnings-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder();
 
 const IN_WORKER = 'process.emitWarning("worker", "ExperimentalWarning"); console.warn("%s console", "worker");';
 const preload = join(folder, "preload.cjs");

@@ -1,7 +1,7 @@
 /** The cloud SDKs as the package ships them: the programs run here from a copy of dist/, without node_modules. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { join } from "node:path";
@@ -9,14 +9,13 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { listenOnLoopback, MockBucket } from "../backup/mock-bucket.ts";
 import { MockContainer } from "../backup/mock-container.ts";
-import { scratchFolder } from "../backup/sample-archive.ts";
 import { AZURE_KEY } from "../backup/test-credentials.ts";
 import { FEDERATED_TOKEN, startTokenService } from "../real/token-service.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
-import { repository } from "../support/repository.ts";
+import { readRepositoryFile, repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
-const read = (path: string): string => readFileSync(join(repository, path), "utf8");
-const { packages: locked } = JSON.parse(read("package-lock.json")) as {
+const { packages: locked } = JSON.parse(readRepositoryFile("package-lock.json")) as {
   packages: Record<string, { version: string; dev?: boolean; engines?: { node?: string } }>;
 };
 
@@ -65,8 +64,12 @@ test("credentials from variables, files, programs and token services work with t
 });
 
 test("the bundled packages are listed with their locked versions and their licences", () => {
-  const listed = JSON.parse(read("dist/sdk/packages.json")) as { name: string; version: string; folder: string }[];
-  const licenses = read("dist/sdk/LICENSES.txt");
+  const listed = JSON.parse(readRepositoryFile("dist/sdk/packages.json")) as {
+    name: string;
+    version: string;
+    folder: string;
+  }[];
+  const licenses = readRepositoryFile("dist/sdk/LICENSES.txt");
   for (const { name, version, folder } of listed) {
     assert.equal(version, locked[folder]?.version, folder);
     assert.ok(licenses.includes(`${name} ${version} (`), name);
@@ -82,7 +85,7 @@ test("no program or declaration of the package imports an SDK by its name", () =
   const files = readdirSync(join(repository, "dist"), { recursive: true, encoding: "utf8" });
   const importing = files
     .filter((path) => /\.([cm]?js|ts)$/.test(path) && !path.startsWith("sdk/"))
-    .filter((path) => /"@(aws-sdk|azure|smithy)\//.test(read(`dist/${path}`)));
+    .filter((path) => /"@(aws-sdk|azure|smithy)\//.test(readRepositoryFile(`dist/${path}`)));
   assert.deepEqual(importing, []);
 });
 

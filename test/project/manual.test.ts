@@ -1,14 +1,13 @@
 /** Checks of the manual that need only Node.js. `test/real/manual/` runs its shell commands. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { codeBlocks, inlineCommands } from "../support/manual.ts";
-import { repository } from "../support/repository.ts";
+import { readRepositoryFile, repository } from "../support/repository.ts";
 
-const read = (page: string): string => readFileSync(join(repository, page), "utf8");
 const pages = readdirSync(join(repository, "docs"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".md"))
   .map((name) => join("docs", name))
@@ -23,14 +22,14 @@ function invalid(pattern: RegExp, isValid: (match: RegExpMatchArray, page: strin
 
 function anchorsOf(page: string): string[] {
   const titles =
-    read(page)
+    readRepositoryFile(page)
       .toLowerCase()
       .match(/(?<=^#+ ).+/gm) ?? [];
   return titles.map((title) => title.replace(/[^\w -]/g, "").replaceAll(" ", "-"));
 }
 
 test("the README's snippets run on Node without a compiler, and exit", () => {
-  assert.doesNotMatch(read("README.md"), /```(ts|typescript)|await using/);
+  assert.doesNotMatch(readRepositoryFile("README.md"), /```(ts|typescript)|await using/);
   for (const code of codeBlocks("README.md", { language: "js" })) {
     // In the repository, "etcd-ts" resolves to the package's own exports.
     const options = { cwd: repository, input: code, encoding: "utf8", timeout: 120_000 } as const;
@@ -54,8 +53,8 @@ test("the benchmarks that pages name exist", () => {
 });
 
 test("the monitoring guide names only metrics of the generated reference", () => {
-  const reference = read("docs/reference/metrics.md");
-  const names = read("docs/guide/monitoring.md").match(/`(etcd|nodejs|process)_\w+`/g)!;
+  const reference = readRepositoryFile("docs/reference/metrics.md");
+  const names = readRepositoryFile("docs/guide/monitoring.md").match(/`(etcd|nodejs|process)_\w+`/g)!;
   const unknown = names.filter((name) => !reference.includes(name));
   assert.deepEqual(unknown, []);
 });
@@ -63,11 +62,11 @@ test("the monitoring guide names only metrics of the generated reference", () =>
 test("every alert links to the section of the runbook that names it, and the runbook names no others", () => {
   const page = "docs/guide/runbook.md";
   const anchors = anchorsOf(page);
-  const sections = read(page).split(/^#+ /m).slice(1);
+  const sections = readRepositoryFile(page).split(/^#+ /m).slice(1);
   const entries = sections.flatMap((text, at) =>
     (text.match(/(?<=`)Etcd[A-Z]\w+(?=`)/g) ?? []).map((alert) => `${alert} ${page}#${anchors[at]}`),
   );
-  const { groups } = parse(read("contrib/prometheus-rules.yaml")) as {
+  const { groups } = parse(readRepositoryFile("contrib/prometheus-rules.yaml")) as {
     groups: { rules: { alert: string; annotations: { runbook?: string } }[] }[];
   };
   const links = groups.flatMap(({ rules }) => rules.map(({ alert, annotations }) => `${alert} ${annotations.runbook}`));
@@ -75,7 +74,9 @@ test("every alert links to the section of the runbook that names it, and the run
 });
 
 test("the commands in the sentences of the runbook and the migration guide have a test that runs them", () => {
-  const tests = ["procedures", "production"].map((name) => read(`test/real/manual/${name}.test.ts`)).join("");
+  const tests = ["procedures", "production"]
+    .map((name) => readRepositoryFile(`test/real/manual/${name}.test.ts`))
+    .join("");
   const untested = ["runbook", "migration"].flatMap((name) =>
     inlineCommands(`docs/guide/${name}.md`).filter((command) => !tests.includes(`inline("${name}", "${command}")`)),
   );

@@ -17,7 +17,7 @@ import {
   withoutTemplates,
   wordsOf,
 } from "../support/printed-commands.ts";
-import { repository } from "../support/repository.ts";
+import { readRepositoryFile, repository } from "../support/repository.ts";
 
 const REVIEWED = join(repository, "test/golden/changing-commands.txt");
 /** These make the first words of a command, the process's own arguments, or a file name. */
@@ -47,10 +47,9 @@ const filesIn = (folder: string, pattern: RegExp): string[] =>
     .map((name) => join(folder, name).replaceAll(sep, "/"))
     .filter((path) => pattern.test(path))
     .sort();
-const read = (path: string): string => readFileSync(join(repository, path), "utf8");
 const sources = filesIn("src", /(?<!\.test)\.tsx?$/)
   .filter((path) => !path.includes("/generated/"))
-  .map((path) => ({ path, code: withoutComments(read(path)) }));
+  .map((path) => ({ path, code: withoutComments(readRepositoryFile(path)) }));
 const templates = sources.flatMap(({ path, code }) => templatesIn(code).map((each) => ({ path, ...each })));
 
 function isReading(words: readonly string[]): boolean {
@@ -142,7 +141,7 @@ test("the checks notice a wrong or a stray command", () => {
 test("our parsers accept the commands in the guides and in the examples of --help", () => {
   const pages = ["README.md", ...filesIn("docs/guide", /\.md$/)];
   const blocks = (page: string): string[] =>
-    (read(page).match(/```sh\n.*?```/gs) ?? []).flatMap(
+    (readRepositoryFile(page).match(/```sh\n.*?```/gs) ?? []).flatMap(
       (block) => block.replaceAll("\\\n", " ").match(/(?<=^ *)etcd(ctl|utl)? .*/gm) ?? [],
     );
   const texts = [

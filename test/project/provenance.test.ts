@@ -1,19 +1,18 @@
 /** What a release is made of: the commit that it records, and the Node.js that it embeds. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { NODE_SHA256, verifyNode } from "../../scripts/release/release-node.ts";
 import { ARCHITECTURES } from "../../scripts/release/target.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 const { sourceCommit } = (await import(join(repository, "scripts/source-commit.mjs"))) as {
   sourceCommit: (root: string, env: NodeJS.ProcessEnv) => string;
 };
-const root = mkdtempSync(join(tmpdir(), "etcd-ts-provenance-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchFolder();
 
 test("a build records its commit, a dirty tree, or why it knows neither", () => {
   const env = { PATH: process.env["PATH"] };

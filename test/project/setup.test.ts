@@ -1,15 +1,14 @@
 /** What `npm start` and `npm test` install in a clone. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 test("the tools of the build are installed on machines for production too, and where only the rest was", (t) => {
-  const root = mkdtempSync(join(tmpdir(), "setup-"));
-  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const root = scratchFolder(t);
   const write = (file: string, content: object): void => writeFileSync(join(root, file), JSON.stringify(content));
   const project = { name: "clone", version: "1.0.0", devDependencies: { typescript: "file:compiler" } };
   const compiler = { name: "typescript", version: "1.0.0" };

@@ -1,20 +1,19 @@
 /** The places that state the product's version, and the arguments of the command that sets it. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { filesWithOtherVersion, isVersion, setVersion, VERSIONED_FILES } from "../../scripts/release/version.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 const read = (root: string, file: string): string => readFileSync(join(root, file), "utf8");
 const { version } = JSON.parse(read(repository, "package.json")) as { version: string };
 
 function copyOfFiles(t: TestContext): string {
-  const root = mkdtempSync(join(tmpdir(), "etcd-ts-version-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = scratchFolder(t);
   for (const file of VERSIONED_FILES) cpSync(join(repository, file), join(root, file));
   return root;
 }

@@ -32,7 +32,7 @@ import {
   StateType,
   snapshotIndex,
 } from "../../src/core/raft/index.ts";
-import { seededRandomInt } from "./prng.ts";
+import { seededRandomInt } from "../support/prng.ts";
 
 /** The state machine after an entry: a hash of all entries so far, and the membership. */
 interface Version {

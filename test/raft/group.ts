@@ -22,7 +22,7 @@ import {
   type Ready,
   type StateType,
 } from "../../src/core/raft/index.ts";
-import { seededRandomInt } from "./prng.ts";
+import { seededRandomInt } from "../support/prng.ts";
 
 export type Overrides = Partial<Config> & {
   readonly learners?: readonly bigint[];

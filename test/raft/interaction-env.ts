@@ -33,8 +33,8 @@ import {
   type Storage,
   stateTypeName,
 } from "../../src/core/raft/index.ts";
+import { seededRandomInt } from "../support/prng.ts";
 import { booleanValue, type Directive, nodeNumbers, valuesOf, wholeNumber } from "./data-driven.ts";
-import { seededRandomInt } from "./prng.ts";
 import { RedirectLogger } from "./redirect-logger.ts";
 
 /** A MemoryStorage whose snapshot is always the newest version of the state machine. */

@@ -10,9 +10,9 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { seededRandomInt } from "../support/prng.ts";
 import { parseDirectives } from "./data-driven.ts";
 import { InteractionEnv } from "./interaction-env.ts";
-import { seededRandomInt } from "./prng.ts";
 
 const MESSAGE_TYPES = ["MsgApp", "MsgAppResp", "MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgSnap"];
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, NONE, StateType } from "../../src/core/raft/index.ts";
 import { SplitVote } from "../../src/server/member/raft/split-vote.ts";
+import { seededRandomInt } from "../support/prng.ts";
 import { Member } from "./group.ts";
-import { seededRandomInt } from "./prng.ts";
 
 const ELECTION_TICKS = 10;
 

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../support/free-port.ts";
 import { missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
 
@@ -166,7 +167,7 @@ async function startUnhealthy(
       .then((response) => response.status)
       .catch(() => 0);
     if (answered !== 0 && run([reference("etcdctl")!, `--endpoints=${endpoint}`, "alarm", "list"]).code === 0) break;
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await delay(20);
   }
   return {
     endpoint,

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { freePort } from "../support/free-port.ts";
 import { GrpcJsClient } from "../support/grpc-js-client.ts";
@@ -116,11 +117,11 @@ export async function crashRounds(t: TestContext, { rounds, dataDir, flags = [],
         } catch {
           // Compacted already, or the member was killed: both are part of the test.
         }
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await delay(20);
       }
     };
     const work = [...[0, 1, 2, 3, 4, 5, 6, 7].map(worker), chores()];
-    await new Promise((resolve) => setTimeout(resolve, 50 + next() * 400));
+    await delay(50 + next() * 400);
     member.process.kill("SIGKILL");
     stop = true;
     client.close();

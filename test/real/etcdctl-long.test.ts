@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
 import { both, type Ended, type Running, type RunOptions, Tool } from "./side-by-side.ts";
 
@@ -92,7 +93,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
         if (stdout.includes('"Count" : 2')) break;
       }
       // Its watch has to be there too: what a signal meets before is a matter of luck.
-      await new Promise((resolve) => setTimeout(resolve, 500));
+      await delay(500);
       const gaveUp = await interrupted(waiting, signal);
       const line = await admin.run([at, "get", "door/", "--prefix", "--count-only", "-w", "fields"]);
       return [gaveUp, line, await interrupted(holder, signal)];
@@ -288,7 +289,7 @@ async function dialogue(
     asked.push(question);
     await running.prints(new RegExp(asked.join("[^]*?")));
     // Between the question and the change of the terminal's mode.
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await delay(300);
     running.type(`${answer}\r`);
   }
   const timer = setTimeout(() => running.signal("SIGKILL"), 10_000);

@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { etcdPart } from "../support/etcd-part.ts";
 import { freePort } from "../support/free-port.ts";
 import { SCENARIO, type Step } from "./etcdctl-scenario.ts";
@@ -39,7 +40,7 @@ async function reachable(port: number): Promise<void> {
     const response = await fetch(`http://127.0.0.1:${port}/version`).catch(() => undefined);
     await response?.text();
     if (response?.ok) return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await delay(50);
   }
   throw new Error(`nothing listens on port ${port}`);
 }
@@ -68,7 +69,7 @@ export async function runScenario(server: readonly string[], etcdctl: readonly s
   ); // biome-ignore format: pairs
   try {
     await reachable(port);
-    await new Promise((resolve) => setTimeout(resolve, 1500));
+    await delay(1500);
     const values: Record<string, string> = {
       EP: `127.0.0.1:${port}`,
       DEAD: `127.0.0.1:${deadPort}`,

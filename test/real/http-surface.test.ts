@@ -5,12 +5,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import test from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { startEtcd } from "../../src/server/index.ts";
+import { text64 } from "../support/gateway-client.ts";
 import { type Answer, type Asked, http1 } from "../support/http-client.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
-const base64 = (text: string): string => Buffer.from(text).toString("base64");
-const KEY = base64("foo");
+const KEY = text64("foo");
 /** Set by each server's own network stack. */
 const IGNORED = ["date", "connection", "keep-alive", "content-length", "transfer-encoding"];
 
@@ -100,8 +101,8 @@ const STEPS: readonly Step[] = [
   ["/v3/kv/txn", '{"success":[{"request_put":{"key":1}}]}'],
   ["/v3/kv/txn", '{"success":[{"request_put":{"key":"YQ=="},"request_range":{"key":"YQ=="}}]}'],
   // Keys.
-  ["/v3/kv/put", `{"key":"${KEY}","value":"${base64("bar")}"}`],
-  ["/v3beta/kv/put", `{"key":"${KEY}","value":"${base64("baz")}","prev_kv":true}`],
+  ["/v3/kv/put", `{"key":"${KEY}","value":"${text64("bar")}"}`],
+  ["/v3beta/kv/put", `{"key":"${KEY}","value":"${text64("baz")}","prev_kv":true}`],
   ["/v3/kv/put", `{"key":"${KEY}","value":"","ignore_value":true,"lease":"5"}`],
   ["/v3/kv/range", `{"key":"${KEY}"}`],
   ["/v3/kv/range", `{"key":"${KEY}"}`, { headers: { te: "trailers" } }],
@@ -183,7 +184,7 @@ async function clusterVersionKnown(base: string): Promise<void> {
   for (;;) {
     const { body } = await http1(`${base}/version`);
     if (body.endsWith('"etcdcluster":"3.7.0","storage":"3.7.0"}')) return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await delay(50);
   }
 }
 

@@ -7,6 +7,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../support/free-port.ts";
 import { missing, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
 
@@ -62,7 +63,7 @@ test("start, stop and restart are told in etcd's lines", { skip: missing("etcd")
       const member = await startMember({ command, dataDir, ...ports, args: [metrics] });
       for (let waited = 0; start === 0 && !member.log().includes("cluster version is updated"); waited++) {
         assert.ok(waited < 500, member.log());
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await delay(20);
       }
       assert.equal(await member.stop(), "SIGTERM");
       logs.push(linesOf(member.log().replaceAll(dataDir, "DATA"), ({ msg }) => COMPARED.has(String(msg))));

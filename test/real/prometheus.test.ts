@@ -8,6 +8,7 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { startEtcd } from "../../src/server/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { http1 } from "../support/http-client.ts";
@@ -179,6 +180,6 @@ async function until(isSo: () => Promise<boolean>): Promise<void> {
   const endMs = Date.now() + 60_000;
   while (!(await isSo().catch(() => false))) {
     assert.ok(Date.now() < endMs, "not within 60 seconds");
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await delay(200);
   }
 }

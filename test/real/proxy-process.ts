@@ -1,5 +1,6 @@
 /** A running `etcd gateway` or `etcd grpc-proxy`, real or ours. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { setTimeout as delay } from "node:timers/promises";
 
 export interface ProxyProcess {
   readonly process: ChildProcess;
@@ -53,7 +54,7 @@ export async function startProxy(options: {
       while (!text.includes(wanted)) {
         if (child.exitCode !== null || child.signalCode !== null || Date.now() > deadline)
           throw new Error(`no ${JSON.stringify(wanted)} in the log:\n${text.slice(-4000)}`);
-        await new Promise((resolve) => setTimeout(resolve, 10));
+        await delay(10);
       }
     },
     stop: async (signal = "SIGTERM") => {

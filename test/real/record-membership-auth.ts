@@ -13,6 +13,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../support/free-port.ts";
 
@@ -20,8 +21,6 @@ const reference = process.env.ETCD_TS_REFERENCE ?? join(homedir(), ".cache", "et
 const out = fileURLToPath(new URL("../golden/membership-auth.golden.json", import.meta.url));
 const work = mkdtempSync(join(tmpdir(), "etcd-record-"));
 const running: ChildProcess[] = [];
-
-const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 interface Member {
   readonly name: string;
@@ -85,7 +84,7 @@ async function healthy(m: Member): Promise<void> {
     } catch (error) {
       if (i === 99) throw error;
     }
-    await sleep(100);
+    await delay(100);
   }
   throw new Error(`${m.name} did not become healthy`);
 }
@@ -163,20 +162,20 @@ async function record(): Promise<void> {
   start(m1, `m1=${m1.peer}`, "new");
   await healthy(m1);
   for (let i = 0; i < 3; i++) ctl(m1, "put", `key${i}`, "value");
-  await sleep(500);
+  await delay(500);
 
   ctl(m1, "member", "add", "m2", `--peer-urls=${m2.peer}`);
   start(m2, `m1=${m1.peer},m2=${m2.peer}`, "existing");
   await healthy(m2);
-  await sleep(6000); // the interval that a member must have been connected before etcd allows the next change
+  await delay(6000); // the interval that a member must have been connected before etcd allows the next change
   ctl(m1, "member", "add", "m3", "--learner", `--peer-urls=${m3.peer}`);
   ctl(m1, "member", "add", "too-many", "--learner", "--peer-urls=http://127.0.0.1:1");
   start(m3, `m1=${m1.peer},m2=${m2.peer},m3=${m3.peer}`, "existing");
-  await sleep(6000);
+  await delay(6000);
   const id3 = memberId(m1, m3.peer);
   ctl(m1, "member", "promote", id3);
   await healthy(m3);
-  await sleep(6000);
+  await delay(6000);
   ctl(m1, "member", "promote", id3);
   ctl(m1, "member", "add", "m4", "--learner", `--peer-urls=${m4.peer},https://member-4.example.com:2380`);
   ctl(m1, "member", "add", "again", `--peer-urls=${m4.peer}`);
@@ -184,12 +183,12 @@ async function record(): Promise<void> {
   ctl(m1, "member", "update", id4, "--peer-urls=http://127.0.0.1:2,http://a&b<c>:3");
   ctl(m1, "member", "update", id4, `--peer-urls=${m1.peer}`);
   ctl(m1, "member", "remove", memberId(m1, m2.peer));
-  await sleep(500);
+  await delay(500);
 
   ctl(m1, "downgrade", "enable", "3.6");
-  await sleep(6000);
+  await delay(6000);
   ctl(m1, "downgrade", "cancel");
-  await sleep(6000);
+  await delay(6000);
 
   const id1 = BigInt(`0x${memberId(m1, m1.peer)}`).toString();
   await post(m1, "/v3/maintenance/alarm", { action: "ACTIVATE", memberID: id1, alarm: "NOSPACE" });
@@ -264,7 +263,7 @@ async function record(): Promise<void> {
   ctl(m1, "--user=alice:changed", "role", "list"); // refused: not an admin
   ctl(m1, "--user=root:rootpw", "auth", "disable");
   ctl(m1, "auth", "enable");
-  await sleep(1000);
+  await delay(1000);
 
   const alive = running.filter((child) => child.exitCode === null); // the removed member has gone by itself
   for (const child of alive) child.kill("SIGTERM");

@@ -13,6 +13,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { freePort } from "../support/free-port.ts";
@@ -27,7 +28,6 @@ const proxies: Server[] = [];
 const etcdctl = async (...args: string[]): Promise<void> => {
   await promisify(execFile)(reference("etcdctl")!, args);
 };
-const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 interface Connection {
   readonly to: string;
@@ -150,19 +150,19 @@ try {
   start(a, two, "new");
   start(b, two, "new");
   const endpoints = `--endpoints=${a.client},${b.client}`;
-  await sleep(4000);
+  await delay(4000);
   for (let i = 0; i < 12; i++) await etcdctl(endpoints, "put", `key${i}`, "v".repeat(i * 40));
   await etcdctl(endpoints, "lease", "grant", "600");
   await etcdctl(`--endpoints=${a.client}`, "get", "key1");
   await etcdctl(`--endpoints=${b.client}`, "get", "key1");
   for (let i = 0; i < 30; i++) await etcdctl(`--endpoints=${b.client}`, "put", "other", String(i));
   // A member counts as healthy once it was connected for 5 s.
-  await sleep(4000);
+  await delay(4000);
   await etcdctl(endpoints, "member", "add", "m2", "--learner", `--peer-urls=${c.advertise}`);
   start(c, `${two},m2=${c.advertise}`, "existing");
-  await sleep(7000);
+  await delay(7000);
   await etcdctl(endpoints, "put", "last", "1");
-  await sleep(500);
+  await delay(500);
 
   const heads = new Map<string, { request: string; response: string }>();
   const streams: { kind: string; from: string; to: string; body: string }[] = [];

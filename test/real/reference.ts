@@ -6,6 +6,7 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { accessSync, closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../support/free-port.ts";
 import { repository } from "../support/repository.ts";
 import { exposePrograms, findProgram, REFERENCE_FOLDER } from "./programs.ts";
@@ -118,7 +119,7 @@ export async function eventually<T>(
     } catch (error) {
       last = error;
     }
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await delay(100);
   }
   throw new Error(`${what}: not within ${limitMs} ms`, { cause: last });
 }
@@ -195,6 +196,6 @@ export async function startMember(options: {
       child.kill("SIGKILL");
       throw new Error(`member was not ready after 60 s:\n${log().slice(-4000)}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await delay(20);
   }
 }

@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
@@ -160,7 +161,7 @@ async function eventuallyPut(node: Node, key: string): Promise<void> {
     const { code, text } = await etcdctl(node.client, [], "put", key, "v");
     if (code === 0) return;
     last = text;
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await delay(500);
   }
   assert.fail(`${node.name}: ${last}\n${readFileSync(node.log, "utf8").slice(-3000)}`);
 }

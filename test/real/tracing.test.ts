@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { type CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
@@ -310,7 +311,7 @@ async function observe(command: readonly string[], args: readonly string[]): Pro
     }
     channel.close();
     // What is still under way when the member stops is sent then.
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await delay(100);
     await member.stop();
     const { spans } = collector;
     return new Map(

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
@@ -30,7 +31,7 @@ async function counts(base: string): Promise<string[]> {
     now.sort();
     equal = JSON.stringify(now) === JSON.stringify(last) ? equal + 1 : 0;
     last = now;
-    await new Promise((resolve) => setTimeout(resolve, 150));
+    await delay(150);
   }
   return last;
 }

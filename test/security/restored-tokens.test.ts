@@ -1,10 +1,10 @@
 /** Tokens from before a restore are refused without a wait, so that their clients log in again in time. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
 async function post(etcd: Etcd, path: string, body: object, authorization = ""): Promise<Record<string, string>> {
   const headers = authorization === "" ? {} : { authorization };
@@ -33,8 +33,7 @@ async function withRoot(authToken: string): Promise<Etcd> {
 
 for (const kind of ["simple", "jwt"])
   test(`a ${kind} token is refused by a cluster that has not reached its login, and by one that has passed it`, async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), "etcd-ts-tokens-"));
-    t.after(() => rmSync(folder, { recursive: true }));
+    const folder = scratchFolder(t);
     writeFileSync(join(folder, "key"), "k".repeat(32));
     const authToken = kind === "jwt" ? `jwt,sign-method=HS256,priv-key=${join(folder, "key")}` : kind;
     const addRoles = async (etcd: Etcd, count: number): Promise<void> => {

@@ -10,10 +10,9 @@
  * src/net/transport/server/{tls,http,abuse}.test.ts.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { SignJWT } from "jose";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -30,10 +29,10 @@ import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { frame, RawHttp2 } from "../support/raw-http2.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "security-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchFolder();
 const authority = new CertificateAuthority("the CA");
 const server = authority.issue({ commonName: "server" });
 let files = 0;

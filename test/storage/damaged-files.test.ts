@@ -25,13 +25,13 @@ import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { claimDirectory } from "../../src/storage/marker-file.ts";
 import { OUR_ETCD } from "../real/reference.ts";
+import { text64 } from "../support/gateway-client.ts";
 import { http1 } from "../support/http-client.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
 
 const root = mkdtempSync(join(tmpdir(), "etcd-ts-damage-"));
 
 const KEYS = 60;
-const text64 = (text: string): string => Buffer.from(text).toString("base64");
 const DB = "member/snap/db";
 const WAL = "member/wal/0000000000000000-0000000000000000.wal";
 

@@ -9,14 +9,14 @@ import { existsSync, rmSync, statfsSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
 import { SEGMENT_BYTES } from "../../src/storage/wal/wal-options.ts";
+import { text64 } from "../support/gateway-client.ts";
 import { http1 } from "../support/http-client.ts";
 import { repository } from "../support/repository.ts";
 import { fill, smallFileSystem } from "../support/small-file-system.ts";
 import { until } from "../support/until.ts";
-
-const text64 = (text: string): string => Buffer.from(text).toString("base64");
 
 interface Answer {
   readonly status: number;
@@ -111,7 +111,7 @@ test("a disk that fills while running refuses writes with NOSPACE, reads go on, 
       let accepted = false;
       for (let i = 0; i < 100 && !accepted; i++) {
         accepted = (await put(etcd, written)).status === 200;
-        if (!accepted) await new Promise((resolve) => setTimeout(resolve, 100));
+        if (!accepted) await delay(100);
       }
       assert.ok(accepted, "writes are accepted again");
       written++;

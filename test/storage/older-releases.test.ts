@@ -3,17 +3,16 @@
  * members, and passed over else.
  */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/index.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { repository } from "../support/repository.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
 
-const dataDir = mkdtempSync(join(tmpdir(), "etcd-ts-older-"));
-after(() => rmSync(dataDir, { recursive: true, force: true }));
+const dataDir = scratchFolder();
 const SEGMENT = "0000000000000000-0000000000000000.wal";
 
 test("a log of etcd 3.5 is applied, and the storage version follows", { timeout: 60_000 }, async () => {

@@ -13,20 +13,17 @@ import {
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
 import type { KvModel } from "./kv-model.ts";
+import { Prng } from "./prng.ts";
 
 export class Dice {
-  #state: number;
+  readonly #prng: Prng;
 
   constructor(seed: number) {
-    this.#state = seed >>> 0;
+    this.#prng = new Prng(seed);
   }
 
   below(n: number): number {
-    this.#state = (this.#state + 0x6d2b79f5) >>> 0;
-    let t = this.#state;
-    t = Math.imul(t ^ (t >>> 15), t | 1);
-    t ^= t + Math.imul(t ^ (t >>> 7), t | 61);
-    return Math.floor((((t ^ (t >>> 14)) >>> 0) / 4294967296) * n);
+    return this.#prng.integer(n);
   }
 
   chance(percent: number): boolean {

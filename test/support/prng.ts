@@ -36,3 +36,9 @@ export class Prng {
     return out;
   }
 }
+
+/** Returns a function that draws uniform integers in [0, bound) from a new {@link Prng}. */
+export function seededRandomInt(seed: number): (bound: number) => number {
+  const prng = new Prng(seed);
+  return (bound) => prng.integer(bound);
+}

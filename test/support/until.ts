@@ -1,4 +1,4 @@
-/** Waits for something that other code brings about, in real time. */
+/** Polls a condition in real time until it holds, and fails after a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
 
 export async function until(
@@ -8,4 +8,14 @@ export async function until(
 ): Promise<void> {
   for (const endMs = performance.now() + limitMs; !(await holds()); await delay(5))
     if (performance.now() > endMs) throw new Error(`not within ${limitMs} ms: ${what}`);
+}
+
+type Poller = (what: string, holds: () => boolean | Promise<boolean>, log?: () => string) => Promise<void>;
+
+/** Like {@link until}, for conditions that are costly to check. A timeout's message includes the end of `log()`. */
+export function poller({ limitMs, intervalMs }: { limitMs: number; intervalMs: number }): Poller {
+  return async (what, holds, log = () => "") => {
+    for (const endMs = performance.now() + limitMs; !(await holds()); await delay(intervalMs))
+      if (performance.now() > endMs) throw new Error(`not within ${limitMs} ms: ${what}\n${log().slice(-6000)}`);
+  };
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chownSync, mkdirSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { DirectoryStore } from "./directory-store.ts";
 
 const skip = process.geteuid?.() !== 0 && "needs root";
@@ -10,8 +10,7 @@ const skip = process.geteuid?.() !== 0 && "needs root";
 test("root gives new files in a member's backup history to that history's owner, and no other files", {
   skip,
 }, async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "archive-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = scratchFolder(t);
   for (const folder of ["format-1/old", "outside"]) mkdirSync(join(root, folder), { recursive: true });
   for (const folder of [".", "format-1", "format-1/old"]) chownSync(join(root, folder), 1000, 1000);
   symlinkSync(join(root, "outside"), join(root, "format-1/old/link"));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
-import { scratchFolder } from "../../../test/backup/sample-archive.ts";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 type Outcome = "saved" | "failed" | "killed" | "refused early";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { version } from "../../base/text/semver.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
@@ -31,8 +31,7 @@ async function addV2Keys(dataDir: string): Promise<void> {
 }
 
 test("every start with v2 keys is refused with the number of keys, until --v2-deprecation allows it", async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), "v2-check-"));
-  t.after(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = scratchFolder(t);
   const first = await startEtcd({ dataDir, config: { snapshotCount: 2 } });
   const client = new EtcdClient({ endpoints: first.clientUrl });
   for (let i = 0; i < 10; i++) await client.put("key", "value");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import * as os from "node:os";
 import * as path from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { lazyEntries } from "../../../test/support/lazy-entries.ts";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { itemsOf } from "../../base/collections/sequence.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -13,8 +13,7 @@ import { NodeFileSystem } from "../../io/node/file-system.ts";
 import { BoltBackend } from "./backend.ts";
 import type { BackendOptions } from "./backend-options.ts";
 
-const directory = fs.mkdtempSync(path.join(os.tmpdir(), "bolt-backend-"));
-after(() => fs.rmSync(directory, { recursive: true }));
+const directory = scratchFolder();
 let files = 0;
 
 function options(extra: Partial<BackendOptions> = {}): BackendOptions {

@@ -1,10 +1,10 @@
 /** Tests the file lock of OfflineBolt, on real files. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { smallFileSystem } from "../../../test/support/small-file-system.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -23,8 +23,7 @@ async function emptyDatabase(fileSystem: FileSystem, path: string): Promise<File
 
 test("offline readers take a shared lock, the only kind that NFS grants on a read-only file, and exclude a writer", async (t) => {
   if (spawnSync("flock", ["--version"]).error !== undefined) return t.skip("no flock here");
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-offline-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder(t);
   const options = { fileSystem: new NodeFileSystem(), clock, path: join(folder, "db") };
   const writer = await emptyDatabase(options.fileSystem, options.path);
   const readers = [await OfflineBolt.open(options), await OfflineBolt.open(options)];

@@ -13,10 +13,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { listArchive } from "../../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../../src/backup/open-archive.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
+import { poller } from "../../support/until.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../process-cluster.ts";
 import { absent, missing } from "../reference.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -57,10 +57,7 @@ function flipLog({ dataDir }: ProcessMember): void {
   flipIn(join(folder, readdirSync(folder).findLast((name) => name.endsWith(".wal"))!));
 }
 
-async function eventually(what: string, holds: () => boolean | Promise<boolean>, log = () => ""): Promise<void> {
-  for (const endMs = performance.now() + LIMIT_MS; !(await holds()); await delay(500))
-    if (performance.now() > endMs) assert.fail(`not so: ${what}\n${log().slice(-6000)}`);
-}
+const eventually = poller({ limitMs: LIMIT_MS, intervalMs: 500 });
 
 /** A cluster whose last member is damaged again and again. Its API server keeps the objects of one resource here. */
 class Victim {

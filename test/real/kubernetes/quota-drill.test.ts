@@ -7,8 +7,8 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../../src/client/index.ts";
+import { poller } from "../../support/until.ts";
 import { ProcessCluster } from "../process-cluster.ts";
 import { absent, repository, run } from "../reference.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -90,10 +90,7 @@ const CULPRITS: readonly Culprit[] = [
   },
 ];
 
-async function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + LIMIT_MS; !(await holds()); await delay(2000))
-    if (performance.now() > endMs) assert.fail(`not so: ${what}`);
-}
+const eventually = poller({ limitMs: LIMIT_MS, intervalMs: 2000 });
 
 async function drill(t: TestContext, setting: { prefix: string; neighbour?: string }): Promise<void> {
   const flags = [`--quota-backend-bytes=${QUOTA_BYTES}`, "--election-timeout=5000"];

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../../src/client/index.ts";
 import { parseMetrics } from "../../../src/doctor/metrics.ts";
+import { poller } from "../../support/until.ts";
 import { archived, backup } from "../archived.ts";
 import { ProcessCluster } from "../process-cluster.ts";
 import { absent, repository, run } from "../reference.ts";
@@ -45,10 +45,7 @@ function finalizers(names: string[] | null): string {
   return `--patch=${JSON.stringify({ metadata: { finalizers: names } })}`;
 }
 
-async function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + LIMIT_MS; !(await holds()); await delay(1000))
-    if (performance.now() > endMs) assert.fail(`not so: ${what}`);
-}
+const eventually = poller({ limitMs: LIMIT_MS, intervalMs: 1000 });
 
 test("a resource that grows, and then one object that churns, stop nothing else", { skip }, async (t) => {
   // The default retention of five minutes is tested in the simulator.

@@ -6,6 +6,7 @@ import { describe, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../../src/client/index.ts";
 import { etcdutl } from "../../support/etcdutl.ts";
+import { poller } from "../../support/until.ts";
 import { ProcessCluster, type ProcessMember } from "../process-cluster.ts";
 import { absent, missing } from "../reference.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -31,10 +32,7 @@ async function apiServer(t: TestContext, cluster: ProcessCluster, args: readonly
 }
 
 /** Polls slowly: each attempt may start a kubectl. */
-async function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + LIMIT_MS; !(await holds()); await delay(2000))
-    if (performance.now() > endMs) assert.fail(`not so: ${what}`);
-}
+const eventually = poller({ limitMs: LIMIT_MS, intervalMs: 2000 });
 
 describe("self-repair under Kubernetes", { concurrency: true, skip }, () => {
   for (const kind of ["real", "ours"] as const) {

@@ -1,5 +1,6 @@
 /** Random calls to both members of a pair, one after the other, each answered alike. */
 
+import { setTimeout as delay } from "node:timers/promises";
 import { GATEWAY_ROUTES } from "../../../src/api/http/gateway-routes.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import type { MethodInfo } from "../../../src/proto/message-codec.ts";
@@ -239,7 +240,7 @@ export class RandomRun {
     this.#watches!.send(request);
     // etcd looks every 100 ms after watches that begin in the past: a compaction must not overtake that, nor a write a
     // request for progress.
-    await new Promise((resolve) => setTimeout(resolve, 130));
+    await delay(130);
     return this.#compareWatches(`Watch ${JSON.stringify(rpc.WatchRequest.toJson(request))}`);
   }
 

@@ -4,6 +4,7 @@
  */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { type Answer, type Asked, http1 } from "../../support/http-client.ts";
 import { type Member, OUR_ETCD, reference, startMember, temporaryFolder } from "../reference.ts";
 import { GrpcWire } from "./grpc-wire.ts";
@@ -98,7 +99,7 @@ export class Twins {
       for (;;) {
         const { body } = await twin.http("/version", {});
         if (body.includes('"etcdcluster":"3.7.0","storage":"3.7.0"')) return;
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await delay(20);
       }
     });
   }

@@ -23,11 +23,6 @@ async function putMany(world: FollowWorld, count: number, keyOf = (_i: number): 
   }
 }
 
-function restart(world: FollowWorld): void {
-  world.follower.kill();
-  world.startFollower();
-}
-
 const untilFollowing = (world: FollowWorld, withinMs: number): Promise<void> =>
   world.until(() => world.status?.state === "following", "the standby follows", withinMs);
 
@@ -106,11 +101,11 @@ test("a few restarts do not wait for the budget, a loop of them does, and a prom
   world.startFollower();
   await world.untilEqual();
   for (let i = 0; i < 4; i++) {
-    restart(world);
+    world.restartFollower();
     await untilFollowing(world, 3000);
   }
   for (let i = 0; i < 20; i++) {
-    restart(world);
+    world.restartFollower();
     await world.world.run(3000);
   }
   assert.ok(world.meter.of("HashKV").length <= 9);
@@ -149,7 +144,7 @@ for (const [revisions, isStock, isFrozen, snapshots] of [
   test(`a standby that was ${isFrozen ? "frozen" : "down"} for ${revisions} revisions of ${isStock ? "stock etcd" : "etcd-ts"} takes ${snapshots} snapshots`, async () => {
     const world = await FollowWorld.start(1, { isRecorded: false });
     world.stockBytes = isStock ? 0 : undefined;
-    restart(world);
+    world.restartFollower();
     await world.untilEqual();
     if (isFrozen) world.follower.process.stop();
     else world.follower.kill();

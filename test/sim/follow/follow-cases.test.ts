@@ -23,8 +23,7 @@ async function putMany(world: FollowWorld, count: number, value: string): Promis
 }
 
 async function restart(world: FollowWorld, config = {}): Promise<void> {
-  world.follower.kill();
-  world.startFollower(config);
+  world.restartFollower(config);
   await world.world.run(3000);
 }
 

@@ -22,11 +22,6 @@ interface Fault {
   strike(world: FollowWorld): void;
 }
 
-function restart(world: FollowWorld): void {
-  world.follower.kill();
-  world.startFollower();
-}
-
 function cutFor(world: FollowWorld, ms: number): void {
   if (world.isCut) return;
   world.isCut = true;
@@ -46,7 +41,7 @@ const FAULTS: Record<string, Fault> = {
     quietMs: 20_000,
     strike(world) {
       world.powerless.add(world.follower.process);
-      restart(world);
+      world.restartFollower();
     },
   },
   "has a disk that hangs": {
@@ -100,7 +95,7 @@ async function endure(world: FollowWorld, faults: readonly Fault[]): Promise<voi
   };
   for (const endMs = world.world.now() + RUN_MS; world.world.now() < endMs; await world.world.run(100)) {
     // As a supervisor does.
-    if (world.follower.end !== undefined) restart(world);
+    if (world.follower.end !== undefined) world.restartFollower();
     for (const [i, fault] of faults.entries()) {
       if (world.world.now() < dueMs[i]!) continue;
       dueMs[i] = world.world.now() + fault.quietMs;

@@ -87,8 +87,7 @@ async function withTwoReplaced(hidden: readonly string[] = []): Promise<FollowWo
 
 test("a standby follows the members that have replaced those of --follow, also after a restart, and names the stale URLs", async () => {
   const world = await withTwoReplaced();
-  world.follower.kill();
-  world.startFollower();
+  world.restartFollower();
   await world.put("later", "v");
   await world.untilEqual();
   assert.deepEqual(world.status!.staleUrls, ["http://s1:2379", "http://s2:2379"]);

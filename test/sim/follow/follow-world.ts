@@ -192,7 +192,13 @@ export class FollowWorld implements LinkWorld {
     await this.until(() => isUp() && this.leader !== undefined, "the source starts");
   }
 
-  /** A refusal is left in `follower.end`. */
+  /** Kills the follower and starts it again. */
+  restartFollower(config: Partial<MemberConfig> = {}): void {
+    this.follower.kill();
+    this.startFollower(config);
+  }
+
+  /** If the start is refused, `follower.end` has the reason. */
   startFollower(config: Partial<MemberConfig> = {}): void {
     const { follower } = this;
     const environment = (usual: RepairEnvironment): RepairEnvironment => {

@@ -39,8 +39,7 @@ async function afterOutage(during: (world: FollowWorld) => Promise<void>) {
 }
 
 async function restart(world: FollowWorld): Promise<void> {
-  world.follower.kill();
-  world.startFollower();
+  world.restartFollower();
 }
 
 test("the time in which a standby was cut off is an outage, with or without a restart", async () => {

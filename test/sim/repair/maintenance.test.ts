@@ -13,6 +13,7 @@ import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, put, requestPut } from "../serving-cluster.ts";
 import { RepairCluster } from "./repair-cluster.ts";
+import { logged, stateOf } from "./runaway-cluster.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
 const SEEDS = Number(process.env.SIM_SEEDS ?? 1);
@@ -39,12 +40,9 @@ function simulate(
   });
 }
 
-const stateOf = (node: SimulatedNode) => node.running!.member.state;
 const isAlarmed = (node: SimulatedNode): boolean => stateOf(node).alarms.isRaised(AlarmType.NOSPACE);
 const count = (node: SimulatedNode, action: MaintenanceAction): number =>
   node.running!.member.metrics.maintenance.actions.get(action)!;
-const logged = (cluster: RepairCluster, text: string) =>
-  cluster.log.lines.filter(({ message }) => message.includes(text));
 
 /** Writes until the alarm is raised, or the file has `bytes`. */
 async function fill(

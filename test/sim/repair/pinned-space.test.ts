@@ -7,13 +7,13 @@ import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, requestPut } from "../serving-cluster.ts";
 import { RepairCluster } from "./repair-cluster.ts";
+import { stateOf } from "./runaway-cluster.ts";
 
 const QUOTA_BYTES = 1_000_000;
 /** They take 70% of the quota. */
 const KEYS = 85;
 const VALUE_BYTES = 7000;
 
-const stateOf = (node: SimulatedNode) => node.running!.member.state;
 const cancellations = (cluster: RepairCluster) =>
   cluster.log.lines.filter(({ message }) => message.includes("cancelled the oldest snapshot"));
 
