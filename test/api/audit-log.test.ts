@@ -129,7 +129,7 @@ test("the prefix filter keeps ranges that overlap it, and reads are recorded on 
   assert.deepEqual(all.slice(3), ["put /ö/3 6", "get / 6", "delete / 8"]);
 });
 
-test("odd keys and malformed requests give one safe line each", async (t) => {
+test("unusual keys and malformed requests each produce one safely escaped line", async (t) => {
   const { channel, path, call, lines } = await audited(t);
   const odd = '"\\\n\x1b\x9b\u202e';
   for (const key of [utf8(odd), Uint8Array.of(255), utf8("k".repeat(5000))]) await call(KVService.put, { key });
@@ -156,7 +156,7 @@ test("rotation loses no line, and keeps as many files as asked", async (t) => {
   }
 });
 
-test("a path that cannot be opened stops the start", async (t) => {
+test("the start fails if the audit log cannot be opened", async (t) => {
   const { dir } = await audited(t);
   await assert.rejects(startEtcd({ config: { auditLogPath: dir } }), /cannot open the audit log.*EISDIR/);
 });
@@ -169,7 +169,7 @@ test("a full disk drops and counts lines", LINUX_ONLY, async (t) => {
   }
 });
 
-test("a stuck disk stops no write, and each line is either written or counted", LINUX_ONLY, async (t) => {
+test("a stalled disk blocks no write, and each line is either written or counted", LINUX_ONLY, async (t) => {
   const { etcd, path, call } = await audited(t, {}, (pipe) => execFileSync("mkfifo", [pipe]));
   const success = Array.from({ length: 100 }, (_, i) => ({ requestPut: putOf(String(i).padEnd(1000)) }));
   let [calls, text] = [0, ""];

@@ -30,12 +30,12 @@ async function afterPings(url: string, count = 8, pauseMs = 0): Promise<string> 
   return outcome;
 }
 
-test("an idle client that keeps --grpc-keepalive-min-time keeps its connection", async () => {
+test("an idle client that respects --grpc-keepalive-min-time keeps its connection", async () => {
   await using etcd = await startEtcd({ config: { grpcKeepaliveMinTimeMs: 20 } });
   assert.equal(await afterPings(`http://127.0.0.1:${etcd.port}`, 8, 25), "kept");
 });
 
-test("on an address for gRPC and HTTP, rapid pings without calls end a plain connection, and not one with TLS", async () => {
+test("on a shared gRPC and HTTP address, rapid pings without calls close a plaintext connection but not a TLS one", async () => {
   const host = `127.0.0.1:${await freePort()}`;
   const listenClientUrls = [hostUrl("http", host), hostUrl("https", host)];
   await using _ = await startEtcd({ config: { listenClientUrls, clientTls } });
@@ -44,7 +44,7 @@ test("on an address for gRPC and HTTP, rapid pings without calls end a plain con
   assert.equal(await afterPings(`https://${host}`, 20_000), "flood");
 });
 
-test("with TLS they end a connection to an address for gRPC alone, and not to one for HTTP or metrics", async () => {
+test("with TLS, rapid pings close a connection to a gRPC-only address, but not to an HTTP or metrics address", async () => {
   const grpc = hostUrl("https", `127.0.0.1:${await freePort()}`);
   const http = hostUrl("https", `127.0.0.1:${await freePort()}`);
   const metrics = hostUrl("https", `127.0.0.1:${await freePort()}`);

@@ -14,7 +14,7 @@ import { delimited, nestedGroups, nestedTxn } from "../support/nested-messages.t
 const put = (lease: bigint): Uint8Array => PutRequest.encode({ key: utf8("k"), lease });
 const txnOf = (op: Uint8Array): Uint8Array => delimited(2, delimited(2, op));
 
-test("requests that nest as deeply as they may are applied and logged, and deeper ones refused", async (t) => {
+test("requests at the nesting limit are applied and logged, and deeper ones are rejected", async (t) => {
   await using etcd = await startEtcd({
     config: { maxTxnOps: 100_000, warningApplyDurationMs: 1e-6, warningUnaryRequestDurationMs: 1e-6 },
   });

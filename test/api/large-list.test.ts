@@ -46,7 +46,7 @@ test("a list of tens of megabytes arrives whole, also several at once", { timeou
   }
 });
 
-test("answers that share their memory, one after the other, each arrive as they were", async (t) => {
+test("consecutive responses that reuse one buffer each arrive intact", async (t) => {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const address = { host: "127.0.0.1", port: etcd.port };

@@ -8,7 +8,7 @@ import { NONE } from "../../src/core/raft/types.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("what waited for a leader in vain is not done behind the back of its client", { timeout: 60_000 }, async () => {
+test("a request that gave up waiting for a leader is not executed later", { timeout: 60_000 }, async () => {
   const cluster = await LocalCluster.start(2, {});
   const [first] = cluster.members;
   const client = new EtcdClient({ endpoints: [first!.clientUrl] });

@@ -25,19 +25,19 @@ function redirection(path: string, query: string): string {
   return page;
 }
 
-test("a long value that is not ASCII is quoted at once", () => {
+test("a long non-ASCII value is quoted quickly", () => {
   assertQuick(() => goQuote("\x80ÿ".repeat(1_000_000)), `"${"\\u0080ÿ".repeat(1_000_000)}"`);
 });
 
-test("a long status message is encoded at once", () => {
+test("a long status message is encoded quickly", () => {
   assertQuick(() => encodeStatusMessage("ÿ".repeat(2_000_000)), "%C3%BF".repeat(2_000_000));
 });
 
-test("a long path is decoded at once", () => {
+test("a long path is decoded quickly", () => {
   assertQuick(() => splitTarget(`/${"%41".repeat(2_000_000)}`).path, `/${"A".repeat(2_000_000)}`);
 });
 
-test("a long path is redirected at once, with its escapes for URLs and for HTML", () => {
+test("a long path is redirected quickly, with URL and HTML escaping", () => {
   const page = (target: string): string => `<a href="${target}">Temporary Redirect</a>.\n\n`;
   assert.equal(
     redirection("//a b%?#é😀!*(:@&'", '<">'),

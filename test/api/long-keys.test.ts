@@ -29,12 +29,12 @@ function withoutHashing(work: () => void): void {
   }
 }
 
-test("the index keeps long keys out of V8's tables", () => {
+test("the key index keeps long keys out of V8's hash tables", () => {
   withoutHashing(() => new KeyMap<number>().set(a, 1));
   withoutHashing(() => new KeyIndex().create(a, { main: 2, sub: 0, created: 2, version: 1 }, 0));
 });
 
-test("so does a lease, which lists and checks them like the others", () => {
+test("a lease keeps long keys out of V8's hash tables, and lists and checks them like short ones", () => {
   const keys = new LeaseKeys();
   const user = { username: "u", revision: 1 };
   withoutHashing(() => {
@@ -50,7 +50,7 @@ test("so does a lease, which lists and checks them like the others", () => {
   assert.equal(keys.size, 3);
 });
 
-test("and the count of a snapshot's keys", () => {
+test("counting a snapshot's keys keeps long keys out of V8's hash tables", () => {
   const keys = new LiveKeys();
   const revision = utf8("\0\0\0\0\0\0\0\x02_\0\0\0\0\0\0\0\0");
   withoutHashing(() => {

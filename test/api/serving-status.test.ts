@@ -17,7 +17,7 @@ function dial({ members }: LocalCluster): Promise<GrpcChannel> {
   return GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port } });
 }
 
-test("without a leader the watches that require one end and are refused, as kube-apiserver needs it; others stay", async () => {
+test("without a leader, watches that require one are closed and rejected, as kube-apiserver expects; others stay open", async () => {
   const cluster = await LocalCluster.start(2, {});
   const channel = await dial(cluster);
   const watch = (metadata: Record<string, string>): { isCreated: boolean; status?: CallStatus } => {
@@ -44,7 +44,7 @@ test("without a leader the watches that require one end and are refused, as kube
   }
 });
 
-test("with StopGRPCServiceOnDefrag who watches the health hears of a defragmentation and of its end", async () => {
+test("with StopGRPCServiceOnDefrag, a health watch reports the start and the end of a defragmentation", async () => {
   const features = { ...DEFAULT_SERVER_CONFIG.features, StopGRPCServiceOnDefrag: true };
   const cluster = await LocalCluster.start(1, { features });
   const channel = await dial(cluster);

@@ -99,7 +99,7 @@ function expectNoDelay(connection: Connection, load: { valueBytes: number; watch
   for (const call of calls) assert.equal(call.repeats, repeats);
 }
 
-test("no event waits for a client that keeps up, at any distance, value size and number of watchers", () => {
+test("no event is delayed for a client that keeps up, at any latency, value size and number of watchers", () => {
   for (const roundTripMs of ROUND_TRIPS_MS)
     for (const valueBytes of [100, 1000, 7000, 100_000, 1_000_000])
       for (const watchers of valueBytes <= 7000 ? [1, 2, 30] : [1, 2]) {
@@ -108,14 +108,14 @@ test("no event waits for a client that keeps up, at any distance, value size and
       }
 });
 
-test("a stream that repeats no event is not held, whatever becomes of the PINGs", () => {
+test("a stream that repeats no event is not throttled, even if PINGs go unacknowledged", () => {
   const connection = new Connection((ping) => (ping === 0 ? 0 : Number.POSITIVE_INFINITY));
   connection.tick();
   assert.ok(connection.flood(10, REPEATS_PER_PING).heldMs > 0, "another stream of the connection is held");
   expectNoDelay(connection, { valueBytes: 7000, watchers: 1, writes: 500 });
 });
 
-test("ten million repeated events a second are not held if PINGs take equally long, or are never acknowledged", () => {
+test("ten million repeated events a second are not throttled if PING times are constant or PINGs are never acknowledged", () => {
   for (const ackMs of [...ROUND_TRIPS_MS, 300, 3000, Number.POSITIVE_INFINITY])
     assert.equal(new Connection(() => ackMs).flood(10_000, 10_000).heldMs, 0, `${ackMs} ms`);
 });
@@ -142,7 +142,7 @@ test("an overloaded client gets a few thousand repeated events for each PING, an
   assert.equal(connection.flood(1000, 1024).heldMs, 0);
 });
 
-test("a client that stops acknowledging PINGs is held once, for a second", () => {
+test("a client that stops acknowledging PINGs is throttled once, for a second", () => {
   const connection = new Connection((ping) => (ping < 5 ? 1 : Number.POSITIVE_INFINITY));
   const { heldMs } = connection.flood(10_000, 10_000);
   assert.ok(Math.abs(heldMs - HOLD_MS_MAX) <= 2, String(heldMs));

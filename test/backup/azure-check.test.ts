@@ -44,7 +44,7 @@ test("immutability of versions passes", async (t) => {
   assert.equal((await check(t, { properties })).code, 0);
 });
 
-test("a setting or a missing permission is named, and nothing stays", async (t) => {
+test("the check names a bad setting or a missing permission, and leaves no blob behind", async (t) => {
   const cases: [Account, RegExp][] = [
     [{ properties: { "x-ms-is-hns-enabled": "true" } }, /failed +write: .*hierarchical namespace.*\n +fix: use a/],
     [
@@ -64,7 +64,7 @@ test("a setting or a missing permission is named, and nothing stays", async (t) 
   }
 });
 
-test("a policy that shows only when a blob is deleted is named, with what stays", async (t) => {
+test("the check names a policy that only blocks deletion, and the blobs that remain", async (t) => {
   const { code, stdout } = await check(t, {
     intercept: ({ method, name }) =>
       method === "DELETE" && !name.includes("absent") && [409, "BlobImmutableDueToPolicy"],
@@ -73,7 +73,7 @@ test("a policy that shows only when a blob is deleted is named, with what stays"
   assert.equal(code, 1);
 });
 
-test("a server that is not Azure leads to the endpoint option", async (t) => {
+test("for a server that is not Azure, the check suggests the endpoint option", async (t) => {
   const port = await listenOnLoopback(
     t,
     createServer((_, response) => response.writeHead(404).end("no such page")),

@@ -60,7 +60,7 @@ test("a bad URL is explained without its secrets", () => {
   }
 });
 
-test("the endpoint follows from the account, and unusable variables are named", () => {
+test("the endpoint is derived from the account, and unusable variables are named", () => {
   const access = (query: string, env: Record<string, string>) =>
     azureAccess((parseArchiveUrl(`azblob://backups${query}`) as { location: AzureLocation }).location, env);
   assert.deepEqual(access("", { AZURE_STORAGE_ACCOUNT: "shop\r\n", AZURE_STORAGE_KEY: " a2V5\n" }), {
@@ -79,7 +79,7 @@ test("the endpoint follows from the account, and unusable variables are named", 
     assert.throws(() => access(query, env), reason);
 });
 
-test("a listing sends its start as a full name, and goes on after an empty page", async (t) => {
+test("a listing sends its start as a full name, and continues after an empty page", async (t) => {
   const seen: unknown[] = [];
   const pages = [page(["p/log/5"], "one"), page([], "two"), page(["p/log/6", "p/log/7/"])];
   const store = await mockedStore(t, ({ url }, response) => {
@@ -91,7 +91,7 @@ test("a listing sends its start as a full name, and goes on after an empty page"
   assert.deepEqual(seen, ["p/log/,p/log/5,", "p/log/,,one", "p/log/,,two"]);
 });
 
-test("a server that is not Azure is not taken for an empty archive", async (t) => {
+test("a server that is not Azure is not mistaken for an empty archive", async (t) => {
   for (const [type, body] of [
     ["text/html", "<html><body>Hello</body></html>"],
     ["application/xml", "<ListBucketResult><Name>b</Name></ListBucketResult>"],
@@ -104,7 +104,7 @@ test("a server that is not Azure is not taken for an empty archive", async (t) =
   }
 });
 
-test("a put carries its MD5, and its error repeats no signature", async (t) => {
+test("a put carries its MD5, and its error does not leak the signature", async (t) => {
   let md5: unknown;
   const store = await mockedStore(t, ({ url, headers }, response) => {
     md5 = headers["x-ms-blob-content-md5"];
@@ -117,7 +117,7 @@ test("a put carries its MD5, and its error repeats no signature", async (t) => {
   assert.equal(md5, "kAFQmDzST7DWlj99KOF/cg==");
 });
 
-test("a broken download repeats its range, and never returns less", async (t) => {
+test("an interrupted download retries its range, and never returns partial data", async (t) => {
   const ranges: unknown[] = [];
   const store = await mockedStore(t, ({ headers }, response) => {
     response.writeHead(206, { "content-length": 4, "content-range": "bytes 10-13/20", etag: '"1"' });

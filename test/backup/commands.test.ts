@@ -19,7 +19,7 @@ import { filesIn, writeBase, writeLog } from "./sample-archive.ts";
 
 const FIXTURE = pathToFileURL(`${repository}/test/golden/backup`).href;
 
-test("a member serves while its store fails, shows that, resumes, and ships its last write at the stop", async (t) => {
+test("a member serves while its backup store fails, reports the failure, resumes, and ships its last write on shutdown", async (t) => {
   const folder = scratchFolder(t);
   const backupUrl = `file://${folder}/archive`;
   writeFileSync(`${folder}/archive`, "a file is in the way");
@@ -68,7 +68,7 @@ test("--output writes a standard snapshot, also from before a compaction, and ov
   assert.equal((await etcdutl("backup", "restore", FIXTURE, "--to-revision=4", "--to-time=1m ago")).code, 128);
 });
 
-test("members get one cluster ID exactly if they restore the same state, even while the archive grows", async (t) => {
+test("members get the same cluster ID if and only if they restore the same state, even while the archive grows", async (t) => {
   const folder = scratchFolder(t);
   const writer = new StoreWriter(new DirectoryStore(`${folder}/archive`));
   const peer = (n: number): string => `http://127.0.0.1:${n}`;
@@ -98,7 +98,7 @@ test("members get one cluster ID exactly if they restore the same state, even wh
   assert.notEqual((await restore(3)).id, first.id);
 });
 
-test("a repeated restore gets another cluster ID: by itself for one member, and by its token for several", async (t) => {
+test("a repeated restore gets a new cluster ID: automatically for one member, and from the token for several", async (t) => {
   const folder = scratchFolder(t);
   await writeBase(new StoreWriter(new DirectoryStore(`${folder}/archive`)), 1);
   let attempts = 0;
@@ -126,7 +126,7 @@ test("a repeated restore gets another cluster ID: by itself for one member, and 
   assert.match(second.stdout, /Restore the other members with .* --initial-cluster-token=second\n/);
 });
 
-test("a malformed URL or recipient stops the start, and the error repeats no secret", async (t) => {
+test("a malformed URL or recipient fails the start, and the error leaks no secret", async (t) => {
   const backupUrl = `file://${scratchFolder(t)}`;
   const s3 = "s3://b?endpoint=http://127.0.0.1:1";
   for (const [config, reason] of [

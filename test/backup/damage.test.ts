@@ -83,7 +83,7 @@ for (const [expected, damage] of Object.entries(OTHER_DAMAGE))
     await assertNamed(archive, expected);
   });
 
-test("the moment that a refusal offers can be restored", async (t) => {
+test("the restore target that a refusal suggests can be restored", async (t) => {
   for (const damage of [flip, fs.rmSync]) {
     const { backup, segment, folder } = await sample(t);
     damage(segment);
@@ -92,7 +92,7 @@ test("the moment that a refusal offers can be restored", async (t) => {
   }
 });
 
-test("verify --replay finds a base or a revision that the log does not lead to", async (t) => {
+test("verify --replay detects a base or a revision that replaying the log does not reproduce", async (t) => {
   const archive = await sample(t);
   await writeBase(archive.writer, 4, utf8("other"));
   assert.equal((await archive.backup("verify")).code, 0);
@@ -118,7 +118,7 @@ test("stray files are listed and do no harm", async (t) => {
   assert.match((await backup("verify", "--replay")).stdout, /ignored foreign object: .*\.bak\nOK/);
 });
 
-test("an encrypted archive tells a missing key from a wrong key and from damage", async (t) => {
+test("an encrypted archive distinguishes a missing key, a wrong key and damage", async (t) => {
   const [right, wrong] = [await generateX25519Identity(), await generateX25519Identity()];
   const archive = await sample(t, [await identityToRecipient(right)]);
   const { backup, folder, base } = archive;

@@ -64,7 +64,7 @@ function commandsIn(text: string): string[] {
   return [...text.matchAll(/^ +(etcd[uc]tl .*)$/gm)].map(([, command]) => command!);
 }
 
-test("after an empty restart every reader refuses, its command works, and the archive remembers the choice", async (t) => {
+test("after an empty restart every reader refuses, the suggested command works, and the archive records the choice", async (t) => {
   const { folder, url, peerUrl, live, wipe } = await machine(t);
   await live("real");
   wipe();
@@ -107,7 +107,7 @@ async function restoredTwice(t: TestContext) {
   return { folder, restore, valueIn };
 }
 
-test("a restore names an abandoned history with other data for the target, and its command restores that", async (t) => {
+test("a restore names an abandoned backup history that differs at the target, and the suggested command restores it", async (t) => {
   const { folder, restore, valueIn } = await restoredTwice(t);
   for (const flags of [
     [`--output=${folder}/file`],
@@ -124,7 +124,7 @@ test("a restore names an abandoned history with other data for the target, and i
   assert.equal((await pasted([...restore, `--output=${folder}/newest`])).stderr, "");
 });
 
-test("after a restore that was too early, a later target gives the abandoned data or says which state lacks it", async (t) => {
+test("after a restore to too early a point, a later target restores the abandoned data or names the state that lacks it", async (t) => {
   const { folder, url, dataDir, live } = await machine(t);
   const restore = ["etcdutl", "backup", "restore", url];
   await live("wanted");
@@ -151,7 +151,7 @@ test("a refusal offers no command for a history that lacks the target", async (t
   assert.deepEqual([commandsIn(stderr), /no history can be used/.test(stderr)], [[], true]);
 });
 
-test("a member on the wrong line shows it in its log, metrics and doctor, whose command ends that", async (t) => {
+test("a member on the wrong lineage is reported in its log, its metrics and doctor, whose command fixes it", async (t) => {
   const { url, log, start, live, wipe } = await machine(t);
   await live("real");
   wipe();
@@ -169,7 +169,7 @@ test("a member on the wrong line shows it in its log, metrics and doctor, whose 
   assert.equal(JSON.parse((await pasted(["etcdutl", "backup", "list", url, "-w=json"])).stdout).heads.length, 1);
 });
 
-test("the automatic restore stops at a fork, and after one choice restores and logs the moment", async (t) => {
+test("the automatic restore stops at a fork, and after one choice restores and logs the point in time", async (t) => {
   const { log, start, live, wipe } = await machine(t);
   const automatic = { autoBootstrap: true, initialClusterFromBackup: true };
   await live("real", automatic);
@@ -235,7 +235,7 @@ test("--backup-refuse-empty-start lets a founder start late, after the others ha
   assert.equal((await client.get("key"))?.modRevision, 2);
 });
 
-test("recover takes the history that was chosen, and not the longer log of another line", async (t) => {
+test("recover uses the chosen backup history, not the longer log of another lineage", async (t) => {
   const { folder, url, peerUrl, dataDir, start, live } = await machine(t);
   await live("first");
   cpSync(dataDir, `${folder}/stale`, { recursive: true });

@@ -58,7 +58,7 @@ test("the end of a long log is found without listing it", async () => {
   }
 });
 
-test("the newest state needs only the log since the newest base, where a hole is still found", async () => {
+test("the newest state needs only the log since the newest base, and a gap there is still detected", async () => {
   const store = new CountingStore();
   const writer = new StoreWriter(store);
   for (const index of [1, 90]) await writeBase(writer, index);

@@ -45,7 +45,7 @@ test("a relative location is the same archive, and is printed as an absolute one
   assert.ok(stdout.includes(`--data-dir=${folder}/data`), stdout);
 });
 
-test("a mistyped URL is not taken for a directory", () => {
+test("a mistyped URL is not mistaken for a directory", () => {
   for (const url of ["", "s3:/b", "s3:b", "s3//b", "gs://b", "nfs:/x", '"s3://b"', "b/p?region=r", "~/x", "file://"])
     assert.equal(parseArchiveUrl(url).ok, false, url);
   for (const url of ["file://mnt/backup", "file://backup", "file://.hidden/x"])
@@ -63,7 +63,7 @@ test("every command that reads fails on a directory that does not exist, and cre
   assert.equal(existsSync("typo"), false);
 });
 
-test("so does a bucket that does not exist", async (t) => {
+test("every command that reads fails on a bucket that does not exist", async (t) => {
   const url = await new MockBucket({ intercept: () => [404, "NoSuchBucket"] }).serve(t);
   for (const command of ["list", "verify", "restore", "prune"]) {
     const { code, stderr } = await etcdutl("backup", command, url);

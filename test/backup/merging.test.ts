@@ -62,7 +62,7 @@ async function assertEveryMoment(store: ObjectStore): Promise<void> {
       assert.deepEqual((await planRestore(new Archive(store), target)).point, point);
 }
 
-test("a crash at any step leaves every moment, and another member finishes the merge", async () => {
+test("a crash at any step of a merge keeps every point in time restorable, and another member finishes the merge", async () => {
   for (let steps = 0, hasCrashed = true; hasCrashed; steps++) {
     const store = new MemoryStore(new Map(SAMPLE));
     let left = steps;
@@ -78,14 +78,14 @@ test("a crash at any step leaves every moment, and another member finishes the m
   }
 });
 
-test("two members that merge at once, with other boundaries, lose nothing", async (t) => {
+test("two members that merge concurrently with different boundaries lose nothing", async (t) => {
   const store = new MemoryStore(new Map(SAMPLE));
   await Promise.all([merge(store), merge(store, { writer: "3.3", segmentsMax: 4 })]);
   await assertVerifies(new Archive(store), `${scratchFolder(t)}/db`);
   await assertEveryMoment(store);
 });
 
-test("a delayed upload into a merged stretch hides no earlier moment", async () => {
+test("a delayed upload into a merged range hides no earlier point in time", async () => {
   const store = new MemoryStore(new Map(SAMPLE));
   const delayed = segmentKeys(store)[9]!;
   await merge(store);
@@ -152,7 +152,7 @@ for (const [name, read] of Object.entries(READERS))
     }
   });
 
-test("the listing of a directory that is merged meanwhile has no hole", async (t) => {
+test("listing a directory during a merge shows no gap", async (t) => {
   const store = await sample(new DirectoryStore(scratchFolder(t)));
   let reached = 1;
   for await (const { afterIndex, index } of new Archive(store).segments(HISTORY, pointAt(1))) {

@@ -84,7 +84,7 @@ test("prune removes nothing if the newest history is named, damaged, or one of t
   assert.deepEqual(left(), [FIRST, SECOND, THIRD]);
 });
 
-test("a history that is superseded only by a guess stays until it is named, and so does its link", async (t) => {
+test("a history that is only presumed superseded is kept, with its link, until it is named explicitly", async (t) => {
   const { prune, left } = await line(t, [{ isUncertain: true }]);
   assert.match((await prune("--yes")).stdout, /nothing proves[\s\S]*links an earlier history[\s\S]*nothing to remove/);
   await prune("--yes", "--history=c1");
@@ -100,7 +100,7 @@ test("the current cluster's snapshots stay, and so does a rejected history that 
   assert.deepEqual(left(), [SECOND, THIRD, snapshots]);
 });
 
-test("the plan names the writes of which it removes the only copy", async (t) => {
+test("the plan names the writes whose only copy it would remove", async (t) => {
   const rejected = await line(t, [{}, { relation: "rejected" }]);
   assert.match((await rejected.prune()).stdout, /set aside for .*\n +Warning: .*only copy of its own writes/);
   const guessed = await line(t, [{ isUncertain: true }]);

@@ -47,12 +47,16 @@ test("HTTPS_PROXY carries all requests in a reused tunnel, unless NO_PROXY names
   assert.ok(tunnels.length > 0 && tunnels.length < 10, `${tunnels.length} tunnels`);
 });
 
-test("a proxy's refusal is named without its password, and the store's certificate is checked", OPTIONS, async (t) => {
-  const { url, proxy } = await tunnelled(t, "localhost");
-  assert.match(await problems(url, { HTTPS_PROXY: `x${proxy}` }), /: proxy 127.0.0.1:\d+ \(HTTPS_PROXY\).*HTTP 407$/);
-  assert.match(await problems(url, { HTTPS_PROXY: `socks5://${proxy}` }), /HTTPS_PROXY must be an http/);
-  for (const NO_PROXY of ["", "*"]) assert.match(await problems(url, { HTTPS_PROXY: proxy, NO_PROXY }), /altnames/);
-});
+test(
+  "a proxy's refusal is reported without its password, and the store's certificate is checked",
+  OPTIONS,
+  async (t) => {
+    const { url, proxy } = await tunnelled(t, "localhost");
+    assert.match(await problems(url, { HTTPS_PROXY: `x${proxy}` }), /: proxy 127.0.0.1:\d+ \(HTTPS_PROXY\).*HTTP 407$/);
+    assert.match(await problems(url, { HTTPS_PROXY: `socks5://${proxy}` }), /HTTPS_PROXY must be an http/);
+    for (const NO_PROXY of ["", "*"]) assert.match(await problems(url, { HTTPS_PROXY: proxy, NO_PROXY }), /altnames/);
+  },
+);
 
 test("HTTP_PROXY carries the requests to an http endpoint", OPTIONS, async (t) => {
   const direct = new MockBucket({ intercept: () => [403, "Direct"] });

@@ -23,7 +23,7 @@ async function mockedStore(t: TestContext, listener: RequestListener): Promise<O
   return store;
 }
 
-test("a put has a known length and a signed payload, and its error repeats no credentials", async (t) => {
+test("a put has a known length and a signed payload, and its error leaks no credentials", async (t) => {
   let seen = "";
   const store = await mockedStore(t, ({ headers }, response) => {
     seen = JSON.stringify(headers);
@@ -37,7 +37,7 @@ test("a put has a known length and a signed payload, and its error repeats no cr
   assert.doesNotMatch(seen, /aws-chunked|trailer|checksum/);
 });
 
-test("a broken download repeats only its range", async (t) => {
+test("an interrupted download retries only its range", async (t) => {
   const ranges: unknown[] = [];
   const store = await mockedStore(t, ({ headers }, response) => {
     response.writeHead(206, { "content-length": 4 });
@@ -64,7 +64,7 @@ test("opening a store switches instance metadata off unless the URL asks for it"
   assert.equal(process.env.AWS_EC2_METADATA_DISABLED, "true");
 });
 
-test("no request has what Google Cloud Storage refuses", async (t) => {
+test("no request uses a feature that Google Cloud Storage rejects", async (t) => {
   const seen: string[] = [];
   const store = await mockedStore(t, ({ url, headers }, response) => {
     seen.push(`${url} ${/SignedHeaders=[^,]+/.exec(headers.authorization!)![0]} ${Object.keys(headers).join()}`);

@@ -92,7 +92,7 @@ const LOSSLESS: Record<string, (dataDir: string) => void> = {
 };
 
 for (const [harm, inflict] of Object.entries(LOSSLESS))
-  test(`the WAL makes up for ${harm}, without a flag`, async () => {
+  test(`the WAL compensates for ${harm}, without a flag`, async () => {
     const dataDir = copy(whole);
     inflict(dataDir);
     assert.deepEqual((await contentsOf(dataDir)).keys, expected);
@@ -107,7 +107,7 @@ test("a hole is filled from a WAL that does not reach back to an empty database"
   }
 });
 
-test("the WAL of a restored member is not taken for the whole history", async () => {
+test("the WAL of a restored member is not mistaken for a complete log", async () => {
   const dataDir = copy(restored);
   rmSync(db(dataDir));
   assert.match((await recover(dataDir)).stderr, /--salvage/);
@@ -116,7 +116,7 @@ test("the WAL of a restored member is not taken for the whole history", async ()
   assert.match(text, /AUTHENTICATION MAY BE OFF/);
 });
 
-test("a page that nothing replaces needs --salvage, which lists the loss", async () => {
+test("a damaged page with no replacement needs --salvage, which lists the loss", async () => {
   const dataDir = copy(restored);
   spoilPages(db(dataDir), "value-20-");
   await assert.rejects(contentsOf(dataDir), { hint: /--salvage/ });

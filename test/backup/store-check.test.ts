@@ -43,7 +43,7 @@ for (const [name, quirks] of Object.entries(TOLERATED))
     assertEmpty(bucket);
   });
 
-test("a missing permission or behaviour is named, and nothing stays", async (t) => {
+test("the check names a missing permission or feature, and leaves no object behind", async (t) => {
   const cases: [NonNullable<Quirks["intercept"]>, RegExp][] = [
     [({ action }) => action === "list" && DENIED, /AccessDenied \(HTTP 403\): Not here\.\n +fix: allow s3:ListBucket/],
     [({ action }) => action === "get" && DENIED, /allow s3:GetObject/],
@@ -94,7 +94,7 @@ test("the encryption options are sent with each new object, and with no other re
   await assert.rejects(checkStore(`${url}&sse=AES256&sse-kms-key-id=k`), /needs sse=aws:kms/);
 });
 
-test("a listing is whole and in order, also if the store starts again or only its first page is ordered", async (t) => {
+test("a listing is complete and ordered, even if the store restarts it or orders only its first page", async (t) => {
   const listed = async (quirks: Quirks, names: string[]): Promise<string> => {
     const bucket = new MockBucket(quirks);
     for (const name of names) bucket.objects.set(`p/${name}`, Buffer.alloc(0));

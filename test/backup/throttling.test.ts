@@ -53,7 +53,7 @@ describe("back-off", { concurrency: true }, () => {
       return store;
     };
 
-    test(`${scheme}: a busy store is waited for from the first request, and the operator is told`, async (t) => {
+    test(`${scheme}: a busy store is retried from the first request on, and the operator is notified`, async (t) => {
       const store = await open(t, [refusal(503, busy), refusal(429, "TooMany"), refusal(500, "InternalError")]);
       await store.put("told", utf8("abcd"));
       assert.equal(utf8Text(await store.read("told", 0, 4)), "abcd");
@@ -64,7 +64,7 @@ describe("back-off", { concurrency: true }, () => {
     });
 
     for (const [name, fault] of Object.entries({ reset, gateway, half })) {
-      test(`${scheme}: "${name}" is waited out once the store has responded`, async (t) => {
+      test(`${scheme}: "${name}" is retried until it passes, once the store has responded`, async (t) => {
         const faults: Fault[] = [];
         const store = await open(t, faults);
         await store.put("key", utf8("abcd"));
@@ -79,12 +79,12 @@ describe("back-off", { concurrency: true }, () => {
       });
     }
 
-    test(`${scheme}: wrong credentials, and a Retry-After beyond the patience, get one attempt`, async (t) => {
+    test(`${scheme}: wrong credentials, and a Retry-After beyond the retry time limit, get one attempt`, async (t) => {
       for (const fault of [refusal(403, "AccessDenied"), refusal(503, busy, { "retry-after": "600" })])
         await assert.rejects((await open(t, [fault])).folders(""), /HTTP [45]03/);
     });
 
-    test(`${scheme}: without patience, as for a member's shipper, a busy store gets three attempts`, async (t) => {
+    test(`${scheme}: with no time allowed for retries, as in a member's shipper, a busy store gets three attempts`, async (t) => {
       const faults = times(4, refusal(503, busy));
       await assert.rejects((await open(t, faults, { patienceMs: 0 })).folders(""), new RegExp(busy));
       assert.equal(faults.length, 1);

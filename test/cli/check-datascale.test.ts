@@ -53,7 +53,9 @@ for (const [how, flags, env] of [
   ["the machine's authorities", [], { SSL_CERT_FILE: "known.pem" }],
   ["--cacert", ["--cacert=known.pem"], {}],
 ] as const) {
-  test(`check datascale reads metrics where ${how} can vouch, and not where only Node's do`, { skip }, async (t) => {
+  test(`check datascale verifies the metrics endpoint with ${how}, and ignores NODE_EXTRA_CA_CERTS`, {
+    skip,
+  }, async (t) => {
     const both = { ...env, NODE_EXTRA_CA_CERTS: "stranger.pem" };
     assert.equal(await firstLine(t, known, flags, both), "could not find: process_resident_memory_bytes");
     assert.match(await firstLine(t, stranger, flags, both), /^fetch error: .*certificate/);

@@ -93,12 +93,12 @@ async function etcdctl(line: string, stdin = ""): Promise<{ stdout: string; stde
 
 const header = { revision: 5 };
 
-test("txn refuses a wrong escape in the original's words", { skip }, async (t) => {
+test("txn rejects a bad escape with etcd's message", { skip }, async (t) => {
   const { stderr, code } = await etcdctl(`${await member(t)} txn`, '\nput "C:\\dir" x\n\n\n');
   assert.deepEqual([stderr, code], ["Error: invalid syntax\n", 3]);
 });
 
-test("a transaction that may have been done is sent again only if both its branches just read", { skip }, async (t) => {
+test("a transaction with an unknown outcome is retried only if both branches are read-only", { skip }, async (t) => {
   for (const [stdin, times] of [
     ["\nget a\n\nget b\n\n", 2],
     ["\nput a 1\n\nget b\n\n", 1],
@@ -110,7 +110,7 @@ test("a transaction that may have been done is sent again only if both its branc
   }
 });
 
-test("a password may have colons, and a user without one is added as such", { skip }, async (t) => {
+test("a password may contain colons, and a user can be added without a password", { skip }, async (t) => {
   const [login, add] = [played(AuthService.authenticate, { token: "t" }), played(AuthService.userAdd, {})];
   const at = await member(t, login, add);
   await etcdctl(`${at} --user=root:a:b user add ann:c:d`);
@@ -120,7 +120,7 @@ test("a password may have colons, and a user without one is added as such", { sk
   assert.deepEqual([add.requests[0]!.options?.noPassword, add.requests[1]!.options?.noPassword], [false, true]);
 });
 
-test("compaction --physical asks for that, and member list for the members of now", { skip }, async (t) => {
+test("compaction --physical sets the physical flag, and member list is linearizable", { skip }, async (t) => {
   const [compact, list] = [played(KVService.compact, { header }), played(ClusterService.memberList, { header })];
   const at = await member(t, compact, list);
   await etcdctl(`${at} compaction 3 --physical`);
@@ -141,7 +141,7 @@ test("endpoint health reads through the leader, and fails for alarms", { skip },
   assert.deepEqual([code, range.requests[0]?.serializable], [1, false]);
 });
 
-test("alarm disarm takes back each alarm of each member", { skip }, async (t) => {
+test("alarm disarm clears every alarm of every member", { skip }, async (t) => {
   const alarm = played(MaintenanceService.alarm, { alarms: ALARMS }, {});
   await etcdctl(`${await member(t, alarm)} alarm disarm`);
   assert.deepEqual(
@@ -157,7 +157,7 @@ test("move-leader looks for the leader among its endpoints", { skip }, async (t)
   assert.deepEqual([code, move.requests[0]?.targetID], [0, 10n]);
 });
 
-test("lock runs its program at the revision of its turn, and not if its place has gone meanwhile", {
+test("lock runs its program with the revision at which it acquired the lock, and not if its key is gone by then", {
   skip,
 }, async (t) => {
   const kv = { key: utf8("door/1"), createRevision: 2 };
@@ -186,7 +186,7 @@ test("lock runs its program at the revision of its turn, and not if its place ha
   }
 });
 
-test("lock and elect tell of nothing while somebody is before them", { skip }, async (t) => {
+test("lock and elect print nothing while another client is ahead in the queue", { skip }, async (t) => {
   const kvs = [{ key: utf8("door/1"), createRevision: 2 }];
   for (const command of ["lock door", "elect door me"]) {
     const at = await member(
@@ -213,7 +213,7 @@ test("make-mirror copies all pages at one revision", { skip }, async (t) => {
   );
 });
 
-test("make-mirror writes each revision in a transaction of its own, and reads on when its destination has caught up", {
+test("make-mirror writes each revision in its own transaction, and resumes reading when the destination has caught up", {
   skip,
 }, async (t) => {
   const value = new Uint8Array(300_000);
@@ -225,14 +225,14 @@ test("make-mirror writes each revision in a transaction of its own, and reads on
   assert.deepEqual([watch.requests[0]?.createRequest?.startRevision, txn.requests.length], [2, 60]);
 });
 
-test("watch asks for progress if it is told to, and ends without a leader", { skip }, async (t) => {
+test("watch requests progress when told to, and exits when there is no leader", { skip }, async (t) => {
   const watch = playedWatch("NoLeader");
   const { stderr } = await etcdctl(`${await member(t, watch)} watch k --progress-notify`);
   assert.match(stderr, /no leader/);
   assert.equal(watch.requests[0]?.createRequest?.progressNotify, true);
 });
 
-test("lock does not claim a lock whose key has gone at once", { skip }, async (t) => {
+test("lock does not report a lock whose key was deleted immediately", { skip }, async (t) => {
   const at = await member(
     t,
     played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
@@ -242,7 +242,7 @@ test("lock does not claim a lock whose key has gone at once", { skip }, async (t
   assert.deepEqual(await etcdctl(`${at} lock door`), { stdout: "", stderr: "Error: lock lost on init\n", code: 1 });
 });
 
-test("elect ends with an error when its lease has gone", { skip }, async (t) => {
+test("elect exits with an error when its lease is gone", { skip }, async (t) => {
   const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
   const at = await member(
     t,
@@ -263,7 +263,9 @@ function unread(t: TestContext, line: string) {
   return child;
 }
 
-test("lease keep-alive renews on while nobody reads its lines, and keeps only so many of them", { skip }, async (t) => {
+test("lease keep-alive keeps renewing while its output is not read, and buffers a bounded number of lines", {
+  skip,
+}, async (t) => {
   const replies = 60_000;
   const renewed = settlement<void>();
   const open = (call: ServerCall): void => {
@@ -287,7 +289,7 @@ test("lease keep-alive renews on while nobody reads its lines, and keeps only so
 });
 
 for (const command of ["lock door", "elect office me"])
-  test(`${command} keeps its lease while nobody reads what it prints`, { skip }, async (t) => {
+  test(`${command} keeps its lease while its output is not read`, { skip }, async (t) => {
     const renewed = settlement<void>();
     // More than a pipe takes.
     const own = { key: utf8("key"), value: new Uint8Array(2 << 20), createRevision: header.revision };
@@ -319,7 +321,7 @@ for (const command of ["lock door", "elect office me"])
     await Promise.race([renewed.promise, once(child, "exit").then(() => assert.fail("no renewal"))]);
   });
 
-test("make-mirror mirrors on while nobody reads its reports", { skip }, async (t) => {
+test("make-mirror keeps mirroring while its output is not read", { skip }, async (t) => {
   // A named pipe, which another writer has filled. Node's own are sockets, which take a few more short lines.
   const folder = scratchFolder(t);
   const pipe = join(folder, "stdout");
@@ -365,7 +367,9 @@ test("make-mirror mirrors on while nobody reads its reports", { skip }, async (t
   assert.match(printed, /^(0\n){5,}(1\n)+$/);
 });
 
-test("lease keep-alive refuses a format that has no form for its lines, as other commands do", { skip }, async (t) => {
+test("lease keep-alive rejects an output format that it does not support, as other commands do", {
+  skip,
+}, async (t) => {
   const open = (call: ServerCall): void => void call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 60 }));
   const method = { kind: "stream", clientStreams: true, open } as const;
   const at = await member(t, { path: LeaseService.leaseKeepAlive.path, method });

@@ -61,11 +61,11 @@ function failing(methods: string): string {
   return `const { open } = fs; fs.open = async (...args) => Object.assign(await open(...args), { ${methods} });`;
 }
 
-test("a backup ends with the error when the name of its file cannot be looked up", OPTIONS, (t) =>
+test("snapshot save fails with the error if its file name cannot be looked up", OPTIONS, (t) =>
   assertRefused(t, "fs.stat = stale;", (path) => `could not open ${path}.part (open ${path}.part: stale file handle)`),
 );
 
-test("a backup names the file that cannot be closed", OPTIONS, (t) =>
+test("snapshot save names the file that it cannot close", OPTIONS, (t) =>
   assertRefused(
     t,
     failing("close: stale"),
@@ -73,19 +73,19 @@ test("a backup names the file that cannot be closed", OPTIONS, (t) =>
   ),
 );
 
-test("a backup says why it failed, though its file cannot be closed either", OPTIONS, (t) =>
+test("snapshot save reports the original failure even if closing its file also fails", OPTIONS, (t) =>
   assertRefused(t, failing("sync: stale, close: stale"), () => "could not fsync snapshot: stale file handle"),
 );
 
 for (const megabytes of [9, 30]) {
   test(
-    `a backup of ${megabytes} MiB is synced while it is written, and fails with that sync though the last would succeed`,
+    `snapshot save of ${megabytes} MiB syncs while it writes, and fails if that sync fails even though the final one would succeed`,
     OPTIONS,
     (t) => assertRefused(t, failing("datasync: stale"), () => "could not fsync snapshot: stale file handle", megabytes),
   );
 }
 
-test("a backup to FUSE is synced at its end only", OPTIONS, (t) =>
+test("snapshot save to FUSE syncs only at the end", OPTIONS, (t) =>
   assertRefused(
     t,
     `fs.statfs = async () => ({ type: 0x65735546 }); ${failing("datasync: () => process.exit(99), sync: stale")}`,
@@ -94,7 +94,7 @@ test("a backup to FUSE is synced at its end only", OPTIONS, (t) =>
   ),
 );
 
-test("a backup that does not match its checksum fails, and the one before it stays", OPTIONS, async (t) => {
+test("snapshot save fails on a checksum mismatch, and keeps the previous file", OPTIONS, async (t) => {
   const database = Buffer.alloc(4096);
   const blob = Buffer.concat([database, createHash("sha256").update(database).digest()]);
   blob[1000] = 1;

@@ -59,7 +59,7 @@ async function run(
   return { stdout, stderr, code: await code };
 }
 
-test("lock and watch refuse an empty word as their program, and the lock is free again", { skip }, async () => {
+test("lock and watch reject an empty string as their program, and the lock is released", { skip }, async () => {
   assert.deepEqual(await etcdctl(["lock", "door", ""]), { stdout: "", stderr: "Error: exec: no command\n", code: 1 });
   assert.deepEqual(await etcdctl(["get", "door/", "--prefix"]), { stdout: "", stderr: "", code: 0 });
   await etcdctl(["put", "key", "value"]);
@@ -67,7 +67,7 @@ test("lock and watch refuse an empty word as their program, and the lock is free
   assert.deepEqual([stderr, code], ['command [""] error (exec: no command)\n', 1]);
 });
 
-test("a lock is free again when its program cannot be started", { skip }, async () => {
+test("a lock is released if its program cannot be started", { skip }, async () => {
   const program = `${process.execPath}/program`;
   const stderr = `Error: fork/exec ${program}: not a directory\n`;
   assert.deepEqual(await etcdctl(["lock", "door", program]), { stdout: "", stderr, code: 1 });
@@ -75,7 +75,7 @@ test("a lock is free again when its program cannot be started", { skip }, async 
 });
 
 for (const status of [0, 7]) {
-  test(`a program that ran under a lock and ended with ${status} is over also when the cluster is away: the lock ends by itself`, {
+  test(`lock exits after its program ended with ${status} even if the cluster is down, because the lock expires by itself`, {
     skip,
     timeout: 30_000,
   }, async () => {
@@ -134,18 +134,18 @@ async function interruptedAt(method: string, isAnswered: boolean, args: readonly
 
 const CANCELED: Ended = { stdout: "", stderr: "Error: context canceled\n", code: 1 };
 
-test("lock does not begin its program after a signal that came while it asked for the lock", { skip }, async () => {
+test("lock does not start its program after a signal that arrived while it requested the lock", { skip }, async () => {
   assert.deepEqual(await interruptedAt("Txn", true, ["lock", "gate", "echo", "ran"]), CANCELED);
 });
 
-test("lock and elect end at a signal also while a call has no answer, and leave the line", { skip }, async () => {
+test("lock and elect exit on a signal even during a pending call, and leave the queue", { skip }, async () => {
   assert.deepEqual(await interruptedAt("Range", false, ["lock", "hall"]), CANCELED);
   assert.deepEqual(await interruptedAt("Range", false, ["elect", "hall", "me"]), CANCELED);
   assert.deepEqual(await interruptedAt("Range", false, ["elect", "-l", "hall"]), { stdout: "", stderr: "", code: 0 });
   assert.equal((await etcdctl(["get", "hall/", "--prefix"])).stdout, "");
 });
 
-test("watch -i tells of other keys while the program of a watch runs", { skip }, async () => {
+test("watch -i reports other keys while the program of a watch runs", { skip }, async () => {
   const child = spawn(process.execPath, [join(repository, "dist/cli/etcdctl.js"), "watch", "-i"], {
     env: { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.port}` },
     stdio: ["pipe", "pipe", "inherit"],
@@ -172,14 +172,14 @@ test("watch -i tells of other keys while the program of a watch runs", { skip },
   child.kill();
 });
 
-test("a line of watch -i is every byte up to its newline", { skip }, async () => {
+test("an input line of watch -i includes every byte up to its newline", { skip }, async () => {
   const input = "no\\rsuch\\377\\nwatch";
   const { stdout } = await shell(`printf '${input}' | etcdctl watch -i 2>&1 | LC_ALL=C tr '\\377' '#'`);
   const refused = "Invalid command no\rsuch# (only support watch)\n";
   assert.equal(etcdPart(stdout), `${refused}Error: error reading watch request line: EOF\n`);
 });
 
-test("a word in ETCDCTL_INSECURE_TRANSPORT that is no boolean does not send anything in the clear", {
+test("a non-boolean ETCDCTL_INSECURE_TRANSPORT sends nothing in plaintext", {
   skip,
 }, async () => {
   const { stdout, code } = await etcdctl(["get", "none", "--command-timeout=500ms"], {
@@ -189,7 +189,7 @@ test("a word in ETCDCTL_INSECURE_TRANSPORT that is no boolean does not send anyt
   assert.equal((await etcdctl(["get", "none"], { ETCDCTL_HEX: "no" })).code, 0);
 });
 
-test("a variable that no flag has is named: who misspells one would look for the fault in certificates or passwords", {
+test("an environment variable that matches no flag is reported, so that a typo is not blamed on credentials", {
   skip,
 }, async () => {
   const { stderr, code } = await etcdctl(["get", "none"], { ETCDCTL_CA_FILE: "ca.pem", ETCDCTL_API: "3" });
@@ -200,14 +200,14 @@ test("a variable that no flag has is named: who misspells one would look for the
   assert.equal(code, 0);
 });
 
-test("a command without a time limit waits while no endpoint can be dialled: a backup that was not made must not end well", {
+test("a command without a timeout keeps waiting while no endpoint is reachable, so a missing backup never looks successful", {
   skip,
 }, () => {
   const args = [join(repository, "dist/cli/etcdctl.js"), "--endpoints=port.forgotten", "watch", "key"];
   assert.equal(spawnSync(process.execPath, args, { timeout: 1000 }).signal, "SIGTERM");
 });
 
-test("a snapshot is not saved into the file of another one that is being saved; what a killed one left is written over", {
+test("snapshot save does not write into the file of a running save, but overwrites what a killed save left", {
   skip,
 }, async () => {
   const path = join(etcd.dataDir, "saved.db");
@@ -236,7 +236,7 @@ const TELLS_SYNCS = `data:text/javascript,${encodeURIComponent(`
   syncBuiltinESMExports();
 `)}`;
 
-test("a snapshot was saved when its name is durable as well", { skip }, async () => {
+test("snapshot save reports success only once the file name is durable too", { skip }, async () => {
   const folder = join(etcd.dataDir, "backups");
   await mkdir(folder);
   const path = join(folder, "saved.db");
@@ -256,7 +256,7 @@ const failing = (method: string): string =>
   syncBuiltinESMExports();
 `)}`;
 
-test("a snapshot that the disk refuses ends with one line that tells the first reason", { skip }, async () => {
+test("snapshot save reports a disk error in one line, with the first cause", { skip }, async () => {
   for (const method of ["stat", "sync"]) {
     const args = ["snapshot", "save", join(etcd.dataDir, "refused.db")];
     const { stderr, code } = await etcdctl(args, { NODE_OPTIONS: `--import=${failing(method)}` });
@@ -265,7 +265,7 @@ test("a snapshot that the disk refuses ends with one line that tells the first r
   }
 });
 
-test("get --stream takes a part of very many keys, as a negative limit asks for", { skip }, async () => {
+test("get --stream accepts a chunk with very many keys, which a negative limit requests", { skip }, async () => {
   const half = 75_000;
   const server = await startEtcd({ config: { maxTxnOps: half, maxRequestBytes: 10_000_000 } });
   const client = new EtcdClient({ endpoints: [server.clientUrl] });
@@ -283,7 +283,7 @@ test("get --stream takes a part of very many keys, as a negative limit asks for"
   assert.deepEqual([stdout.split("\n\n").length, stderr, code], [2 * half + 1, "", 0]);
 });
 
-test("a name or a password that is not UTF-8 is refused, not changed into another", { skip }, async () => {
+test("a name or a password that is not UTF-8 is rejected, not altered", { skip }, async () => {
   const reason = "rpc error: code = Internal desc = grpc: error while marshaling: string field contains invalid UTF-8";
   const refused = { stdout: "", stderr: `Error: ${reason}\n` };
   assert.deepEqual(await shell("etcdctl user add eve:$(printf '\\377')"), { ...refused, code: 1 });
@@ -291,7 +291,7 @@ test("a name or a password that is not UTF-8 is refused, not changed into anothe
   assert.deepEqual(await etcdctl(["user", "list"]), { stdout: "", stderr: "", code: 0 });
 });
 
-test("bytes that are not UTF-8 stay in the name of a snapshot and in a key to watch from the environment", {
+test("non-UTF-8 bytes are preserved in a snapshot's file name and in a watch key from the environment", {
   skip,
 }, async () => {
   const path = `"${etcd.dataDir}/$(printf '\\377').db"`;
@@ -301,7 +301,7 @@ test("bytes that are not UTF-8 stay in the name of a snapshot and in a key to wa
   assert.equal(stderr, 'Error: ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END="k\\xff"\n');
 });
 
-test("make-mirror reads no further than its destination writes: a day of changes would not fit into memory", {
+test("make-mirror reads no faster than its destination writes, so a backlog does not fill the memory", {
   skip,
 }, async () => {
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -350,7 +350,7 @@ test("make-mirror from a revision keeps the prefix, as it does from the beginnin
   assert.equal(value?.kv.key, "app/key");
 });
 
-test("make-mirror tells why its source refuses the watch", { skip }, async (t) => {
+test("make-mirror reports why its source rejects the watch", { skip }, async (t) => {
   const source = await startEtcd();
   t.after(() => source.close());
   for (const command of ["user add root:pw", "auth enable"]) await etcdctl(command.split(" "), {}, source.port);
@@ -377,7 +377,7 @@ async function portThatBreaksOnce(): Promise<Server> {
   return server;
 }
 
-test("snapshot save and lease keep-alive --once ask again when the connection breaks before an answer", {
+test("snapshot save and lease keep-alive --once retry if the connection breaks before a response", {
   skip,
 }, async () => {
   const { stdout } = await etcdctl(["lease", "grant", "600"]);
@@ -393,7 +393,7 @@ test("snapshot save and lease keep-alive --once ask again when the connection br
   }
 });
 
-test("--cluster with a certificate that is not there ends with status 1, a named endpoint with 128", {
+test("a missing certificate file gives exit status 1 with --cluster, and 128 with a named endpoint", {
   skip,
 }, async () => {
   const stderr = "Error: open nowhere.pem: no such file or directory\n";
@@ -404,7 +404,7 @@ test("--cluster with a certificate that is not there ends with status 1, a named
 
 const hasScript = spawnSync("script", ["-qfec", "true", "/dev/null"]).status === 0;
 
-test("Ctrl-C at the question for a password ends the program and gives the terminal its echo back", {
+test("Ctrl-C at the password prompt exits and restores the terminal's echo", {
   skip: skip || (hasScript ? false : "script(1) cannot make a terminal"),
 }, async () => {
   const program = `'${process.execPath}' '${join(repository, "dist/cli/etcdctl.js")}' user add ann`;

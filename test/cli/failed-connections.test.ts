@@ -34,7 +34,7 @@ async function expectOutput(command: string, expected: RegExp): Promise<string> 
   }
 }
 
-test("etcdctl and doctor name the cause of a failure and a step", async (t) => {
+test("etcdctl and doctor name the cause of a failure and a next step", async (t) => {
   const operated = new OperatedCluster(t);
   const [member, absent] = await operated.plan(2);
   const [ca, server] = [
@@ -73,7 +73,7 @@ test("etcdctl and doctor name the cause of a failure and a step", async (t) => {
     await operated.logged(member, "removed v2 API");
   });
 
-  await t.test("a variable beside its flag", async () => {
+  await t.test("an environment variable that is set together with its flag", async () => {
     await expectOutput(`ETCDCTL_ENDPOINTS=${member.url} etcdctl --endpoints=${member.url} put key value`, /^OK/);
     await expectOutput(
       `ETCDCTL_ENDPOINTS=${absent.url} etcdctl --endpoints=${member.url} put key value`,
@@ -103,7 +103,7 @@ test("doctor finds expired certificates of a member that has never had a quorum"
   await expectOutput(step, /^CRITICAL: the server certificate expired/);
 });
 
-test("through a port-forward to a follower, doctor tells unreachable members from stopped ones", async (t) => {
+test("through a port-forward to a follower, doctor distinguishes unreachable members from stopped ones", async (t) => {
   const operated = new OperatedCluster(t);
   const members = await operated.plan(3);
   for (const member of members)

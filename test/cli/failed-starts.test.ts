@@ -35,7 +35,7 @@ function joinFlags(pasted: string, { url }: ProcessMember): string[] {
   return pasted.replace("CLIENT_URL_OF_ANOTHER_MEMBER", url).split(" ");
 }
 
-test("a start with wrong settings names the cause and a step", async (t) => {
+test("a start with wrong settings names the cause and a next step", async (t) => {
   const operated = new OperatedCluster(t);
   const [running, member, absent] = await operated.plan(3);
   operated.start(running, [], [running]);
@@ -82,7 +82,7 @@ test("a start with wrong settings names the cause and a step", async (t) => {
   await operated.logged(member, JOINED);
 });
 
-test("the printed steps bring back a member that has lost its data or its place", async (t) => {
+test("the printed steps bring back a member that has lost its data or its membership", async (t) => {
   const operated = new OperatedCluster(t);
   const { cluster } = operated;
   const [a, b, c] = await operated.plan(3);
@@ -219,6 +219,6 @@ test("a variable conflicts with its flag only if their values differ", () => {
   }
 });
 
-test("a misspelled log level is named, with the likely one", () => {
+test("a misspelled log level is reported with a suggestion", () => {
   assert.match(runServerCommand({ args: ["--log-level=debgu"] }).stderr, /^invalid log-level.*Did you mean debug\?\n$/);
 });

@@ -81,7 +81,7 @@ for (const { case: flagCase, status, text, lines } of golden.refused) {
   });
 }
 
-test("settings for log rotation in a wrong form get the right one", () => {
+test("malformed log rotation settings are rejected with the correct form", () => {
   const said = (flagCase: FlagCase): string =>
     run(flagCase)
       .lines.flatMap(({ msg, error }) => [msg, error])
@@ -103,7 +103,7 @@ test("settings for log rotation in a wrong form get the right one", () => {
 });
 
 for (const { case: flagCase, starting } of golden.accepted) {
-  test(`taken as by etcd: ${flagCase.args.join(" ")} ${flagCase.file ?? ""}`, () => {
+  test(`accepted as by etcd: ${flagCase.args.join(" ")} ${flagCase.file ?? ""}`, () => {
     const { command } = run(flagCase);
     assert.equal(command.kind, "start");
     if (command.kind !== "start") return;
@@ -150,7 +150,7 @@ const SAMPLES: Partial<Record<OptionKind, readonly [flag: string, file: string]>
   urls: ["http://127.0.0.1:7", "http://127.0.0.1:7"],
 };
 
-test("a setting is the same by its flag and by its key in the file", () => {
+test("a flag and its key in the configuration file give the same setting", () => {
   let compared = 0;
   for (const { name, kind, key } of ETCD_OPTIONS) {
     const sample = SAMPLES[kind];
@@ -165,7 +165,7 @@ test("a setting is the same by its flag and by its key in the file", () => {
   assert.ok(compared > 40, `only ${compared} compared`);
 });
 
-test("a server inside a program has the settings of one without flags, except where the table says so", () => {
+test("an embedded server has the default settings of the program, except for the listed differences", () => {
   const { command } = run({ args: [] });
   assert.equal(command.kind, "start");
   if (command.kind !== "start") return;
@@ -173,7 +173,7 @@ test("a server inside a program has the settings of one without flags, except wh
   assert.deepEqual({ ...command.config, ...settingsFrom(differing, embeddedDefault) }, DEFAULT_SERVER_CONFIG);
 });
 
-test("--help and --version go to the right streams and end with 0", () => {
+test("--help and --version print to the right streams and exit with 0", () => {
   for (const flag of ["-h", "--help", "-help=1"]) {
     const { command, stderr, stdout } = run({ args: [flag] });
     assert.deepEqual(command, { kind: "exit", status: 0 });

@@ -56,11 +56,11 @@ test("a duration in milliseconds prints as the duration", () => {
   }
 });
 
-test("goQuote is strconv.Quote", () => {
+test("goQuote matches strconv.Quote", () => {
   for (const [text, quoted] of golden.quotes) assert.equal(goQuote(text), quoted);
 });
 
-test("log lines are zap's, as JSON and for consoles", () => {
+test("log lines match zap's JSON and console formats", () => {
   const fields = {
     s: "a\tb\u0001",
     i: -5,

@@ -45,16 +45,20 @@ const locked = (traps: string): string[] => [
 
 // Side by side, since two of them wait for two seconds.
 describe("a lost lock", { concurrency: true }, () => {
-  test("lock ends its command with its children and fails, although the command exits with 0", options, async (t) => {
-    const outcome = await afterLoss(t, locked("trap 'echo cleaned; exit 0' TERM"), "revoked");
-    assert.equal(outcome, `1 cleaned|${ENDED}: session expired`);
-  });
+  test(
+    "lock terminates its command and that command's children, and fails although the command exits with 0",
+    options,
+    async (t) => {
+      const outcome = await afterLoss(t, locked("trap 'echo cleaned; exit 0' TERM"), "revoked");
+      assert.equal(outcome, `1 cleaned|${ENDED}: session expired`);
+    },
+  );
 
   test("lock kills a command that ignores SIGTERM", options, async (t) => {
     assert.equal(await afterLoss(t, locked("trap '' TERM"), "deleted"), `1 |${ENDED}: its key was deleted`);
   });
 
-  test("lock ends a descendant whose parent has exited", onLinux, async (t) => {
+  test("lock terminates a descendant whose parent has exited", onLinux, async (t) => {
     const script = "(sleep 60 &); (trap '' TERM; sleep 60 &); echo $ETCD_LOCK_KEY; exec sleep 60";
     const outcome = await afterLoss(t, ["lock", "--", "job", "sh", "-c", script], "deleted");
     assert.equal(outcome, `1 |${ENDED}: its key was deleted`);
@@ -76,7 +80,7 @@ describe("a lost lock", { concurrency: true }, () => {
     assert.deepEqual([code, sibling.signalCode], [1, null]);
   });
 
-  test("lock ends its command when no renewal has succeeded for a TTL", options, async (t) => {
+  test("lock terminates its command when no renewal has succeeded for a TTL", options, async (t) => {
     assert.equal(await afterLoss(t, locked(":"), "cut off"), `1 |${ENDED}: session expired`);
   });
 

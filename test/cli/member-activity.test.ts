@@ -99,7 +99,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     rmSync(join(member.dataDir, path), { recursive: true });
   }
 
-  test("says for whom a member waits, and its client port serves nothing else", async () => {
+  test("reports which members a member waits for, while its client port serves nothing else", async () => {
     cluster.spawn(a, "new");
     const report = await reportWith(/m0 is waiting for other members.*m1 does not respond.*m2 does not respond/);
     assert.deepEqual(codesOf(report), ["member-waiting", "unreachable", "unreachable"]);

@@ -122,7 +122,7 @@ test("recover --member works in place, and hands the others a snapshot", async (
   assert.deepEqual(await served(output), ["later", "holder"]);
 });
 
-test("the state decides the member IDs, and each attempt has its own cluster ID", async () => {
+test("the restored state determines the member IDs, and each attempt has its own cluster ID", async () => {
   const restore = async (name: string, ...flags: string[]): Promise<{ memberId: bigint; clusterId: bigint }> => {
     await run("snapshot", "restore", SNAPSHOT, "--member=m0", `--data-dir=${at(name)}`, ...flags);
     return (await ownerIn(at(name))) as { memberId: bigint; clusterId: bigint };
@@ -188,7 +188,7 @@ test("no member starts on an interrupted restore, and a plan moves nothing", asy
   assert.match(await run("snapshot", "restore", SNAPSHOT, ...flags), /restore-1\. It has writes after revision 3/);
 });
 
-test("a member that has run since outranks the mark of a restore", async () => {
+test("the marker of an unfinished restore is ignored if a member has run in the directory since", async () => {
   const path = oldData("stale");
   const flags = ["--member=m0", `--data-dir=${path}`];
   oldData("stale/set-aside/restore-1");
@@ -198,7 +198,7 @@ test("a member that has run since outranks the mark of a restore", async () => {
   assert.match(await refusal("recover", path, at("stopped/m1"), ...flags), /different clusters\n.*set-aside/);
 });
 
-test("a source that lacks members of today is refused, with a command for each choice", async () => {
+test("a source that lacks current members is refused, with a command for each choice", async () => {
   const [peerUrl] = /(?<="m0" \()[^)]+/.exec(
     await refusal("snapshot", "restore", SNAPSHOT, "--member=m9", `--data-dir=${at("lone")}`),
   )!;
@@ -216,7 +216,7 @@ test("a source that lacks members of today is refused, with a command for each c
   assert.match(await run(...onlySource!), /has the members m0=[^,]+\. /);
 });
 
-test("a printed line that keeps the first member's --wal-dir is refused for that", async () => {
+test("a printed command is refused if it still has the first member's --wal-dir", async () => {
   const dirs = [`--data-dir=${at("shared/m0")}`, `--wal-dir=${at("shared/wal")}`];
   const [line] = printed(await run("snapshot", "restore", SNAPSHOT, "--member=m0", ...dirs));
   assert.match(await refusal(...line!), /shared\/wal" holds the WAL of member "m0"/);

@@ -130,7 +130,7 @@ test("snapshot save and txn give up when they cannot connect, and watch says why
   assert.equal(watch.exitCode, null);
 });
 
-test("a full database is answered with doctor for the same endpoint, and no changing command", async () => {
+test("a full database produces a hint to run doctor on the same endpoint, and no mutating command", async () => {
   await using etcd = await startEtcd({ config: { quotaBackendBytes: 100_000 } });
   const { code, stderr } = await etcdctl(etcd.clientUrl, "put a", "x".repeat(200_000));
   assert.equal(code, 1);

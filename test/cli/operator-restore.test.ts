@@ -153,7 +153,7 @@ test("--skip-hash-check does not restore a database on which no member would sta
   );
 });
 
-test("fresh volumes take the data and the log, and keep their lost+found", async () => {
+test("fresh volumes receive the data and the WAL, and keep their lost+found", async () => {
   for (const volume of ["data", "log"]) mkdirSync(at(`${volume}/lost+found`), { recursive: true });
   assert.match(await restore(saved(snapshot), at("data"), "--wal-dir", at("log")), /^0 /);
   assert.deepEqual(readdirSync(at("data")), ["lost+found", "member"]);
@@ -201,7 +201,7 @@ test("handOver() leaves the targets of links alone", AS_ROOT, async () => {
   for (const path of targets) assert.equal(statSync(path).uid, 0);
 });
 
-test("a restore one level off is refused, and a new folder inside or beside the data directory is not", async () => {
+test("a restore one directory level off is refused, but a new folder inside or beside the data directory is accepted", async () => {
   const [file, data] = [saved(snapshot), at("levels/lib/etcd")];
   const oneStep = "--member=default";
   assert.match(await restore(file, data), /^0 /);

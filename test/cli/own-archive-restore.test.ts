@@ -9,7 +9,7 @@ import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("a printed line restores from the machine's own archive, or says what to copy", async (t) => {
+test("a printed command restores from the machine's own archive, or says what to copy", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
   const cluster = await LocalCluster.start(3, {});
   t.after(() => cluster.close().then(() => rmSync(folder, { recursive: true, force: true })));

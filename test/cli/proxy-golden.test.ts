@@ -59,7 +59,7 @@ test("an unknown subcommand fails, unlike in etcd", async () => {
   for (const proxy of ["gateway", "grpc-proxy"]) assert.equal((await run([proxy, "foo"])).status, 1);
 });
 
-test("a socket for metrics that cannot be made is named, not the address for clients", async () => {
+test("the error for a metrics socket that cannot be created names that socket, not the client address", async () => {
   const path = join(repository, "no-such-folder", "metrics");
   const addresses = ["--listen-addr=127.0.0.1:0", `--metrics-addr=unix://${path}`];
   const { status, stderr } = await run(["grpc-proxy", "start", ...addresses]);

@@ -22,7 +22,7 @@ async function resourceLabels(url: string): Promise<string[]> {
   return metrics.get("etcd_ts_resource_live_bytes")!.map(({ labels }) => labels.resource!);
 }
 
-test("--prefix-quota adds up when it is repeated, and a contradiction stops the start", async () => {
+test("repeated --prefix-quota flags accumulate, and conflicting ones fail the start", async () => {
   const flags = new FlagSet(OPTIONS);
   flags.parse(["--prefix-quota=/a/=1MB,/b/=1MB", "--prefix-quota", "/c/=1MB"]);
   assert.deepEqual([flags.list("prefix-quota"), [...flags.overridden]], [["/a/=1MB", "/b/=1MB", "/c/=1MB"], []]);

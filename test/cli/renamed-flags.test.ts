@@ -34,7 +34,7 @@ function told(outside: Partial<Outside>): { readonly status: number | undefined;
 const GATE = "--experimental-initial-corrupt-check is now --feature-gates=InitialCorruptCheck=true|false";
 const DURATION = "--experimental-watch-progress-notify-interval is now --watch-progress-notify-interval";
 
-test("on the command line: all of them at once, below etcd's refusal", () => {
+test("renamed flags on the command line are all listed at once, below etcd's error", () => {
   const flags = ["--experimental-initial-corrupt-check=true", "-experimental-watch-progress-notify-interval", "5s"];
   const { status, text } = told({ args: ["etcd", ...flags, "--experimental-enable-v2v3=x"] });
   assert.equal(status, 2);
@@ -46,7 +46,7 @@ test("on the command line: all of them at once, below etcd's refusal", () => {
   ]);
 });
 
-test("in a file and in the environment, where they are passed over", () => {
+test("renamed flags are also reported in a file and in the environment, where they are ignored", () => {
   const file = { args: ["etcd", "--config-file=x"], readFile: () => utf8("experimental-initial-corrupt-check: true") };
   for (const [outside, successor] of [
     [file, "feature-gates: "],

@@ -66,7 +66,7 @@ for (const [user, [form, save]] of Object.entries(Object.entries(SAVED_TEXT_FORM
     assert.ok(await logsIn(user, "two Ċ words"));
   });
 
-test("a login passes over a byte order mark and a carriage return, but not a wrong password", { skip }, async () => {
+test("a login tolerates a byte order mark and a carriage return, but not a wrong password", { skip }, async () => {
   assert.match(await etcdctl("\ufeffr\r\n", "--user=root", "du"), /^0 /);
   assert.match(await etcdctl("", "--user=root:\ufeffr\r", "user", "list"), /^0 /);
   assert.match(await etcdctl("", "--user=root:r x", "user", "list"), /authentication failed/);

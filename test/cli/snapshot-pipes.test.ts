@@ -41,7 +41,7 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.equal((await shell("TMPDIR=/absent ctl snapshot save - | utl snapshot status -")).stdout, late.stdout);
   });
 
-  await t.test("a broken pipe or bad input fails and leaves no data", async () => {
+  await t.test("a broken pipe or bad input fails the command and leaves no data", async () => {
     await assert.rejects(shell("ctl snapshot save - | true"), { code: 5, stderr: /stdout: broken pipe/ });
     await assert.rejects(shell("head -c 100000 db | ctl snapshot restore -"), { stderr: / stdin is truncated/ });
     await assert.rejects(shell("yes | ctl snapshot status -"), { stderr: /does not begin with an etcd snapshot/ });
@@ -58,7 +58,7 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.equal((await shell("utl snapshot status bare")).stdout, stdout);
   });
 
-  await t.test("backup run keeps a count at a plain path, which --from reads", async () => {
+  await t.test("backup run keeps a number of snapshots at a plain path, which --from can read", async () => {
     await shell('for i in 1 2; do ctl backup run "$PWD/archive" --keep=1; done');
     assert.equal(filesIn(`${cwd}/archive`, /\.gz$/).length, 1);
     assert.equal((await shell('ctl get a --keys-only --from "$PWD/archive"')).stdout.trim(), "a");
@@ -76,7 +76,7 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.deepEqual([readdirSync(cwd), readdirSync(env.TMPDIR)], [before, []]);
   });
 
-  await t.test("the count alone removes no snapshot of which the cluster holds nothing", async () => {
+  await t.test("--keep alone does not remove a snapshot whose data is all gone from the cluster", async () => {
     await client.delete({ prefix: "" });
     await client.compact((await client.put("other", "data")).header.revision, { physical: true });
     const { stderr } = await shell('for i in 1 2; do ctl backup run "$PWD/archive" --keep=1; done');

@@ -73,7 +73,7 @@ for (const [who, ask] of [
     }
   });
 
-  test(`${who} takes a port alone, a scheme in capitals, and what else a URL may have`, async (t) => {
+  test(`${who} accepts a bare port, an upper-case scheme, and the other parts that a URL may have`, async (t) => {
     for (const [form, expected] of [
       [":PORT", PLAIN],
       ["http://:PORT", PLAIN],
@@ -125,7 +125,7 @@ test("a gRPC proxy whose first endpoint needs no HTTP proxy uses none, as etcd's
   assert.equal(await heardByHttpProxy(t, () => askHealth("/health", ["127.0.0.1:1", "0.0.0.0:1"])), "nothing");
 });
 
-test("the gRPC proxy asks a member on unixs:// for its metrics by the name of the socket, as for calls", async (t) => {
+test("the gRPC proxy fetches the metrics of a unixs:// member by the socket's name, as it does for calls", async (t) => {
   const dir = scratchFolder(t);
   const root = new CertificateAuthority("root");
   const { cert, key } = root.issue({ hosts: ["etcd.sock", "127.0.0.1"] });
@@ -143,7 +143,7 @@ test("the gRPC proxy asks a member on unixs:// for its metrics by the name of th
   }
 });
 
-test("the gRPC proxy starts with a list for the address that it advertises", async () => {
+test("the gRPC proxy starts when its advertised address is a list", async () => {
   const proxy = await startLocalProxy(["127.0.0.1:1"], { advertiseClientUrl: "127.0.0.1:2,127.0.0.1:3" });
   await proxy.close();
 });

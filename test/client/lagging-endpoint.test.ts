@@ -23,7 +23,7 @@ async function untilBothAnswer(client: EtcdClient): Promise<void> {
   await until(async () => seen.add((await client.maintenance.status()).header!.memberId).size === 2, "both answer");
 }
 
-test("a proxy that keeps the order finds the member that is up to date for each of many reads at a time", async (t) => {
+test("a proxy with serializable ordering finds the up-to-date member for each of many concurrent reads", async (t) => {
   const proxy = await startLocalProxy(await endpoints(t), { keepsOrder: true });
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
   t.after(() => Promise.all([client.close(), proxy.close()]));

@@ -67,7 +67,7 @@ async function isRenewed({ client, direct, refusedStreams }: World): Promise<voi
 
 for (const way of ["client", "proxy"] as const)
   for (const refusal of ["NotSupportedForLearner", "NoLeader"] as const) {
-    test(`${way}: a watch that ends with ${refusal} goes on at the good endpoint`, async (t) => {
+    test(`${way}: a watch that fails with ${refusal} resumes at the healthy endpoint`, async (t) => {
       const { client, refusedStreams } = await world(t, way, refusal);
       let isHeard = false;
       client.watch("k", { startRevision: 1 }).on("put", () => {
@@ -77,11 +77,11 @@ for (const way of ["client", "proxy"] as const)
       assert.ok(refusedStreams() <= 2, `refused ${refusedStreams()} times`);
     });
 
-    test(`${way}: renewals that end with ${refusal} go on at the good endpoint`, async (t) =>
+    test(`${way}: renewals that fail with ${refusal} resume at the healthy endpoint`, async (t) =>
       isRenewed(await world(t, way, refusal)));
   }
 
-test("client: entries() goes on at the good endpoint", async (t) => {
+test("client: entries() resumes at the healthy endpoint", async (t) => {
   const { client } = await world(t, "client", "NoLeader");
   const keys: string[] = [];
   for await (const { key } of client.entries({ prefix: "k" })) keys.push(key);
@@ -89,16 +89,16 @@ test("client: entries() goes on at the good endpoint", async (t) => {
 });
 
 for (const way of ["client", "proxy"] as const)
-  test(`${way}: renewals without an answer move to the good endpoint`, async (t) =>
+  test(`${way}: renewals without a response move to the healthy endpoint`, async (t) =>
     isRenewed(await world(t, way, undefined)));
 
 for (const way of ["client", "proxy"] as const)
-  test(`${way}: of many calls at a time none ends with a learner's refusal`, async (t) => {
+  test(`${way}: none of many concurrent calls fails with a learner's refusal`, async (t) => {
     const { client } = await world(t, way, "NotSupportedForLearner");
     await Promise.all(Array.from({ length: 64 }, (_, at) => client.put(`k${at}`, "")));
   });
 
-test("client: of many single renewals at a time none ends with a learner's refusal", async (t) => {
+test("client: none of many concurrent single renewals fails with a learner's refusal", async (t) => {
   const { client, direct } = await world(t, "client", "NotSupportedForLearner");
   const { id } = await direct.lease(60);
   await Promise.all(Array.from({ length: 63 }, () => client.leases.keepAliveOnce(id)));

@@ -44,7 +44,7 @@ async function corruptMembers(cluster: LocalCluster, at: number): Promise<readon
   }
 }
 
-test("a restarted member with another history refuses to start, and compaction hashes name it when it does", async () => {
+test("a restarted member with diverged data refuses to start, and compaction hashes identify it if it does start", async () => {
   const features = { ...DEFAULT_SERVER_CONFIG.features, CompactHashCheck: true, InitialCorruptCheck: true };
   const cluster = await LocalCluster.start(3, { features, compactHashCheckTimeMs: 200 });
   try {
@@ -67,7 +67,7 @@ test("a restarted member with another history refuses to start, and compaction h
   }
 });
 
-test("compaction hashes without a majority are asked for again before the whole cluster is named", async () => {
+test("compaction hashes without a majority are requested again before the whole cluster is blamed", async () => {
   const features = { ...DEFAULT_SERVER_CONFIG.features, CompactHashCheck: true };
   const cluster = await LocalCluster.start(3, { features, compactHashCheckTimeMs: 100 });
   try {
@@ -102,7 +102,7 @@ test("the periodic check of the leader raises the alarm for a member whose datab
   }
 });
 
-test("members that hold the same raise no alarm", async () => {
+test("members with equal data raise no alarm", async () => {
   const features = { ...DEFAULT_SERVER_CONFIG.features, CompactHashCheck: true };
   const said = new Set<string>();
   const logger: Logger = { ...SILENT_LOGGER, info: (message) => said.add(message), with: () => SILENT_LOGGER };

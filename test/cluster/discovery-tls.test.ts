@@ -29,12 +29,12 @@ async function ask(t: TestContext, pairs: { service: TestCertificate; own: TestC
   await new DiscoveryService({ ...DEFAULT_SERVER_CONFIG.discovery, ...files, endpoints }, new NodeClock()).get("k");
 }
 
-test("a service whose certificate has its host as the common name only is not believed", async (t) => {
+test("a discovery service whose certificate has its host only as the common name is not trusted", async (t) => {
   const service = authority.issue({ commonName: "localhost", hosts: [] });
   await assert.rejects(ask(t, { service, own: authority.issue() }), /x509: certificate /);
 });
 
-test("a key that is not the certificate's ends the start: asking again would not help", async (t) => {
+test("a key that does not match the certificate fails the start without retries", async (t) => {
   const own = { ...authority.issue(), key: authority.issue().key };
   await assert.rejects(
     ask(t, { service: authority.issue(), own }),

@@ -106,7 +106,7 @@ test("three members that know only the discovery service form one cluster, and a
   }
 });
 
-test("a discovery service with TLS and users is asked as it wants, after an endpoint where nobody listens", async (t) => {
+test("discovery uses a service with TLS and authentication, after skipping an endpoint where nothing listens", async (t) => {
   const dir = scratchFolder(t);
   const paths = { cert: join(dir, "cert.pem"), key: join(dir, "key.pem"), ca: join(dir, "ca.pem") };
   await writeFile(paths.cert, SERVER_CERTIFICATE);
@@ -176,7 +176,7 @@ test("a member does not wait for its peers at an endpoint that has lost its lead
   assert.equal(await joined, "m1=http://127.0.0.1:1,m2=http://127.0.0.1:2");
 });
 
-test("a discovery service that does not answer is asked after ever longer pauses, until it does", async (t) => {
+test("a discovery service that does not respond is retried with growing back-off until it does", async (t) => {
   const { clientUrl, config } = await discoveryService(t, "1");
   const endpoints = [`127.0.0.1:${await freePort()}`];
   const pauses: string[] = [];
@@ -198,7 +198,7 @@ test("a discovery service that does not answer is asked after ever longer pauses
   assert.equal(pauses.join(" "), "2s 4s 8s 16s 32s 1m4s 2m8s 4m16s 4m16s");
 });
 
-test("a watch of the registry that the service ends, as after a compaction, is a failure to be tried again", async (t) => {
+test("discovery retries when the service cancels its watch of the registry, as after a compaction", async (t) => {
   const { clientUrl, config } = await discoveryService(t, "1");
   await using client = new EtcdClient({ endpoints: clientUrl });
   await client.compact(2);
@@ -210,14 +210,14 @@ test("a watch of the registry that the service ends, as after a compaction, is a
   );
 });
 
-test("a user's name is no hindrance where a discovery service asks for none", async (t) => {
+test("a user name is harmless if the discovery service has no authentication", async (t) => {
   const { config } = await discoveryService(t, "1");
   const discovery = { ...config.discovery, user: "root", password: "secret" };
   const cluster = await LocalCluster.start(1, { ...config, discovery });
   await cluster.close();
 });
 
-test("a certificate without its key is refused at once: a discovery service that wants one would be asked in vain", async (t) => {
+test("a discovery certificate without its key is rejected immediately", async (t) => {
   const { config } = await discoveryService(t, "1");
   const discovery = { ...config.discovery, cert: "cert.pem" };
   await assert.rejects(LocalCluster.start(1, { ...config, discovery }), {
@@ -225,7 +225,7 @@ test("a certificate without its key is refused at once: a discovery service that
   });
 });
 
-test("a token without a size, or with one that is no number, is refused", async (t) => {
+test("a token with a missing or non-numeric size is rejected", async (t) => {
   const missing = await discoveryService(t, undefined);
   await assert.rejects(LocalCluster.start(1, missing.config), {
     message: "failed to join discovery cluster (discovery: size key not found)",
@@ -236,7 +236,7 @@ test("a token without a size, or with one that is no number, is refused", async 
   });
 });
 
-test("the members that registered first are the cluster", () => {
+test("the members that registered first form the cluster", () => {
   const members = new RegisteredMembers("t");
   assert.equal(members.add(memberKey("t", 3n), "c=http://127.0.0.1:3", 30), undefined);
   assert.equal(members.add(memberKey("t", 1n), "a=http://127.0.0.1:1", 10), undefined);
@@ -254,7 +254,7 @@ test("the members that registered first are the cluster", () => {
   assert.equal(members.initialCluster(2), undefined);
 });
 
-test("keys of the registry are cleaned as paths, sizes are positive whole numbers", () => {
+test("registry keys are normalized as paths, and sizes must be positive integers", () => {
   assert.equal(sizeKey("token"), "/_etcd/registry/token/_config/size");
   assert.equal(memberKey("a//b/", 0xabcn), "/_etcd/registry/a/b/members/abc");
   assert.deepEqual(["3", "+3", "0", "-1", "", "3 ", "x"].map(parseClusterSize), [
@@ -297,7 +297,7 @@ async function planned(resolver: NameResolver, own: GoUrl, serviceName = ""): Pr
 const THREE: readonly SrvTarget[] = [1, 2, 3].map((i) => ({ host: `node${i}.example.com`, port: 2380 }));
 const ADDRESSES = { "node1.example.com": "10.0.0.1", "node2.example.com": "10.0.0.2", "node3.example.com": "10.0.0.3" };
 
-test("SRV records give the members; the one with this member's address has its name", async () => {
+test("SRV records list the members, and the record with this member's address gets its name", async () => {
   const plain = resolverOf({ "_etcd-server._tcp.example.com": THREE }, ADDRESSES);
   const expected = "0=http://node1.example.com:2380,own=http://node2.example.com:2380,1=http://node3.example.com:2380";
   assert.equal(await planned(plain, hostUrl("http", "10.0.0.2:2380")), expected);
@@ -315,7 +315,7 @@ test("records whose hosts have no address are left out", async () => {
   );
 });
 
-test("refusals of SRV discovery say what was looked for", async () => {
+test("SRV discovery errors say which records were looked up", async () => {
   const own = hostUrl("http", "10.0.0.1:2380");
   await assert.rejects(planned(resolverOf({}, {}), own), {
     message:
@@ -333,7 +333,7 @@ test("refusals of SRV discovery say what was looked for", async () => {
   );
 });
 
-test("once no endpoint of the service was reached within the dial timeout, each has twenty seconds: it may be far away", async (t) => {
+test("if no discovery endpoint connects within the dial timeout, each then gets twenty seconds", async (t) => {
   const dials = t.mock.method(GrpcChannel, "dial").mock;
   const endpoints = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
   const service = new DiscoveryService({ ...DEFAULT_SERVER_CONFIG.discovery, endpoints }, new NodeClock());

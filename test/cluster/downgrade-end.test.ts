@@ -12,7 +12,7 @@ import { DowngradeAction } from "../../src/proto/generated/rpc.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("the leader ends a downgrade to the release that all members run", { timeout: 60_000 }, async () => {
+test("the leader finishes a downgrade once all members run the target release", { timeout: 60_000 }, async () => {
   const cluster = await LocalCluster.start(3, { unsafeNoFsync: true, downgradeCheckTimeMs: 50 });
   try {
     const members = cluster.members.map(({ server }) => server!.running.member);
@@ -31,7 +31,7 @@ test("the leader ends a downgrade to the release that all members run", { timeou
   }
 });
 
-test("each member logs when it may be replaced, in etcd's words", async () => {
+test("each member logs etcd's message when it may be replaced", async () => {
   const targets: unknown[] = [];
   const logger: Logger = {
     ...SILENT_LOGGER,

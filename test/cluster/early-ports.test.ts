@@ -59,7 +59,7 @@ const outcomeAt = (url: GoUrl): Promise<number | string> =>
     ({ cause }) => (cause.code === "ECONNREFUSED" ? "refused" : "closed"),
   );
 
-test("a member that restarts without a quorum sends clients away, and still passes a TCP probe", async (t) => {
+test("a member that restarts without a quorum rejects clients, and still passes a TCP probe", async (t) => {
   const folder = scratchFolder(t);
   const [a, b, client] = [await freeUrl(), await freeUrl(), await freeUrl()];
   const initialCluster = `a=${a.text},b=${b.text}`;

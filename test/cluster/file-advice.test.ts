@@ -16,7 +16,9 @@ import { until } from "../support/until.ts";
 const NAMES = ["a", "b", "c"] as const;
 type Name = (typeof NAMES)[number];
 
-test("advice for members with a file names its keys, and works", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
+test("advice for members with a configuration file names the file's keys, and works", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, async (t) => {
   const { path: cwd, remove } = temporaryFolder("file-advice");
   const processes = new Map<Name, ChildProcess>();
   const logs = new Map<Name, string>();

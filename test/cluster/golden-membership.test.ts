@@ -80,7 +80,7 @@ function bucketOf(backend: MemoryBackend, bucket: Parameters<MemoryBackend["get"
   return entries;
 }
 
-test("the log of a real etcd gives the buckets members, members_removed, cluster and alarm byte for byte", () => {
+test("replaying etcd's Raft log reproduces the buckets members, members_removed, cluster and alarm byte for byte", () => {
   const { backend } = replay();
   for (const bucket of ["members", "members_removed", "cluster", "alarm"] as const) {
     assert.ok(goldenBucket(bucket).length > 0, bucket);
@@ -143,7 +143,7 @@ test("confState and storageVersion in bucket meta have etcd's bytes", () => {
   assert.deepEqual(bucketOf(backend, "meta"), [[hex(Buffer.from("storageVersion")), meta.get("storageVersion")!]]);
 });
 
-test("the .snap data of a real etcd is read, and ours is the same but for the order of writes", () => {
+test("etcd's .snap data can be read, and ours is equal except for the order of writes", () => {
   const { cluster } = replay();
   const snapshot = Snapshot.decode(SnapFile.decode(unhex(golden.snap)).data);
   const theirs = decodeV2Membership(snapshot.data);

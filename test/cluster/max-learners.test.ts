@@ -12,7 +12,7 @@ import { LocalCluster } from "../support/local-cluster.ts";
 
 const TOO_MANY = /membership: too many learner members in cluster: it has 2, and --max-learners is 1/;
 
-test("a member neither joins nor starts again with fewer learners allowed than its cluster has", {
+test("a member neither joins nor restarts if it allows fewer learners than its cluster has", {
   timeout: 60_000,
 }, async (t) => {
   const cluster = await LocalCluster.start(1, { strictReconfigCheck: false, maxLearners: 2 });

@@ -10,7 +10,9 @@ import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { withoutLongTimers } from "../support/long-timers.ts";
 
-test("a leader that is removed does not wait for what nobody confirms any more", { timeout: 60_000 }, async () => {
+test("a removed leader stops without waiting for reads that can no longer be confirmed", {
+  timeout: 60_000,
+}, async () => {
   const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
   const leader = cluster.members.find(({ server }) => server!.running.member.isLeader)!;
   const client = new EtcdClient({ endpoints: [leader.clientUrl] });
@@ -30,7 +32,9 @@ test("a leader that is removed does not wait for what nobody confirms any more",
 });
 
 for (const isStopping of [false, true])
-  test(`a leader that failed does not wait either (while it stops: ${isStopping})`, { timeout: 60_000 }, async () => {
+  test(`a failed leader stops without waiting for reads (while it stops: ${isStopping})`, {
+    timeout: 60_000,
+  }, async () => {
     const cluster = await LocalCluster.start(3, {});
     const { server, clientUrl } = cluster.members.find((member) => member.server!.running.member.isLeader)!;
     const client = new EtcdClient({ endpoints: [clientUrl], attemptsMax: 1 });
@@ -49,7 +53,7 @@ for (const isStopping of [false, true])
     }
   });
 
-test("a member whose log fails while it stops gives its ports back all the same", { timeout: 60_000 }, async () => {
+test("a member whose WAL fails during shutdown still releases its ports", { timeout: 60_000 }, async () => {
   const cluster = await LocalCluster.start(1, {});
   const [member] = cluster.members;
   try {
@@ -66,7 +70,9 @@ test("a member whose log fails while it stops gives its ports back all the same"
   }
 });
 
-test("a member that was removed while it was down does not start, and serves nobody", { timeout: 60_000 }, async () => {
+test("a member that was removed while it was down does not start, and serves no client", {
+  timeout: 60_000,
+}, async () => {
   const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
   const [removed, other] = cluster.members;
   const client = new EtcdClient({ endpoints: [other!.clientUrl] });

@@ -5,7 +5,7 @@ import { EtcdClient } from "../../src/client/index.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 
-test("peer URLs that a member was refused are not its own after a restart (in etcd they are)", {
+test("a rejected update of peer URLs stays without effect after a restart (in etcd it takes effect)", {
   timeout: 60_000,
 }, async () => {
   const cluster = await LocalCluster.start(1, {});

@@ -9,7 +9,7 @@ import { EtcdClient } from "../../src/client/index.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 
-test("a leader says that it hands over, and when it has", { timeout: 60_000 }, async () => {
+test("a leader logs the start and the end of a leadership transfer", { timeout: 60_000 }, async () => {
   const lines: [string, LogFields][] = [];
   const loggerWith = (added: LogFields): Logger => ({
     ...SILENT_LOGGER,

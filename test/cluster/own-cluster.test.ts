@@ -33,7 +33,7 @@ async function move(member: ProcessMember): Promise<void> {
   Object.assign(member.address, { peerUrl: `http://127.0.0.1:${await freePort()}` });
 }
 
-describe("a member knows its own cluster", { concurrency: 2, skip: SKIP_WITHOUT_PROGRAM }, () => {
+describe("a member recognizes its own cluster", { concurrency: 2, skip: SKIP_WITHOUT_PROGRAM }, () => {
   test("a late volume rejoins; a removed member stays out until the printed command is run", async (t) => {
     const operator = new OperatedCluster(t);
     const { cluster } = operator;
@@ -77,7 +77,7 @@ describe("a member knows its own cluster", { concurrency: 2, skip: SKIP_WITHOUT_
     await requireData(operator, a);
   });
 
-  test("a founder that lists only itself is warned of, and rejoins when wiped, also without auto", async (t) => {
+  test("a founder that lists only itself gets a warning, and rejoins when wiped, even without auto", async (t) => {
     const operator = new OperatedCluster(t);
     const flags = ["--initial-cluster-token=production"];
     const [a, b, c] = await operator.plan(3);

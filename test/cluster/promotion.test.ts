@@ -22,7 +22,7 @@ function haveEqualLogs({ members }: LocalCluster): boolean {
   return matches.size === 1;
 }
 
-test("a voter that never started is refused for its log, one that runs for being a voter", {
+test("promoting a voter fails as out of sync if it never started, and as not a learner if it runs", {
   timeout: 60_000,
 }, async () => {
   const cluster = await LocalCluster.start(3, { strictReconfigCheck: false });
@@ -42,7 +42,7 @@ test("a voter that never started is refused for its log, one that runs for being
   }
 });
 
-test("a follower whose leader cannot be reached, also by a proxy, asks on, and gives the members as the leader tells them", {
+test("a follower retries a promotion while the leader is unreachable, also through a proxy, and returns the leader's member list", {
   timeout: 60_000,
 }, async () => {
   const cluster = await LocalCluster.start(2, {});
@@ -62,7 +62,7 @@ test("a follower whose leader cannot be reached, also by a proxy, asks on, and g
   }
 });
 
-test("a follower passes the caller's token to the leader, and what the leader refuses is not asked again", {
+test("a follower forwards the caller's token to the leader, and does not retry what the leader rejects", {
   timeout: 60_000,
 }, async (t) => {
   const cluster = await LocalCluster.start(2, {});

@@ -9,7 +9,7 @@ import { hostAddresses, MACHINE_SOURCES } from "../../src/net/transport/socket/h
 import { MACHINE_RESOLVER } from "../../src/server/cluster/discovery/name-resolver.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 
-test("members, clients and proxies go by the search list", async (t) => {
+test("members, clients and proxies use the DNS search list", async (t) => {
   const records = [
     { name: "_etcd-client._tcp.etcd.second", target: "a.test", port: 2379 },
     { name: "a.test", address: "10.0.0.1" },
@@ -24,14 +24,14 @@ test("members, clients and proxies go by the search list", async (t) => {
     path === "/etc/resolv.conf" ? "search first second\noptions ndots:5" : undefined,
   );
 
-  await t.test("for a relative domain", async () => {
+  await t.test("the search list applies to a relative domain", async () => {
     assert.deepEqual(await MACHINE_RESOLVER.srv("_etcd-client._tcp.etcd"), [{ host: "a.test", port: 2379 }]);
     for (const resolve of [undefined, MACHINE_NAMES.resolveSrv])
       assert.deepEqual((await srvClients("etcd", "", resolve)).endpoints, ["http://a.test.:2379"]);
     await assert.rejects(srvClients("etcd.", ""), /no such host/);
   });
 
-  await t.test("not for a target", async () => {
+  await t.test("the search list does not apply to the target of an SRV record", async () => {
     const { host } = endpointAddress("http://a.test.:2379").target as { host: string };
     assert.deepEqual(await hostAddresses(host), ["10.0.0.1"]);
     assert.deepEqual(await MACHINE_NAMES.lookupHost("a.test."), ["10.0.0.1"]);

@@ -80,7 +80,7 @@ async function firstResponse(url: string, request: RequestInit = {}): Promise<st
   return assert.fail(`no response from ${url}`);
 }
 
-describe("the second day of a StatefulSet", { concurrency: 2, skip: SKIP_WITHOUT_PROGRAM }, () => {
+describe("day-two operations of a StatefulSet", { concurrency: 2, skip: SKIP_WITHOUT_PROGRAM }, () => {
   test("a cluster shrinks only when that is safe, and grows again over the removed member's data", async (t) => {
     const site = await Site.of(t, 3);
     const { members } = site.cluster;
@@ -132,7 +132,7 @@ describe("the second day of a StatefulSet", { concurrency: 2, skip: SKIP_WITHOUT
     for (const member of members) assert.doesNotMatch(site.cluster.log(member), /two words/);
   });
 
-  test("a snapshot starts one cluster only, and a backup goes before it", async (t) => {
+  test("a snapshot starts only one cluster, and a backup takes precedence over it", async (t) => {
     const site = await Site.of(t, 2);
     const { members } = site.cluster;
     const snapshot = site.file("saved.db");

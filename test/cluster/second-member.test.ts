@@ -6,7 +6,7 @@ import { NONE } from "../../src/core/raft/types.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("what a joining member asks is answered without the leader that only it can bring about", {
+test("a joining member's downgrade query is served without a leader, since none can be elected until it joins", {
   timeout: 60_000,
 }, async () => {
   const cluster = await LocalCluster.start(1, {});

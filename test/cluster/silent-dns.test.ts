@@ -18,7 +18,7 @@ import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "../support/server-program.
 const NAME_SERVER = "127.0.53.2";
 const canMount = spawnSync("unshare", ["-m", "sh", "-c", "mount --bind /etc/hosts /etc/resolv.conf"]).status === 0;
 
-test("three of five members form a cluster and serve etcdctl, while the names of the others get no answer", {
+test("three of five members form a cluster and serve etcdctl while DNS lookups of the other two hang", {
   skip: SKIP_WITHOUT_PROGRAM || (canMount ? false : "needs the right to mount over /etc/resolv.conf"),
   // The system's resolver gives up later than this.
   timeout: 90_000,

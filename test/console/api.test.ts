@@ -168,7 +168,7 @@ test("folders and searches list every key once across pages", async () => {
   );
 });
 
-test("a page of a folder is as long as the list before it", async () => {
+test("a folder's next page is as long as the list loaded so far", async () => {
   await Promise.all(Array.from({ length: 500 }, (_, i) => put(`long/${i}`)));
   assert.equal((await call(reader.url, "folder", { prefix: "long/", loaded: 400 })).children.length, 400);
 });

@@ -117,7 +117,7 @@ test("every kind of permission is revoked as it was listed", async () => {
   assert.deepEqual(await client.auth.permissionsOfRole("r"), []);
 });
 
-test("only changes that lock out the console's user are held back", async () => {
+test("only changes that would lock out the console's user are blocked", async () => {
   await assert.rejects(call(url, "changeAccess", { action: "enable" }), { kind: "lock-out" });
   for (const [change, own, warns] of [
     [{ action: "enable" }, {}, false],

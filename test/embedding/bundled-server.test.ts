@@ -16,7 +16,7 @@ const PROGRAMS = {
 };
 
 for (const format of ["esm", "cjs"] as const) {
-  test(`a member runs inside of a program that was bundled (${format})`, async () => {
+  test(`a member runs inside a bundled program (${format})`, async () => {
     const folder = mkdtempSync(join(tmpdir(), "etcd-ts-bundled-"));
     try {
       mkdirSync(join(folder, "node_modules"));
@@ -35,7 +35,7 @@ for (const format of ["esm", "cjs"] as const) {
   });
 }
 
-test("what bundlers take of the server has nothing that webpack rewrites wrongly", () => {
+test("the server's entry point for bundlers has nothing that webpack rewrites wrongly", () => {
   const text = readFileSync(join(repository, "dist", "server", "bundled.mjs"), "utf8");
   assert.ok(!text.includes('from "node:module"'), "an imported createRequire() becomes undefined");
   assert.ok(!text.includes("typeof __filename"), 'that becomes "string" in an ES module too');

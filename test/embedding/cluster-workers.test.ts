@@ -12,7 +12,7 @@ import { scratchFolder } from "../support/scratch-folder.ts";
 
 const library = join(repository, "dist/server/index.js");
 
-test("members in two workers have a port each, and none takes that of the other", {
+test("members in two cluster workers each get their own port", {
   skip: !existsSync(library) && "dist/ is not built",
 }, (t) => {
   const folder = scratchFolder(t);

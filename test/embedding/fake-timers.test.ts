@@ -10,7 +10,7 @@ import { startEtcd } from "../../src/server/index.ts";
 // Of Jest, which replaces most. node:test would do it for its own timers too, and this test could not end.
 const REPLACED = ["setTimeout", "clearTimeout", "setInterval", "setImmediate", "queueMicrotask"] as const;
 
-test("a client and a member go on while the timers of the program stand still", async (t) => {
+test("a client and a member keep working while the program's timers are faked", async (t) => {
   const etcd = await startEtcd();
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (const name of REPLACED) t.mock.method(globalThis, name, () => undefined);
@@ -25,7 +25,7 @@ test("a client and a member go on while the timers of the program stand still", 
   await etcd.close();
 });
 
-test("a lock is still held when the program's date is put forward", async (t) => {
+test("a lock is still held when the program's date is moved forward", async (t) => {
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   const lock = await client.lock("gate");

@@ -49,7 +49,7 @@ test("a member in a sandbox checks passwords and signs tokens", { skip: SKIP_WIT
   await client.put("key", "value");
 });
 
-test("a client goes on in a sandbox whose timers were fake before it was loaded", {
+test("a client works in a sandbox whose timers were faked before it was loaded", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, async () => {
   const fake = (): never => assert.fail("a fake timer would never fire");

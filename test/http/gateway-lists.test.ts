@@ -49,7 +49,7 @@ function assertWhole({ kvs, count }: any): void {
   for (let i = 0; i < KEYS; i++) assert.ok(kvs[i].value === Buffer.alloc(VALUE_BYTES, i).toString("base64"), `${i}`);
 }
 
-test("a list waits for its client, and still is that of its revision", async () => {
+test("a list follows its client's pace, and still shows the data of its revision", async () => {
   const before = await sentBytes();
   const response = await unreadList();
   await delay(500);
@@ -61,20 +61,20 @@ test("a list waits for its client, and still is that of its revision", async () 
   await client.put(last, Buffer.alloc(VALUE_BYTES, KEYS - 1));
 });
 
-test("a list in a transaction comes whole over HTTP/2", async () => {
+test("a list in a transaction arrives complete over HTTP/2", async () => {
   const body = JSON.stringify({ success: [{ request_range: ALL }, { request_range: { ...ALL, count_only: true } }] });
   const { responses } = JSON.parse((await http2(`${etcd.clientUrl}/v3/kv/txn`, { body })).body);
   assertWhole(responses[0].response_range);
   assert.equal(responses[1].response_range.count, String(KEYS));
 });
 
-test("a list in a transaction that writes comes whole", async () => {
+test("a list in a write transaction arrives complete", async () => {
   const txn = { success: [{ request_put: { key: btoa("other") } }, { request_range: ALL }] };
   const { body } = await http1(`${etcd.clientUrl}/v3/kv/txn`, { body: JSON.stringify(txn) });
   assertWhole(JSON.parse(body).responses[1].response_range);
 });
 
-test("a client that leaves in the middle frees its reader, and is no error", async () => {
+test("a client that disconnects during a list frees its reader, and causes no error", async () => {
   const idle = await openReaders();
   const response = await unreadList();
   assert.equal(await openReaders(), idle + 1);
@@ -91,7 +91,7 @@ test("a list that fails in the middle is cut short, and the log says why", async
   assert.match(errors.splice(0).join(), /gateway response failed: .*context deadline exceeded/);
 });
 
-test("over HTTP/1.0, where a cut looks like the end, a list is complete before its status is sent", async () => {
+test("over HTTP/1.0, where truncation looks like the end, a list is complete before its status is sent", async () => {
   const before = await sentBytes();
   const socket = post("1.0", "/v3/kv/range", ALL);
   await once(socket, "readable");
@@ -100,7 +100,7 @@ test("over HTTP/1.0, where a cut looks like the end, a list is complete before i
   assert.ok(madeBytes > KEYS * VALUE_BYTES);
 });
 
-test("an answer of 1001 pieces, of which the last is an empty list, is not lost", async () => {
+test("a response of 1001 chunks whose last one is an empty list is not lost", async () => {
   for (const key of ["s1", "s2"]) await client.put(key, "small");
   const list = (key: string) => ({ request_range: { key: btoa(key), range_end: btoa("t") } });
   const nested = Array.from({ length: 9 }, () => Array.from({ length: 55 }, () => list("s")));
@@ -126,7 +126,7 @@ function post(version: string, path: string, message: object): Socket {
   return socket;
 }
 
-test("the old values of a long deletion are never joined: not over HTTP/1.0, nor for a watch, which still gets a chunk for each message", async (t) => {
+test("the previous values of a large deletion are never concatenated, for HTTP/1.0 or for a watch, which still gets one chunk per message", async (t) => {
   const doomed = { key: btoa("d"), range_end: btoa("e"), prev_kv: true };
   const value = Buffer.alloc(500_000, "d");
   for (let i = 0; i < 30; i++) await client.put(`d${i}`, value);
@@ -159,7 +159,7 @@ test("a list over WebSocket is one message", async () => {
   socket.close();
 });
 
-test("a client that does not read keeps no member from stopping", { timeout: 60_000 }, async () => {
+test("a client that does not read cannot block a member's shutdown", { timeout: 60_000 }, async () => {
   const response = await unreadList();
   await etcd[Symbol.asyncDispose]();
   await assert.rejects(json(response), { code: "ECONNRESET" });

@@ -9,7 +9,7 @@ import { LineStream, metric } from "../support/http-client.ts";
 const watchOf = (keyBytes: number): string =>
   JSON.stringify({ create_request: { key: Buffer.alloc(keyBytes).toString("base64") } });
 
-test("the watches of a stream end when it is refused for a request that is too large", async () => {
+test("a stream's watches end when the stream is rejected for an oversized request", async () => {
   await using etcd = await startEtcd();
   const watch = LineStream.post(`${etcd.clientUrl}/v3/watch`, watchOf(1));
   assert.equal((await watch.next())?.["result"].created, true);
@@ -20,7 +20,7 @@ test("the watches of a stream end when it is refused for a request that is too l
   assert.equal(await metric(etcd, "etcd_debugging_mvcc_watch_stream_total"), 0);
 });
 
-test("a request of a stream that is too large to be read is refused, not passed over", {
+test("an oversized request on a stream is rejected, not skipped", {
   timeout: 20_000,
 }, async (t) => {
   const etcd = await startEtcd();
@@ -32,7 +32,7 @@ test("a request of a stream that is too large to be read is refused, not passed 
   assert.match(message, /^grpc: received message larger than max/);
 });
 
-test("what is pipelined behind a request without a host is not served: nothing would end its calls", async (t) => {
+test("requests pipelined after one without a Host header are not served, because nothing would end their calls", async (t) => {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const body = watchOf(1);

@@ -15,7 +15,7 @@ import { LineStream, metric } from "../support/http-client.ts";
 import { withoutLongTimers } from "../support/long-timers.ts";
 import { until } from "../support/until.ts";
 
-test("a watch over HTTP/1.1 takes requests while it answers, and ends with its client", async () => {
+test("a watch over HTTP/1.1 accepts requests while it sends responses, and ends when its client disconnects", async () => {
   await using etcd = await startEtcd();
   const watch = LineStream.post(`${etcd.clientUrl}/v3/watch`, '{"create_request":{"key":"Zm9v"}}');
   assert.equal((await watch.next())?.["result"].created, true);
@@ -33,7 +33,7 @@ test("a watch over HTTP/1.1 takes requests while it answers, and ends with its c
   await until(async () => (await metric(etcd, "etcd_debugging_mvcc_watcher_total")) === 0);
 });
 
-test("a large event of a watch comes whole, and before the small ones behind it", async () => {
+test("a large watch event arrives complete, and before later small ones", async () => {
   await using etcd = await startEtcd();
   const value = text64("v".repeat(10_000));
   for (let i = 0; i < 40; i++) await json(etcd, "/v3/kv/put", { key: text64(`k${10 + i}`), value });
@@ -52,7 +52,7 @@ test("a large event of a watch comes whole, and before the small ones behind it"
   watch.close();
 });
 
-test("a watch of the past gets the deletion of thousands of keys as one result", async () => {
+test("a watch from a past revision gets the deletion of thousands of keys as one result", async () => {
   await using etcd = await startEtcd({ config: { maxTxnOps: 2500 } });
   const keys = Array.from({ length: 2500 }, (_, i) => text64(`k${1000 + i}`));
   await json(etcd, "/v3/kv/txn", { success: keys.map((key) => ({ request_put: { key } })) });
@@ -70,7 +70,7 @@ test("a watch of the past gets the deletion of thousands of keys as one result",
   watch.close();
 });
 
-test("each event of a watch is one chunk over HTTP/1.1, also a large one: some clients take chunks for messages", async () => {
+test("each watch event is one HTTP/1.1 chunk, even a large one, because some clients treat chunks as messages", async () => {
   await using etcd = await startEtcd();
   const socket = connect(etcd.port, "127.0.0.1");
   const body = JSON.stringify({ create_request: { key: text64("k") } });
@@ -89,7 +89,7 @@ test("each event of a watch is one chunk over HTTP/1.1, also a large one: some c
   assert.equal(JSON.parse(chunks[3]!).result.events.length, 1);
 });
 
-test("a watch ends with its client, whatever that sent behind it", async () => {
+test("a watch ends when its client disconnects, whatever the client pipelined after it", async () => {
   await using etcd = await startEtcd();
   const watch = LineStream.post(`${etcd.clientUrl}/v3/watch`, '{"create_request":{"key":"Zm9v"}}');
   assert.equal((await watch.next())?.["result"].created, true);
@@ -100,7 +100,7 @@ test("a watch ends with its client, whatever that sent behind it", async () => {
   await until(async () => (await metric(etcd, "etcd_debugging_mvcc_watcher_total")) === 0);
 });
 
-test("a watch over WebSocket, with the token in the protocol's name", async () => {
+test("a watch works over WebSocket, with the token in the subprotocol name", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   const url = `${etcd.clientUrl}/v3/watch`;
   await json(etcd, "/v3/auth/user/add", { name: "root", password: "secret" });
@@ -133,7 +133,7 @@ test("a watch over WebSocket, with the token in the protocol's name", async () =
   await assert.rejects(LineStream.socket(url, { "sec-websocket-version": "8" }), /not upgraded: 400/);
 });
 
-test("a stop does not wait for a WebSocket that has asked nothing, and does not take it for an empty request", {
+test("shutdown does not wait for a WebSocket that has sent nothing, nor treat it as an empty request", {
   timeout: 60_000,
 }, async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-websocket-"));

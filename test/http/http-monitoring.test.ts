@@ -12,7 +12,7 @@ import { json, text64 } from "../support/gateway-client.ts";
 import { http1, metric, statusAndBody } from "../support/http-client.ts";
 import { until } from "../support/until.ts";
 
-test("health checks with their parts; metrics addresses serve metrics and health alone", async () => {
+test("health checks report their individual checks, and metrics addresses serve only metrics and health", async () => {
   const port = await freePort();
   const urls = parseUrlList([`http://127.0.0.1:${port}`]);
   assert.ok(urls.ok);
@@ -45,7 +45,7 @@ test("health checks with their parts; metrics addresses serve metrics and health
   assert.equal(await metric(etcd, 'etcd_server_healthcheck{name="data_corruption",type="readyz"}'), 0);
 });
 
-test("metrics count calls through the gateway, and are compressed for who accepts that", async () => {
+test("metrics count calls through the gateway, and are compressed if the client accepts it", async () => {
   await using etcd = await startEtcd({ config: { metrics: "extensive" } });
   await json(etcd, "/v3/kv/put", { key: text64("a"), value: text64("bc") });
   await json(etcd, "/v3/kv/range", { key: text64("a") });
@@ -64,7 +64,7 @@ test("metrics count calls through the gateway, and are compressed for who accept
   assert.match(await packed.text(), /^# HELP etcd_cluster_version /);
 });
 
-test("the lag of the event loop is that since the last scrape", async () => {
+test("the event-loop lag metric covers the time since the last scrape", async () => {
   await using etcd = await startEtcd();
   const lagSeconds = (): Promise<number> => metric(etcd, "nodejs_eventloop_lag_p99_seconds");
   await lagSeconds();
@@ -77,7 +77,7 @@ test("the lag of the event loop is that since the last scrape", async () => {
   assert.ok((await lagSeconds()) < stalledSeconds);
 });
 
-test("/debug/vars and profiles, the latter only when asked for", async () => {
+test("/debug/vars is served, and profiles only when they are enabled", async () => {
   await using etcd = await startEtcd({ config: { enablePprof: true } });
   const vars = JSON.parse((await http1(`${etcd.clientUrl}/debug/vars`)).body);
   assert.equal(vars["raft.status"].raftState, "StateLeader");
@@ -96,7 +96,7 @@ test("/debug/vars and profiles, the latter only when asked for", async () => {
   assert.equal((await http1(`${plain.clientUrl}/debug/pprof/profile`)).status, 404);
 });
 
-test("the heap page names what holds the memory, at once, as text and for pprof", async () => {
+test("the heap page promptly shows what holds the memory, as text and for pprof", async () => {
   await using etcd = await startEtcd({ config: { enablePprof: true } });
   await json(etcd, "/v3/kv/put", { key: text64("k"), value: text64("v".repeat(2 ** 20)) });
   const { body } = await http1(`${etcd.clientUrl}/debug/pprof/heap?debug=1`);
@@ -118,7 +118,7 @@ test("a profile ends when its client goes away, and the next one can be taken", 
   }
 });
 
-test("slow requests are logged with what they asked, never with values or passwords", async () => {
+test("slow requests are logged with their parameters, but never with values or passwords", async () => {
   const lines: { message: string; fields: LogFields }[] = [];
   const logger: Logger = {
     debug: () => undefined,

@@ -34,7 +34,7 @@ test("keys are written and read over HTTP/1.1 and h2, integers as text, bytes as
   assert.equal(JSON.parse(grant.body).ID, "7587862094320386044");
 });
 
-test("a list of megabytes comes in pieces and is the same as in one go", async () => {
+test("a list of megabytes is sent in chunks and equals the unchunked response", async () => {
   await using etcd = await startEtcd();
   const value = text64("v".repeat(30_000));
   for (let i = 0; i < 40; i++) await json(etcd, "/v3/kv/put", { key: text64(`k${10 + i}`), value });
@@ -46,7 +46,7 @@ test("a list of megabytes comes in pieces and is the same as in one go", async (
   assert.equal(range.header.revision, "41");
 });
 
-test("refusals have etcd's codes and words; what is no JSON says where it stops being it", async () => {
+test("errors have etcd's codes and messages, and a JSON syntax error gives its position", async () => {
   await using etcd = await startEtcd();
   const cases: readonly [path: string, body: string, status: number, code: number, message: string][] = [
     ["/v3/kv/range", "", 400, 3, "etcdserver: key is not provided"],
@@ -87,7 +87,7 @@ test("refusals have etcd's codes and words; what is no JSON says where it stops 
   assert.equal((await http1(`${etcd.clientUrl}/health`)).status, 200);
 });
 
-test("behind a large body that was refused the connection serves the next request", async () => {
+test("after a large body is rejected, the connection serves the next request", async () => {
   await using etcd = await startEtcd();
   const large = "x".repeat(1_000_000);
   for (const [path, body] of [
@@ -107,7 +107,7 @@ test("behind a large body that was refused the connection serves the next reques
   }
 });
 
-test("other streams: leases kept alive, a snapshot, a leader observed until the timeout", async () => {
+test("the gateway streams lease keep-alives, a snapshot, and an election's leader until the timeout", async () => {
   await using etcd = await startEtcd();
   const { ID } = await json(etcd, "/v3/lease/grant", { TTL: 60 });
   const alive = await http1(`${etcd.clientUrl}/v3/lease/keepalive`, { body: JSON.stringify({ ID }) });
@@ -147,7 +147,7 @@ test("other streams: leases kept alive, a snapshot, a leader observed until the 
   assert.equal(unknown.status, 200);
 });
 
-test("hosts, origins and OPTIONS; without a gateway its paths are not there", async () => {
+test("hosts, origins and OPTIONS are handled, and a disabled gateway has no paths", async () => {
   await using etcd = await startEtcd({
     config: { hostWhitelist: ["127.0.0.1"], cors: ["http://a.example"], enableGrpcGateway: false },
   });
@@ -171,7 +171,7 @@ test("hosts, origins and OPTIONS; without a gateway its paths are not there", as
   assert.deepEqual([redirect.status, redirect.headers["location"]], [307, "/health?a=b"]);
 });
 
-test("a request for another protocol is served as a plain one", async () => {
+test("a protocol upgrade request is served as a plain request", async () => {
   await using etcd = await startEtcd();
   const answer = await http1(`${etcd.clientUrl}/version`, {
     headers: { connection: "Upgrade, HTTP2-Settings", upgrade: "h2c", "http2-settings": "AAMAAABkAARAAAAAAAIAAAAA" },
@@ -180,7 +180,7 @@ test("a request for another protocol is served as a plain one", async () => {
   assert.equal(JSON.parse(answer.body).etcdserver, "3.7.5");
 });
 
-test("a request for another protocol keeps its body, as curl --http2 sends it", { timeout: 20_000 }, async (t) => {
+test("a protocol upgrade request keeps its body, as curl --http2 sends it", { timeout: 20_000 }, async (t) => {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const body = '{"key":"YQ=="}';
@@ -190,7 +190,7 @@ test("a request for another protocol keeps its body, as curl --http2 sends it", 
   }
 });
 
-test("what is pipelined behind a request for another protocol is served too", { timeout: 20_000 }, async (t) => {
+test("requests pipelined after a protocol upgrade request are served too", { timeout: 20_000 }, async (t) => {
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const socket = connect(Number(new URL(etcd.clientUrl).port), "127.0.0.1");
@@ -204,7 +204,7 @@ test("what is pipelined behind a request for another protocol is served too", { 
   assert.deepEqual(answers.match(/(?<="revision":")\d+/g), ["2", "3", "4"]);
 });
 
-test("a request whose Grpc-Timeout is over when its body has come is not served", async () => {
+test("a request whose Grpc-Timeout expires before its body arrives is not served", async () => {
   await using etcd = await startEtcd();
   const body = '{"key":"Zm9v"}';
   for (const path of ["/v3/kv/put", "/v3/watch", "/v3/election/observe"]) {

@@ -79,7 +79,7 @@ function h1(port: number, certificate: TestCertificate, { path, body, headers }:
   });
 }
 
-test("over TLS: any host, both protocols; at the gateway a login counts, and a certificate's name does not", async () => {
+test("over TLS the gateway accepts any host and both protocols, and authenticates by login but not by certificate name", async () => {
   const folder = mkdtempSync(join(tmpdir(), "http-tls-"));
   const file = (name: string, content: string): string => {
     writeFileSync(join(folder, name), content);
@@ -138,7 +138,7 @@ test("over TLS: any host, both protocols; at the gateway a login counts, and a c
   }
 });
 
-test("over TLS pages of an allowed origin may read the answers to gRPC calls too", async () => {
+test("over TLS, pages of an allowed origin may also read gRPC responses", async () => {
   const folder = mkdtempSync(join(tmpdir(), "http-tls-"));
   const [certFile, keyFile] = [join(folder, "cert"), join(folder, "key")];
   writeFileSync(certFile, server.cert);

@@ -68,7 +68,7 @@ test("a snapshot with a wrong checksum can be read, but not written back", async
   });
 });
 
-test("the cluster's archive tells the times of its revisions, and another does not", async () => {
+test("the cluster's own archive provides the times of its revisions, and another cluster's does not", async () => {
   const { revision } = (await client.range("a")).header;
   await untilArchived(backupUrl, revision);
   const times = await archivedTimes(client, backupUrl, [2, revision, revision + 1]);

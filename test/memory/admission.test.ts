@@ -44,7 +44,7 @@ function watches(session: ClientHttp2Session): Promise<boolean> {
   return isAnswered(session, path, request.encode({ createRequest: { key: utf8("k") } }), false);
 }
 
-test("as many watchers are served when all connect first as when each watches at once; the others are ended", async (t) => {
+test("as many watchers are served whether all connect first or each watches immediately, and the rest are closed", async (t) => {
   const inTurn = await smallMember(t);
   let servedInTurn = 0;
   for (let i = 0; i < CLIENTS; i++) if (await watches(await inTurn.dial())) servedInTurn++;
@@ -57,7 +57,7 @@ test("as many watchers are served when all connect first as when each watches at
   await until(() => sessions.filter((session) => !session.destroyed).length === servedInTurn);
 });
 
-test("at the bound, probes and calls are answered, and a guest may watch once there is memory", async (t) => {
+test("at the memory limit, probes and calls are served, and a new client may watch once memory is free", async (t) => {
   const { url, dial } = await smallMember(t);
   const counted = async () => JSON.parse((await http1(`${url}/debug/vars`)).body).client_memory;
   const sessions: ClientHttp2Session[] = [];

@@ -63,7 +63,7 @@ async function untilSteady(counted: () => Promise<Counted>): Promise<void> {
 }
 
 for (const hoarder of HOARDERS.filter(({ needsContainer }) => !needsContainer)) {
-  test(`${hoarder.name}: the member holds no more than twice its budget, serves others, and gives all back`, async (t) => {
+  test(`${hoarder.name}: the member holds at most twice its budget, serves other clients, and frees it all afterwards`, async (t) => {
     const { port, channel, asUser, counted } = await filledMember(t, hoarder);
     const before = liveBytes();
     const sockets = await hoard(hoarder, port, 8 * BUDGET_BYTES);
@@ -77,7 +77,7 @@ for (const hoarder of HOARDERS.filter(({ needsContainer }) => !needsContainer)) 
   });
 }
 
-test("open calls, watches and observers count for about what they take", async (t) => {
+test("open calls, watches and observers are accounted at about their real size", async (t) => {
   const { port, counted } = await filledMember(t);
   for (const hoarder of HOARDERS.filter(({ name }) => /^(calls without|watches|observers)/.test(name))) {
     const { name } = hoarder;
@@ -92,7 +92,7 @@ test("open calls, watches and observers count for about what they take", async (
   }
 });
 
-test("a client that asks for ten times the budget at once gets it all, and its small reads do not wait for that", async (t) => {
+test("a client that requests ten times the budget at once gets it all, and its small reads are not delayed", async (t) => {
   const { channel, counted } = await filledMember(t);
   let answered = 0;
   const large = Array.from({ length: 320 }, () => channel.unary(range.path, LARGE_GET).then(() => answered++));
@@ -116,7 +116,7 @@ test("a client that sends ten times the budget at once is refused in part, and k
   assert.equal((await counted()).closed_connections, 0);
 });
 
-test("a watch beyond the bound waits on its stream, and begins when others of that stream are cancelled", async (t) => {
+test("a watch beyond the limit waits on its stream, and starts when others on that stream are cancelled", async (t) => {
   const { channel, counted } = await filledMember(t);
   const { path, request, response } = WatchService.watch;
   const responses: WatchResponse[] = [];
@@ -135,7 +135,7 @@ test("a watch beyond the bound waits on its stream, and begins when others of th
   assert.deepEqual([call.finished, (await counted()).closed_connections], [false, 0]);
 });
 
-test("an answer above the budget is given, also to several watchers, and an event for many counts once", async (t) => {
+test("a response above the budget is delivered, also to several watchers, and a shared event counts once", async (t) => {
   const { url, counted } = await filledMember(t);
   const clients = Array.from({ length: 100 }, () => new EtcdClient({ endpoints: url }));
   t.after(() => Promise.all(clients.map((client) => client.close())));
@@ -157,7 +157,7 @@ test("an answer above the budget is given, also to several watchers, and an even
   assert.equal((await counted()).closed_connections, 0);
 });
 
-test("the fragments of one revision count once for all who watch as JSON", async (t) => {
+test("the fragments of one revision count once for all JSON watchers", async (t) => {
   const { url, port, channel, counted } = await filledMember(t);
   const value = new Uint8Array(MIB);
   for (let i = 0; i < 16; i++) await channel.unary(put.path, put.request.encode({ key: utf8(`w${i}`), value }));
@@ -177,7 +177,7 @@ test("the fragments of one revision count once for all who watch as JSON", async
 });
 
 // What llhttp holds is in no count of V8's.
-test("heads of HTTP/1.1 count while they arrive, and until their connection's next one", async (t) => {
+test("HTTP/1.1 headers are accounted while they arrive, and until the connection's next request", async (t) => {
   const { port, counted } = await filledMember(t);
   const socket = connect(port, "127.0.0.1").resume();
   t.after(() => socket.destroy());
@@ -194,7 +194,7 @@ test("heads of HTTP/1.1 count while they arrive, and until their connection's ne
   await sendUntil(`${head}\r\n`, (bytes) => bytes === 0);
 });
 
-test("a body of HTTP/1.1 that nobody reads yet counts with each of its chunks", async (t) => {
+test("each chunk of an unread HTTP/1.1 body is accounted", async (t) => {
   const { port, counted } = await filledMember(t);
   const socket = connect(port, "127.0.0.1").resume();
   t.after(() => socket.destroy());

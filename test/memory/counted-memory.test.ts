@@ -198,7 +198,7 @@ async function memberFor(
 }
 
 for (const shape of SHAPES) {
-  test(`${shape.name}: the member keeps little more than it counts`, async (t) => {
+  test(`${shape.name}: the member retains little more than it accounts for`, async (t) => {
     const { port, write, steadyCount } = await memberFor(t, shape);
     await write(shape.before);
     const before = liveBytes();

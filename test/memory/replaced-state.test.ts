@@ -29,7 +29,7 @@ function weakParts({ state }: Member): [string, WeakRef<object>][] {
   return Object.entries({ index: store.index, lessor, backend }).map(([name, part]) => [name, new WeakRef(part)]);
 }
 
-test("a member keeps neither what its start has read, nor its file from before a defragmentation", async (t) => {
+test("a member retains neither what it read at startup, nor its file from before a defragmentation", async (t) => {
   const cluster = await LocalCluster.start(1, SNAPSHOTS);
   t.after(() => cluster.close());
   const { clientUrl } = cluster.members[0]!;
@@ -41,7 +41,7 @@ test("a member keeps neither what its start has read, nor its file from before a
   assert.deepEqual([instancesOf(StoreRestore), instancesOf(ContentsCollector)], [0, 0]);
 });
 
-test("a follower forgets its database when it installs a snapshot, though its clients stay", async (t) => {
+test("a follower releases its old database when it installs a snapshot, although its clients stay connected", async (t) => {
   const cluster = await LocalCluster.start(3, { ...SNAPSHOTS, electionTimeoutMs: 2000 });
   t.after(() => cluster.close());
   const leader = cluster.members.find(({ server }) => server!.running.member.isLeader)!;
@@ -58,7 +58,7 @@ test("a follower forgets its database when it installs a snapshot, though its cl
   await until(() => member.state.store.index.get("missed") !== undefined, "it has caught up");
 });
 
-test("a member that has stopped is garbage", async (t) => {
+test("a stopped member is garbage-collected", async (t) => {
   const cluster = await LocalCluster.start(1, {});
   t.after(() => cluster.close());
   await (await busyClient(cluster.members[0]!.clientUrl)).close();

@@ -64,7 +64,7 @@ async function putAndList(t: TestContext, { lists, valueBytes }: { lists: number
   };
 }
 
-test("a member with 256 MiB answers a write with long lists of 400 MB", OPTIONS, async (t) => {
+test("a member with 256 MiB serves a write whose response has 400 MB of lists", OPTIONS, async (t) => {
   const { answer } = await putAndList(t, { lists: 40, valueBytes: 1_000_000 });
   const [, ...lists] = (await answer).results;
   assert.deepEqual(
@@ -77,7 +77,7 @@ for (const [what, lists, valueBytes] of [
   ["short lists", 7000, 15_000],
   ["long lists", 1000, 100_000],
 ] as const)
-  test(`a member with 256 MiB refuses a write with a gigabyte of ${what} before it is made`, OPTIONS, async (t) => {
+  test(`a member with 256 MiB rejects a write with a gigabyte of ${what} before executing it`, OPTIONS, async (t) => {
     const { client, answer } = await putAndList(t, { lists, valueBytes });
     await assert.rejects(answer, /larger than max.*nothing was written/);
     assert.equal(await client.count("written"), 0);

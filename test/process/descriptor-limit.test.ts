@@ -18,7 +18,7 @@ const limited = (limit: number): string[] => [
   ...[process.execPath, SERVER_PROGRAM],
 ];
 
-test("a member whose clients hold all connections they can get goes on opening files", {
+test("a member can still open files when its clients hold every connection that it allows", {
   skip: SKIP_WITHOUT_PROGRAM,
   timeout: 60_000,
 }, async () => {
@@ -39,7 +39,7 @@ test("a member whose clients hold all connections they can get goes on opening f
   }
 });
 
-test("a limit that leaves nothing for clients is told at the start", { skip: SKIP_WITHOUT_PROGRAM }, () => {
+test("a descriptor limit that leaves none for clients is reported at startup", { skip: SKIP_WITHOUT_PROGRAM }, () => {
   const [shell, ...args] = limited(100);
   const ran = spawnSync(shell!, [...args, "--log-outputs", "stderr"], {
     encoding: "utf8",

@@ -13,7 +13,7 @@ const hidden = ["-m", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh"
 const canHide = spawnSync("unshare", [...hidden, "true"]).status === 0;
 const skip = !existsSync(library) ? "dist/ is not built" : !canHide && "unshare(1) cannot make a space of mounts";
 
-test("a member starts without /proc, and its metrics say 0 for what they cannot know", { skip }, () => {
+test("a member starts without /proc, and its metrics report 0 for unknown values", { skip }, () => {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-ts-no-proc-"));
   const script = `
     const { startEtcd } = await import(${JSON.stringify(library)});
@@ -28,7 +28,7 @@ test("a member starts without /proc, and its metrics say 0 for what they cannot 
   assert.deepEqual([run.stdout, run.stderr], ["process_resident_memory_bytes 0\n", ""]);
 });
 
-test("without /proc and flock(1), a member starts after a crash though the id of its process is in use again", {
+test("without /proc and flock(1), a member starts after a crash even if its process ID was reused", {
   skip,
 }, (t) => {
   const dataDir = scratchFolder(t);

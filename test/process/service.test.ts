@@ -96,7 +96,7 @@ test("SIGHUP moves the log and the audit log to new files", { skip }, async (t) 
   await logged(audit, "after-rotation");
 });
 
-test("a run as root leaves nothing of root's in the service's directories", {
+test("a run as root leaves no root-owned file in the service's directories", {
   skip: skip || withoutRoot,
 }, async (t) => {
   const dir = folder(t);

@@ -40,7 +40,7 @@ function reader(stream: NodeJS.ReadableStream): { said: () => string; until: (te
   };
 }
 
-test("SIGUSR1, SIGUSR2, SIGALRM and a SIGHUP without a terminal leave a member as it is", {
+test("a member ignores SIGUSR1, SIGUSR2, SIGALRM and, without a terminal, SIGHUP", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), "etcd-ts-signals-"));
@@ -67,7 +67,7 @@ test("SIGUSR1, SIGUSR2, SIGALRM and a SIGHUP without a terminal leave a member a
 
 const hasUnshare = spawnSync("unshare", ["-pf", "--mount-proc", "true"]).status === 0;
 
-test("the first process of a container ends when it is told to: members with status 0, also while they wait for others, and gateways with 2", {
+test("as PID 1 of a container, a member exits on a signal with status 0, even while it waits for peers, and a gateway with 2", {
   skip: SKIP_WITHOUT_PROGRAM || (hasUnshare ? false : "unshare(1) cannot make a space of processes"),
 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), "etcd-ts-signals-"));
@@ -96,7 +96,7 @@ test("the first process of a container ends when it is told to: members with sta
   rmSync(dir, { recursive: true, force: true });
 });
 
-test("a gateway and etcdctl go on after a SIGHUP without a terminal, as under nohup", {
+test("a gateway and etcdctl keep running after a SIGHUP without a terminal, as under nohup", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), "etcd-ts-signals-"));
@@ -129,7 +129,7 @@ test("a gateway and etcdctl go on after a SIGHUP without a terminal, as under no
 
 const hasScript = spawnSync("script", ["--version"], { encoding: "utf8" }).stdout?.includes("util-linux") ?? false;
 
-test("a member ends, in order, with the terminal that it was started in", {
+test("a member shuts down cleanly when its terminal closes", {
   skip: SKIP_WITHOUT_PROGRAM || (hasScript ? false : "script(1) of util-linux, which makes a terminal, is absent"),
 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), "etcd-ts-signals-"));

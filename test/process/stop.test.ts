@@ -13,7 +13,7 @@ import { HealthCheckRequest } from "../../src/proto/generated/health.ts";
 import { LeaseGrantRequest, LeaseKeepAliveRequest, WatchRequest } from "../../src/proto/generated/rpc.ts";
 import { startEtcd } from "../../src/server/index.ts";
 
-test("watches, leases that are kept alive and watches of the health end by the server's word when it stops", async () => {
+test("a stopping server explicitly ends watches, lease keep-alives and health watches", async () => {
   const etcd = await startEtcd();
   const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port: etcd.port } });
   await channel.unary("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest.encode({ id: 7n, ttl: 60 }));

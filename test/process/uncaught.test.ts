@@ -24,7 +24,7 @@ function lastWords(
   }
 }
 
-test("an error that nobody caught is one line in the server's log, with status 1", {
+test("an uncaught error gives one line in the server's log and exit status 1", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, () => {
   // As soon as the server has begun to start.
@@ -38,7 +38,7 @@ test("an error that nobody caught is one line in the server's log, with status 1
   assert.match(last.stacktrace ?? "", /^Error: broken\n {4}at /);
 });
 
-test("a disk that fails while the server stops is no failure of the program", { skip: SKIP_WITHOUT_PROGRAM }, () => {
+test("a disk failure during shutdown is not treated as a program error", { skip: SKIP_WITHOUT_PROGRAM }, () => {
   // The second listener is that for clients: what the start has applied is not committed to the database yet.
   const { status, last } = lastWords(
     `

@@ -51,7 +51,7 @@ const expressions = [
   ...dashboard.panels.flatMap((panel) => panel.targets.map(({ expr }) => ({ where: panel.title, expr }))),
 ];
 
-test("rules say how bad it is and what it is; names and panels are there once", () => {
+test("each alert rule has a severity and a summary, and rule names and panel IDs are unique", () => {
   for (const rule of rules) {
     assert.match(rule.alert, /^Etcd[A-Z][A-Za-z]+$/);
     assert.match(rule.labels.severity, /^(warning|critical)$/);

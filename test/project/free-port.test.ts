@@ -6,7 +6,7 @@ import { freePort } from "../support/free-port.ts";
 
 const EPHEMERAL_PORTS = 32_768;
 
-test("ports come once, also to processes side by side, and from outside the range for connections", async () => {
+test("free ports are unique, even across concurrent processes, and lie outside the ephemeral range", async () => {
   const here = await Promise.all(Array.from({ length: 100 }, () => freePort()));
   const module = new URL("../support/free-port.js", import.meta.url);
   const script = `const { freePort } = await import(${JSON.stringify(module.href)});

@@ -100,7 +100,7 @@ test("our parsers accept every command of our own programs", () => {
   );
 });
 
-test("a command that is marked as reading is known to change nothing", () => {
+test("a command that is marked read-only is known to change nothing", () => {
   const wrong = templates.filter(({ effect, words }) => effect === "reading" && !isReading(words));
   assert.deepEqual(
     wrong.map(({ path, text }) => `${path}: ${text}`),
@@ -108,14 +108,14 @@ test("a command that is marked as reading is known to change nothing", () => {
   );
 });
 
-test("every changing command is in the reviewed list", () => {
+test("every mutating command is in the reviewed list", () => {
   const changing = templates.filter(({ effect }) => effect === "changing");
   const list = changing.map(({ path, text }) => `${path}: ${text}\n`).join("");
   if (process.env.REWRITE === "1") writeFileSync(REVIEWED, list);
   assert.deepEqual(list.split("\n"), readFileSync(REVIEWED, "utf8").split(/\r?\n/), "review it, then use REWRITE=1");
 });
 
-test("no command is printed past printed-command.ts", () => {
+test("no command is printed without printed-command.ts", () => {
   const stray = sources
     .filter(({ path }) => !NOT_COMMANDS.some((start) => path.startsWith(start)))
     .flatMap(({ path, code }) => strayCommands(code).map((text) => `${path}: ${text}`));

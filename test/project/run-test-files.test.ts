@@ -53,7 +53,7 @@ test("one failure is enough, in a suite as well, and is printed with its error",
   assert.match(out, /not today/);
 });
 
-test("what a failed test said of itself, such as its seed, is printed with it", () => {
+test("a failed test's diagnostics, such as its seed, are printed with it", () => {
   const { out } = run(
     'test("bad", (t) => { t.diagnostic("SEED=7"); throw 1; });\ntest("good", (t) => t.diagnostic("SEED=8"));',
   );
@@ -61,7 +61,7 @@ test("what a failed test said of itself, such as its seed, is printed with it", 
   assert.doesNotMatch(out, /SEED=8|good/);
 });
 
-test("the names of what failed stand right above the closing line, where the end of a log still has them", () => {
+test("failed test names are printed just above the last line, so that the tail of a log has them", () => {
   const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("worse", () => { throw 1; });');
   assert.deepEqual(out.trimEnd().split("\n").slice(-3, -1).sort(), ["failed: bad", "failed: worse"]);
 });
@@ -75,11 +75,11 @@ test("a file that runs alone comes after the others, and the results of all coun
   assert.deepEqual([last, code], ["2 passed, 1 failed", 1]);
 });
 
-test("a file that ends its process has failed", () => {
+test("a test file that exits its process counts as failed", () => {
   assert.deepEqual(run("process.exit(3);", 'test("a", () => {});').code, 1);
 });
 
-test("settings of etcd stay outside, and gRPC asks no proxy for this machine", (t) => {
+test("etcd's environment variables are not passed to tests, and gRPC uses no proxy for this machine", (t) => {
   process.env.ETCD_NAME = "a";
   t.after(() => delete process.env.ETCD_NAME);
   const body =

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
-test("the tools of the build are installed on machines for production too, and where only the rest was", (t) => {
+test("the build tools are installed in production mode too, and where only the other dependencies were installed", (t) => {
   const root = scratchFolder(t);
   const write = (file: string, content: object): void => writeFileSync(join(root, file), JSON.stringify(content));
   const project = { name: "clone", version: "1.0.0", devDependencies: { typescript: "file:compiler" } };
@@ -34,7 +34,7 @@ test("the tools of the build are installed on machines for production too, and w
   assert.ok(existsSync(join(root, "node_modules/typescript")));
 });
 
-test("the lock has the prebuilt programs of every platform, without which `npm ci` refuses it", () => {
+test("the lock file lists the prebuilt binaries of every platform, as `npm ci` requires", () => {
   const { packages } = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8")) as {
     packages: Record<string, { optionalDependencies?: object }>;
   };

@@ -44,7 +44,7 @@ test("truncated messages never decode to more than their bytes hold", () => {
   }
 });
 
-test("flipped bits give a message or a ProtoError", () => {
+test("flipped bits decode to a message or throw a ProtoError", () => {
   const dice = new Dice(SEED);
   let failures = 0;
   for (const codec of CODECS.values()) {
@@ -181,7 +181,7 @@ test("a hundred thousand parts of one sub-message merge in linear time", () => {
   assert.equal(InternalRaftRequest.decode(bytes).range?.revision, 1);
 });
 
-test("a message spliced from encoded parts is the message", () => {
+test("a message spliced from encoded parts equals the whole message", () => {
   const put = PutRequest.encode({ key: Uint8Array.of(1), value: new Uint8Array(300), lease: 5n });
   const room = new Uint8Array(put.length + 10);
   const end = writeBytesField(4, put, room, 0);

@@ -31,7 +31,7 @@ function everyMessage(check: (codec: AnyCodec, message: object) => void): void {
   }
 }
 
-test("what a codec writes it reads back, and sizeOf, encode and write agree", () => {
+test("a codec reads back what it writes, and sizeOf, encode and write agree", () => {
   everyMessage((codec, message) => {
     const bytes = codec.encode(message);
     assert.equal(bytes.length, codec.sizeOf(message));

@@ -38,7 +38,7 @@ async function throughProxy(clusters: LocalCluster[], use: (client: EtcdClient) 
 }
 
 for (const healthyCount of [1, 2])
-  test(`watches that require a leader begin while ${healthyCount} of ${healthyCount + 1} endpoints have one`, () =>
+  test(`watches that require a leader start while ${healthyCount} of ${healthyCount + 1} endpoints have one`, () =>
     throughProxy([broken, ...Array.from({ length: healthyCount }, () => healthy)], async (client) => {
       const heard = new Set<string>();
       const keys = ["a", "b", "c", "d", "e"].map((key) => `${healthyCount}/${key}`);
@@ -49,13 +49,13 @@ for (const healthyCount of [1, 2])
       await until(() => heard.size === keys.length, "all watches have had their event");
     }));
 
-test("a watch that requires a leader is told when no endpoint has one", () =>
+test("a watch that requires a leader gets an error when no endpoint has one", () =>
   throughProxy([broken], async (client) => {
     const [error] = await once(client.watch("k"), "disconnected");
     assert.equal(error.kind, "NoLeader");
   }));
 
-test("of many clients that begin to watch at a time none is told that there is no leader", async (t) => {
+test("none of many clients that start watching at once gets a no-leader error", async (t) => {
   const proxy = await startLocalProxy([broken, broken, healthy].map(({ members }) => members[0]!.clientUrl));
   const clients = Array.from({ length: 30 }, () => new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` }));
   t.after(() => Promise.all([...clients, proxy].map((each) => each.close())));

@@ -10,7 +10,7 @@ import { CutProxy } from "../support/cut-proxy.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
 import { until } from "../support/until.ts";
 
-test("the proxy's own connection to a silent member is given up when the flags say", async (t) => {
+test("the proxy drops its own connection to an unresponsive member as the keepalive flags specify", async (t) => {
   await using etcd = await startEtcd({ config: { grpcKeepaliveMinTimeMs: 1 } });
   const way = await CutProxy.start(etcd.port);
   t.after(() => way.close());
@@ -23,7 +23,7 @@ test("the proxy's own connection to a silent member is given up when the flags s
   await until(isHealthy, "it has connected again", 10_000);
 });
 
-test("the proxy's own connection to a member far away has twenty seconds, as those for its clients", async (t) => {
+test("the proxy's own connection to a distant member gets twenty seconds to connect, like those for its clients", async (t) => {
   const dials = t.mock.method(GrpcChannel, "startDialling").mock;
   const proxy = await startLocalProxy(["127.0.0.1:1"], { resolverPrefix: "proxies", resolverTtlSeconds: 5 });
   t.after(() => proxy.close());

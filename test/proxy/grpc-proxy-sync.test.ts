@@ -8,7 +8,7 @@ import { CutProxy } from "../support/cut-proxy.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
 import { until } from "../support/until.ts";
 
-test("with auto sync the proxy's health and registration go by the members' client URLs too", async (t) => {
+test("with auto sync, the proxy's health check and registration also use the members' client URLs", async (t) => {
   await using etcd = await startEtcd();
   await using direct = new EtcdClient({ endpoints: etcd.clientUrl });
   const given = await CutProxy.start(etcd.port);

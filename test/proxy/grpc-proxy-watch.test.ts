@@ -12,7 +12,7 @@ import { startLocalProxy } from "../support/local-proxy.ts";
 
 const PATIENCE_MS = 5000;
 
-test("a watch from far behind is told everything beside one that is not", async () => {
+test("a watch from an old revision gets every event while another watch of that range is up to date", async () => {
   const etcd = await startEtcd();
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const endpoints = `127.0.0.1:${proxy.port}`;
@@ -35,7 +35,7 @@ test("a watch from far behind is told everything beside one that is not", async 
   }
 });
 
-test("watches that share one at the cluster go on when it has forgotten the tokens that they were begun with", async () => {
+test("watches that share an upstream watch continue after the cluster has forgotten their original tokens", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-proxy-watch-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
@@ -69,7 +69,7 @@ test("watches that share one at the cluster go on when it has forgotten the toke
   }
 });
 
-test("a watch that is asked for while the cluster is away begins when it is back", async () => {
+test("a watch requested while the cluster is down starts when the cluster is back", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-proxy-watch-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
@@ -93,7 +93,7 @@ test("a watch that is asked for while the cluster is away begins when it is back
   }
 });
 
-test("a refusal does not overtake the confirmation of an earlier watch: clients know refusals only by their order", async () => {
+test("a rejection does not overtake the confirmation of an earlier watch, because clients match rejections by order", async () => {
   const etcd = await startEtcd();
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
@@ -114,7 +114,7 @@ test("a refusal does not overtake the confirmation of an earlier watch: clients 
   }
 });
 
-test("an event beyond --max-recv-bytes ends no watch: the stream that it comes on is that of all clients", async () => {
+test("an event above --max-recv-bytes ends no watch, because all clients share its upstream stream", async () => {
   const etcd = await startEtcd();
   const proxy = await startLocalProxy([etcd.clientUrl], { receiveBytesMax: 10_000 });
   const endpoints = `127.0.0.1:${proxy.port}`;

@@ -66,7 +66,7 @@ async function metric(proxy: GrpcProxy, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1]);
 }
 
-test("reads, writes, transactions and refusals are those of the cluster", async () => {
+test("reads, writes, transactions and errors match the cluster's", async () => {
   await withProxy({}, async (client) => {
     await client.put("kv/a", "1");
     assert.equal((await direct.get("kv/a"))?.value, "1");
@@ -80,7 +80,7 @@ test("reads, writes, transactions and refusals are those of the cluster", async 
   });
 });
 
-test("a serializable read is answered from the cache until a write through the proxy drops it, or for a second", async () => {
+test("a serializable read is served from the cache for a second, or until a write through the proxy invalidates it", async () => {
   // What the proxy remembers does not grow old on a busy machine.
   const clock = new StoppedClock();
   await withProxy(
@@ -109,7 +109,7 @@ test("a serializable read is answered from the cache until a write through the p
   );
 });
 
-test("with serializable ordering nothing from the cache is older than what was told before", async () => {
+test("with serializable ordering, no cached response is older than an earlier response", async () => {
   await withProxy(
     { keepsOrder: true },
     async (client, proxy) => {
@@ -129,7 +129,7 @@ test("with serializable ordering nothing from the cache is older than what was t
   );
 });
 
-test("with serializable ordering a member that is behind is asked again, in a namespace too", async (t) => {
+test("with serializable ordering, a read from a lagging member is retried, also in a namespace", async (t) => {
   for (const namespace of ["", "space/"]) {
     const revisions = [7, 5, 8];
     const handle = (call: ServerCall): void =>
@@ -143,7 +143,7 @@ test("with serializable ordering a member that is behind is asked again, in a na
   }
 });
 
-test("clients are told of --max-concurrent-streams", async () => {
+test("--max-concurrent-streams is announced to clients", async () => {
   await withProxy({ concurrentStreamsMax: 7 }, async (_client, proxy) => {
     const session = connect(`http://127.0.0.1:${proxy.port}`);
     const [{ maxConcurrentStreams }] = await once(session, "remoteSettings");
@@ -152,7 +152,7 @@ test("clients are told of --max-concurrent-streams", async () => {
   });
 });
 
-test("watches of one range share one watch at the cluster, each client gets what it asked for", async () => {
+test("watches of one range share one upstream watch, and each client gets the events that it requested", async () => {
   await withProxy({}, async (client, proxy) => {
     const others = Array.from({ length: 4 }, () => new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` }));
     const heard: string[][] = [];
@@ -181,7 +181,7 @@ test("watches of one range share one watch at the cluster, each client gets what
   });
 });
 
-test("a watch from the past gets the past; one from before a compaction is told of it", async () => {
+test("a watch from a past revision gets past events, and one from a compacted revision gets the compaction error", async () => {
   await withProxy({}, async (client) => {
     const { header } = await direct.put("past", "1");
     await direct.put("past", "2");
@@ -222,7 +222,7 @@ test("locks and elections work through the proxy", async () => {
   });
 });
 
-test("a namespace is all that its clients see: keys, watches, keys of leases", async () => {
+test("clients see only their namespace, in keys, watches and the keys of leases", async () => {
   await withProxy({ namespace: "space/" }, async (client) => {
     const watcher = client.watch({ prefix: "n" });
     await watcher.established;
@@ -245,7 +245,7 @@ test("a namespace is all that its clients see: keys, watches, keys of leases", a
   });
 });
 
-test("a namespace holds with leasing and for the proxy's registration too", async () => {
+test("a namespace also applies to leasing and to the proxy's registration", async () => {
   const registered = { resolverPrefix: "proxies", resolverTtlSeconds: 60, advertiseClientUrl: "127.0.0.1:14" };
   await withProxy({ namespace: "layers/", leasingPrefix: "owned/", ...registered }, async (client) => {
     await client.put("k", "v");
@@ -277,7 +277,7 @@ test("in a namespace a user may watch the keys that it may read there, and no ot
   await assert.rejects(alice.watch("outside", { startRevision: 1000 }).established, { kind: "PermissionDenied" });
 });
 
-test("without an advertised address the members are the cluster's, with one they are the proxies", async () => {
+test("the member list shows the cluster's members without an advertised address, and the proxies with one", async () => {
   await withProxy({}, async (client) => {
     assert.deepEqual(
       (await client.cluster.members()).map(({ clientURLs }) => clientURLs),
@@ -290,7 +290,7 @@ test("without an advertised address the members are the cluster's, with one they
   });
 });
 
-test("registered proxies know each other; who goes away is forgotten with its lease", async () => {
+test("registered proxies list each other, and one that stops disappears with its lease", async () => {
   const settings = { resolverPrefix: "resolver", resolverTtlSeconds: 1 };
   // Nobody's entry.
   await direct.put("resolver/junk", "null");
@@ -317,7 +317,7 @@ test("a proxy whose registration has lost its lease registers again", async () =
   });
 });
 
-test("a namespace is also taken off previous values, of events and of deletions in transactions", async () => {
+test("the namespace is also stripped from previous values in events and in deletions within transactions", async () => {
   await withProxy({ namespace: "previous/" }, async (client) => {
     await client.put("k", "v");
     const watcher = client.watch("k", { prevKv: true });
@@ -331,13 +331,13 @@ test("a namespace is also taken off previous values, of events and of deletions 
   });
 });
 
-test("what the proxy does not offer is refused with etcd's words", async () => {
+test("calls that the proxy does not support are rejected with etcd's messages", async () => {
   await withProxy({}, async (client) => {
     await assert.rejects(client.cluster.promote(1n), { message: "not implemented" });
   });
 });
 
-test("a member that says nothing is no longer asked for its metrics when the client has gone", async () => {
+test("a metrics request to an unresponsive member is cancelled when its client disconnects", async () => {
   const member = createServer();
   await once(member.listen(0, "127.0.0.1"), "listening");
   const proxy = await startLocalProxy([`127.0.0.1:${(member.address() as AddressInfo).port}`]);
@@ -352,7 +352,7 @@ test("a member that says nothing is no longer asked for its metrics when the cli
   member.close();
 });
 
-test("many requests for the metrics of a member do not open a connection to it each", async (t) => {
+test("many requests for a member's metrics do not each open a connection", async (t) => {
   const asked: Socket[] = [];
   const member = createServer((socket) => {
     socket.once("data", (head) => head.includes("GET /metrics") && asked.push(socket)).on("error", () => undefined);
@@ -401,7 +401,7 @@ test("health, metrics of the member and of the proxy, and nothing else, are serv
   });
 });
 
-test("the proxy finds itself healthy by the address that it advertises", async () => {
+test("the proxy checks its own health at its advertised address", async () => {
   const first = await startLocalProxy([endpoint]);
   const { port } = first;
   await first.close();
@@ -413,7 +413,7 @@ test("the proxy finds itself healthy by the address that it advertises", async (
   );
 });
 
-test("a request above the limit for sending, and one that no member answers, are refused as grpc-go refuses them", async () => {
+test("a request above the send limit, and one that no member responds to, fail as in grpc-go", async () => {
   await withProxy({ sendBytesMax: 100 }, async (client) => {
     await assert.rejects(client.put("big", "x".repeat(200)), {
       code: 8,
@@ -464,7 +464,7 @@ test("with logging of messages each request and reply is in the log as JSON", as
   assert.match((of("Watch", "response") as LogFields)["grpc.response.content"] as string, /"created":true/);
 });
 
-test("with auto sync the proxy takes the members' client URLs as endpoints, and goes on by them", async () => {
+test("with auto sync, the proxy switches to the members' client URLs as its endpoints", async () => {
   const two = await LocalCluster.start(2, {});
   const [first, second] = two.members;
   const lines: string[] = [];
@@ -487,7 +487,7 @@ test("with auto sync the proxy takes the members' client URLs as endpoints, and 
   }
 });
 
-test("watches and renewals go on when the member comes back", async () => {
+test("watches and renewals resume when the member comes back", async () => {
   const lone = await LocalCluster.start(1, {});
   const proxy = await startLocalProxy([lone.members[0]!.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });

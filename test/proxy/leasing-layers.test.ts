@@ -106,7 +106,7 @@ async function leasingLayer({ backoffMs = -1, txnGate = async (): Promise<void> 
   };
 }
 
-test("the owners of all keys in a range are asked together before it is deleted", async () => {
+test("the owners of all keys in a range are asked to release them together before it is deleted", async () => {
   const names = Array.from({ length: 20 }, (_, i) => `many${i}`);
   // Asked one after the other, they would own the first keys again before the last is free.
   let asked = 0;
@@ -132,7 +132,7 @@ test("the owners of all keys in a range are asked together before it is deleted"
   }
 });
 
-test("a key that is wanted again soon after it was read again is left alone for longer", async () => {
+test("the back-off before owning a key again grows if another writer keeps revoking it", async () => {
   const [owner, writer] = await Promise.all([leasingLayer({ backoffMs: 1e6 }), leasingLayer()]);
   const readIsOwned = async (): Promise<boolean> => {
     await owner.read("wanted");

@@ -44,7 +44,7 @@ async function own(client: EtcdClient, key: string): Promise<void> {
   }, `${key} is owned`);
 }
 
-test("a key that was read is owned and read from memory, until a write elsewhere asks for it", async () => {
+test("a key that was read is owned and served from memory, until a write elsewhere revokes it", async () => {
   const [one, two] = clients as [EtcdClient, EtcdClient];
   await direct.put("a", "1");
   await own(one, "a");
@@ -57,7 +57,7 @@ test("a key that was read is owned and read from memory, until a write elsewhere
   assert.equal((await two.get("a"))?.value, "2");
 });
 
-test("the owner's own writes are seen in its memory as the cluster has them", async () => {
+test("the owner's cache shows its own writes exactly as the cluster has them", async () => {
   const [one] = clients as [EtcdClient, EtcdClient];
   await own(one, "b");
   assert.equal(await one.get("b"), undefined);
@@ -89,7 +89,7 @@ test("keys that come and go leave no leasing keys behind", async () => {
   await until(async () => (await direct.count({ prefix: "lk/h" })) === 0, "the leasing keys are gone");
 });
 
-test("filters and counts of reads are answered from memory as by the cluster", async () => {
+test("filtered and counting reads from the cache match the cluster's responses", async () => {
   const [one] = clients as [EtcdClient, EtcdClient];
   await direct.put("c", "value");
   await own(one, "c");
@@ -106,7 +106,7 @@ test("filters and counts of reads are answered from memory as by the cluster", a
   assert.equal(await one.count("c"), 1);
 });
 
-test("transactions and deletions of ranges take the keys of all proxies away first", async () => {
+test("transactions and range deletions first revoke the keys from all proxies", async () => {
   const [one, two] = clients as [EtcdClient, EtcdClient];
   for (const key of ["d1", "d2"]) await direct.put(key, "1");
   await own(one, "d1");
@@ -139,7 +139,7 @@ test("a transaction without conditions may have as many writes as the cluster al
   assert.equal((await one.get("batch127"))?.value, "1");
 });
 
-test("who deletes leasing keys among others asks their owners first, whatever keys those are of", async () => {
+test("a deletion whose range includes leasing keys first revokes them from their owners, whichever keys they stand for", async () => {
   const [one, two] = clients as [EtcdClient, EtcdClient];
   await own(one, "a2");
   const asked = direct.watch("lk/a2");
@@ -149,7 +149,7 @@ test("who deletes leasing keys among others asks their owners first, whatever ke
   await asked.cancel();
 });
 
-test("a key that goes with a lease is not kept in memory", async () => {
+test("a key with a lease is not cached", async () => {
   const [one] = clients as [EtcdClient, EtcdClient];
   await own(one, "f");
   const lease = await direct.lease(30);
@@ -160,7 +160,7 @@ test("a key that goes with a lease is not kept in memory", async () => {
   assert.equal(await one.get("f"), undefined);
 });
 
-test("a key that has a lease when it is first read is not owned: nobody would ask for it when the lease ends", async () => {
+test("a key that has a lease when first read is not owned, because nothing would revoke it when the lease expires", async () => {
   const [one] = clients as [EtcdClient, EtcdClient];
   await own(one, "session");
   const lease = await direct.lease(30);
@@ -177,7 +177,7 @@ test("a transaction whose condition fails writes nothing", async () => {
   assert.deepEqual([succeeded, await direct.get("guarded")], [false, undefined]);
 });
 
-test("a proxy that goes away loses its keys with its lease", async () => {
+test("a proxy that stops loses its keys with its lease", async () => {
   const endpoint = cluster.members[0]!.clientUrl;
   const proxy = await startLocalProxy([endpoint], { leasingPrefix: "lk/" });
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
@@ -193,7 +193,7 @@ test("a proxy that goes away loses its keys with its lease", async () => {
   assert.equal((await direct.get("g"))?.value, "2");
 });
 
-test("a read from memory tells a revision that a compaction has left: clients read and watch from there", async () => {
+test("a cached read returns an uncompacted revision, from which clients can read and watch", async () => {
   const [one] = clients as [EtcdClient, EtcdClient];
   await one.put("quiet", "1");
   await own(one, "quiet");

@@ -19,7 +19,7 @@ class HastyClock extends NodeClock {
   }
 }
 
-test("an owner whose watch is at a silent endpoint still comes to hear that its key is wanted", async () => {
+test("an owner whose watch is on an unresponsive endpoint still learns that its key is being revoked", async () => {
   await using etcd = await startEtcd();
   const [first, second] = [await CutProxy.start(etcd.port), await CutProxy.start(etcd.port)];
   second.refuses = true;

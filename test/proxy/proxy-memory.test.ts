@@ -64,7 +64,7 @@ test("pages without a window at --metrics-addr: the proxy closes that connection
   assert.equal((await fetch(`http://127.0.0.1:${port}/proxy/metrics`)).status, 200);
 });
 
-test("reads of long keys: what the proxy caches of them fits into its heap", {
+test("the proxy's cache of reads with long keys fits into its heap", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, async (t) => {
   const etcd = await startEtcd();

@@ -46,14 +46,14 @@ async function clientOf(t: TestContext, members: readonly Member[], paths: reado
   return client;
 }
 
-test("a read that a stopping member fails is asked of the next one, a write is not", async (t) => {
+test("a read that a stopping member fails is retried at the next member, but a write is not", async (t) => {
   const client = await clientOf(t, [stops, stops, serves], [KVService.range.path, KVService.put.path]);
   await Promise.all(Array.from({ length: 9 }, () => client.get("k")));
   const puts = await Promise.allSettled([1, 2, 3].map(() => client.put("k", "")));
   assert.equal(puts.filter(({ status }) => status === "rejected").length, 2);
 });
 
-test("a read that all members fail is asked of each of them once", async (t) => {
+test("a read that all members fail is tried once at each", async (t) => {
   let attempts = 0;
   const member: Member = (call) => {
     attempts++;
@@ -88,7 +88,7 @@ test("watches that do not require a leader do not wait at a member without one e
   }
 });
 
-test("they are served all the same when no member has a leader", async (t) => {
+test("watches that do not require a leader are served even if no member has one", async (t) => {
   const member = watched({ hasLeader: false, hasEvent: true });
   const client = await clientOf(t, [member, member], [WatchService.watch.path]);
   assert.equal((await client.watch("k").next()).value?.kv.modRevision, 2);

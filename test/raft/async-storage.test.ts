@@ -73,7 +73,7 @@ test("a follower acknowledges and votes only after the write (Raft thesis, 3.8)"
   );
 });
 
-test("a leader sends entries while its own write is under way, and needs that write only for its own vote (Raft thesis, 10.2.1)", () => {
+test("a leader sends entries during its own write, and needs that write only for its own acknowledgement (Raft thesis, 10.2.1)", () => {
   const leader = asyncMember(1n, [1n, 2n, 3n]);
   leader.raw.campaign();
   drain(leader);
@@ -116,7 +116,7 @@ test("advance() is refused, and ready() may be called again before the writes ar
   assert.throws(() => leader.raw.advance(), /AsyncStorageWrites/);
 });
 
-test("arrays handed out do not change afterwards (ownership of slices)", () => {
+test("returned arrays do not change afterwards (ownership of slices)", () => {
   const follower = asyncMember(2n, [1n, 2n, 3n], { logTerms: [1], hardState: { term: 1 } });
   follower.raw.step(message(MessageType.MsgHeartbeat, { from: 1n, to: 2n, term: 1, commit: 1 }));
   const ready = follower.raw.ready();
@@ -136,7 +136,7 @@ test("arrays handed out do not change afterwards (ownership of slices)", () => {
   assert.deepEqual(counts(), before);
 });
 
-test("an append answer of an earlier term does not make replaced entries stable (etcd-io/raft, ABA race)", () => {
+test("an append response of an earlier term does not make replaced entries stable (etcd-io/raft, ABA race)", () => {
   const follower = asyncMember(2n, [1n, 2n, 3n]);
   const append = (term: number, entryTerm: number, text: string): Message => {
     const entries: Entry[] = [{ type: 0, term: entryTerm, index: 1, data: utf8(text) }];

@@ -26,7 +26,7 @@ for (const [name, state] of [
   ["candidate", StateCandidate],
   ["leader", StateLeader],
 ] as const) {
-  test(`a ${name} that sees a higher term takes it over and follows (Raft paper, 5.1)`, () => {
+  test(`a ${name} that sees a higher term adopts it and becomes a follower (Raft paper, 5.1)`, () => {
     const member = inRole(state);
     member.answers(MessageType.MsgApp, { from: 2n, term: 2 });
     assert.deepEqual([member.term, member.state, member.lead], [2, StateFollower, 2n]);
@@ -59,7 +59,7 @@ test("a leader sends heartbeats to all members at every heartbeat timeout (Raft 
 });
 
 for (const state of [StateFollower, StateCandidate] as const)
-  test(`a ${state === StateFollower ? "follower" : "candidate"} that hears of no leader raises its term, votes for itself and asks all (Raft paper, 5.2)`, () => {
+  test(`a ${state === StateFollower ? "follower" : "candidate"} that hears from no leader raises its term, votes for itself and requests votes (Raft paper, 5.2)`, () => {
     const member = inRole(state);
     member.take();
     const { term } = member;
@@ -96,7 +96,7 @@ test("a candidate leads with the votes of a majority, and follows when a majorit
   }
 });
 
-test("the first vote of each voter counts: doubled refusals and grants change nothing (Raft paper, 5.2)", () => {
+test("only the first vote of each voter counts, and duplicates change nothing (Raft paper, 5.2)", () => {
   const member = new Member(1n, [1n, 2n, 3n, 4n, 5n]);
   member.raw.campaign();
   member.take();
@@ -219,7 +219,7 @@ test("two candidates of one term: the one with the longer log wins in the end (R
   assert.deepEqual(group.get(3).logTerms, group.get(1).logTerms);
 });
 
-test("a candidate that lacks entries does not keep a more patient member from its turn (Raft paper, 5.2)", () => {
+test("a candidate that lacks entries does not delay the campaign of a member with a longer timeout (Raft paper, 5.2)", () => {
   const group = new Group(2, (id) => ({ electionTick: id === 1n ? 10 : 30, logTerms: id === 1n ? [1] : [1, 1] }));
   for (let ticks = 0; ticks < 1000 && group.get(2).state !== StateLeader; ticks++) {
     for (const member of group.members) member.tick(1);
@@ -228,7 +228,7 @@ test("a candidate that lacks entries does not keep a more patient member from it
   assert.equal(group.get(2).state, StateLeader);
 });
 
-test("a follower waits a whole timeout anew after a word from its leader, a vote it gave, and a new term (Raft paper, 5.2)", () => {
+test("a follower resets its election timer on a message from its leader, on granting a vote, and on a new term (Raft paper, 5.2)", () => {
   for (const [type, term, lead] of [
     [MessageType.MsgApp, 1, 1n],
     [MessageType.MsgHeartbeat, 1, 1n],
@@ -246,7 +246,7 @@ test("a follower waits a whole timeout anew after a word from its leader, a vote
   }
 });
 
-test("a vote in a term that is saved already is saved as well before it is sent (Raft thesis, 3.8)", () => {
+test("a vote is persisted before it is sent, even if its term is already persisted (Raft thesis, 3.8)", () => {
   const voter = new Member(2n, [1n, 2n, 3n], { hardState: { term: 1 } });
   voter.raw.step(message(MessageType.MsgVote, { from: 1n, to: 2n, term: 1 }));
   const { hardState, mustSync } = voter.raw.ready();
@@ -264,13 +264,13 @@ test("a voter that has refused cannot grant in the same election (Raft paper, 5.
   assert.equal(candidate.state, StateCandidate);
 });
 
-test("a leader that is told to campaign leads on in its term (Raft paper, 5.2)", () => {
+test("a leader that is told to campaign stays leader in its term (Raft paper, 5.2)", () => {
   const leader = inRole(StateLeader);
   leader.raw.campaign();
   assert.deepEqual([leader.state, leader.term], [StateLeader, 1]);
 });
 
-test("a leader's heartbeats are heartbeatTick apart, and without check-quorum go on though nobody answers", () => {
+test("a leader's heartbeats are heartbeatTick apart, and without check-quorum continue without responses", () => {
   const group = new Group(2, { heartbeatTick: 3 });
   group.campaign(1);
   group.get(1).tick(30);
@@ -287,7 +287,7 @@ test("a learner does not stand for election but votes when asked (Raft thesis, 4
   assert.deepEqual([answer?.type, answer?.reject], [MessageType.MsgVoteResp, false]);
 });
 
-test("a pre-candidate changes neither term nor vote, and neither do those it asks (Raft thesis, 9.6)", () => {
+test("a pre-vote changes neither the term nor the vote of any member (Raft thesis, 9.6)", () => {
   const group = new Group(3, { preVote: true });
   group.isolate(1);
   group.timeOut(1);
@@ -327,7 +327,7 @@ test("a pre-candidate that is terms behind learns the term from the refusal (Raf
   assert.deepEqual([group.get(1).state, group.get(1).term], [StateFollower, 5]);
 });
 
-test("with pre-vote a leader of an earlier term is told the current one, whether it appends or beats (Raft thesis, 9.6)", () => {
+test("with pre-vote, a stale leader learns the current term from both appends and heartbeats (Raft thesis, 9.6)", () => {
   const member = new Member(2n, [1n, 2n, 3n], { preVote: true, hardState: { term: 5 } });
   for (const type of [MessageType.MsgApp, MessageType.MsgHeartbeat]) {
     const [answer] = member.answers(type, { from: 1n, term: 4 });
@@ -335,7 +335,7 @@ test("with pre-vote a leader of an earlier term is told the current one, whether
   }
 });
 
-test("a candidate ignores answers to its pre-vote (Raft thesis, 9.6)", () => {
+test("a candidate ignores responses to its pre-vote (Raft thesis, 9.6)", () => {
   const member = new Member(1n, [1n, 2n, 3n], { preVote: true });
   member.raw.campaign();
   member.take();
@@ -369,7 +369,7 @@ test("with check-quorum a leader has a whole timeout to hear from a majority, ho
   assert.equal(member.state, StateLeader);
 });
 
-test("with check-quorum a member that hears a leader ignores candidates, unless the leader sent them (Raft thesis, 4.2.3)", () => {
+test("with check-quorum, a member that hears from a leader ignores candidates, except in a leadership transfer (Raft thesis, 4.2.3)", () => {
   const follower = new Member(2n, [1n, 2n, 3n], { checkQuorum: true });
   follower.answers(MessageType.MsgHeartbeat, { from: 1n, term: 1 });
   assert.deepEqual(follower.answers(MessageType.MsgVote, { from: 3n, term: 2 }), []);
@@ -384,7 +384,7 @@ test("with check-quorum a member that hears a leader ignores candidates, unless 
   assert.equal(later.answers(MessageType.MsgVote, { from: 3n, term: 2 })[0]?.reject, false);
 });
 
-test("with check-quorum a candidate stuck at a higher term is freed by its answer to the leader (Raft thesis, 4.2.3)", () => {
+test("with check-quorum, a candidate stuck at a higher term is freed by its response to the leader (Raft thesis, 4.2.3)", () => {
   const group = new Group(3, { checkQuorum: true });
   group.campaign(1);
   group.isolate(3);
@@ -419,7 +419,7 @@ test("a member does not campaign while a committed configuration change waits to
   assert.equal(follower.state, StateCandidate);
 });
 
-test("forgetting the leader frees the vote within the lease (etcd-io/raft, ForgetLeader)", () => {
+test("a follower that forgets its leader may vote within the leader's lease (etcd-io/raft, ForgetLeader)", () => {
   const follower = new Member(2n, [1n, 2n, 3n], { checkQuorum: true, preVote: true });
   follower.answers(MessageType.MsgHeartbeat, { from: 1n, term: 1 });
   assert.deepEqual(follower.answers(MessageType.MsgPreVote, { from: 3n, term: 2 }), []);

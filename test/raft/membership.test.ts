@@ -64,7 +64,7 @@ test("a second change is refused while one is under way: it commits as an empty 
   assert.equal(configOf(leader), "voters=(1 2 3)");
 });
 
-test("a new leader takes no change until what it found in its log is applied (Raft thesis, 4.1)", () => {
+test("a new leader accepts no configuration change until its existing entries are applied (Raft thesis, 4.1)", () => {
   const leader = new Member(1n, [1n, 2n], { logTerms: [1, 1], hardState: { term: 1 } });
   leader.raw.campaign();
   leader.take();
@@ -79,7 +79,7 @@ test("a new leader takes no change until what it found in its log is applied (Ra
   assert.equal(configOf(leader), "voters=(1 2 3)");
 });
 
-test("a leader tells what stands in the way of a change: entries that it found, or a change to commit or to apply", () => {
+test("a leader reports what blocks a configuration change: earlier entries, or an uncommitted or unapplied change", () => {
   const leader = new Member(1n, [1n, 2n], { logTerms: [1, 1] });
   leader.raw.campaign();
   leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 2 });
@@ -95,7 +95,7 @@ test("a leader tells what stands in the way of a change: entries that it found, 
   assert.equal(leader.raw.confChangeObstacle, undefined);
 });
 
-test("the configuration of a snapshot takes the place of the one before: who is not in it is gone (Raft paper, 7)", () => {
+test("a snapshot's configuration replaces the previous one, and drops members that it lacks (Raft paper, 7)", () => {
   const follower = new Member(2n, [1n, 2n, 3n], { learners: [4n] });
   const confState = { voters: [1n, 2n, 5n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const snapshot = { data: new Uint8Array(0), metadata: { confState, index: 9, term: 1 } };
@@ -131,7 +131,7 @@ test("a change whose node ID was zeroed is applied as no change (etcd, refused m
   assert.equal(configOf(leader), "voters=(1)");
 });
 
-test("changes of several members go through a joint configuration, left by itself or on demand (Raft thesis, 4.3)", () => {
+test("changes of several members use a joint configuration, which is left automatically or explicitly (Raft thesis, 4.3)", () => {
   for (const [text, transition, joint, after] of [
     ["l2 l3", 0, "voters=(1)&&(1) learners=(2 3) autoleave", "voters=(1) learners=(2 3)"],
     ["l2", 1, "voters=(1)&&(1) learners=(2) autoleave", "voters=(1) learners=(2)"],
@@ -153,7 +153,7 @@ test("changes of several members go through a joint configuration, left by itsel
   }
 });
 
-test("leaving is proposed once, whatever else is applied while it is under way (Raft thesis, 4.3)", () => {
+test("leaving a joint configuration is proposed once, whatever else is applied meanwhile (Raft thesis, 4.3)", () => {
   const leader = new Member(1n, [1n, 2n]);
   leader.raw.campaign();
   leader.answers(MessageType.MsgVoteResp, { from: 2n, term: 1 });
@@ -166,7 +166,7 @@ test("leaving is proposed once, whatever else is applied while it is under way (
   assert.deepEqual([configOf(leader), leader.storage.lastIndex()], ["voters=(1 2) learners=(3)", last + 1]);
 });
 
-test("while joint only leaving is allowed, otherwise leaving is refused (Raft thesis, 4.3)", () => {
+test("a joint configuration accepts only the change that leaves it, and other configurations reject that change (Raft thesis, 4.3)", () => {
   const leader = lone();
   leader.raw.proposeConfChange(newConfChangeV2([]));
   leader.take();
@@ -178,7 +178,7 @@ test("while joint only leaving is allowed, otherwise leaving is refused (Raft th
   assert.ok(leader.log.some((line) => line.includes("must transition out of joint config first")));
 });
 
-test("while joint both majorities must have an entry (Raft thesis, 4.3)", () => {
+test("in a joint configuration an entry needs both majorities (Raft thesis, 4.3)", () => {
   const leader = lone();
   leader.raw.proposeConfChange(change("v2 v3", 2));
   leader.take();
@@ -203,7 +203,7 @@ test("a joint configuration is left automatically by the next leader, too (Raft 
     assert.equal(configOf(member), "voters=(1 2) learners=(3)");
 });
 
-test("entries commit that a smaller configuration has a majority for (Raft thesis, 4.1)", () => {
+test("entries commit once a smaller configuration has a majority for them (Raft thesis, 4.1)", () => {
   const group = new Group(3);
   group.campaign(1);
   const leader = group.get(1);
@@ -220,7 +220,7 @@ test("entries commit that a smaller configuration has a majority for (Raft thesi
   assert.deepEqual(leader.appliedTexts, ["x"]);
 });
 
-test("what a smaller configuration has a majority for already commits with the change, and the others hear of it", () => {
+test("entries that already have a majority in a smaller configuration commit with the change, and followers are notified", () => {
   const group = new Group(4);
   group.campaign(1);
   const leader = group.get(1);
@@ -254,7 +254,7 @@ test("the last voter cannot be removed (Raft thesis, 4.1)", () => {
   assert.throws(() => leader.take(), /removed all voters/);
 });
 
-test("a removed leader leads on without taking proposals, or steps down when configured so (Raft thesis, 4.2.2)", () => {
+test("a removed leader stays leader but drops proposals, or steps down if so configured (Raft thesis, 4.2.2)", () => {
   for (const stepDownOnRemoval of [false, true]) {
     const group = new Group(3, { stepDownOnRemoval });
     group.campaign(1);

@@ -50,7 +50,7 @@ test("a node knows its peers right after bootstrap(), before any Ready", () => {
   assert.equal(fresh().raw.voterCount, 1);
 });
 
-test("a restarted node has nothing to save and hands out what is committed and not applied", () => {
+test("a restarted node has nothing to save, and returns the committed entries that are not yet applied", () => {
   const member = new Member(1n, [1n, 2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 2 } });
   const ready = member.raw.ready();
   assert.equal(ready.hardState, undefined);
@@ -67,7 +67,7 @@ test("a restarted node has nothing to save and hands out what is committed and n
   assert.equal(member.raw.hasReady(), false, "applied entries are not handed out again");
 });
 
-test("a node restarts from a snapshot and the entries behind it", () => {
+test("a node restarts from a snapshot and the entries after it", () => {
   const storage = new MemoryStorage();
   const confState = { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: 2, term: 1 } });
@@ -95,7 +95,7 @@ test("a saved commit index before the snapshot stops the node", () => {
   assert.throws(() => member.restart(), /state.commit 1 is out of range \[2, 2\]/);
 });
 
-test("entriesAfter() gives what the log still has behind an index, stable or not", () => {
+test("entriesAfter() returns the log's remaining entries after an index, stable or not", () => {
   const member = new Member(2n, [1n, 2n], { logTerms: [1, 1, 1, 1], hardState: { term: 1, commit: 2 } });
   member.storage.compact(2);
   member.raw.step(
@@ -105,7 +105,7 @@ test("entriesAfter() gives what the log still has behind an index, stable or not
   assert.deepEqual([after(0), after(3), after(5)], [[3, 4, 5], [4, 5], []]);
 });
 
-test("a Ready whose only news is the commit index need not reach the disk", () => {
+test("a Ready that only changes the commit index need not be synced", () => {
   const follower = new Member(2n, [1n, 2n], { logTerms: [1], hardState: { term: 1 } });
   follower.raw.step(message(MessageType.MsgHeartbeat, { from: 1n, to: 2n, term: 1, commit: 1 }));
   const ready = follower.raw.ready();
@@ -118,7 +118,7 @@ test("ready() twice without advance() is refused when there is something to adva
   assert.throws(() => member.raw.ready(), /without call to Advance/);
 });
 
-test("step() refuses local messages from outside and answers from strangers", () => {
+test("step() rejects local messages from the network and responses from unknown peers", () => {
   const member = new Member(1n, [1n, 2n]);
   for (const type of [MessageType.MsgHup, MessageType.MsgBeat, MessageType.MsgCheckQuorum, MessageType.MsgStorageApply])
     assert.equal(member.raw.step(message(type, { from: 2n, to: 1n })), STEP_LOCAL_MESSAGE);
@@ -223,7 +223,7 @@ test("with maxSizePerMsg 0 committed entries come one by one", () => {
   assert.deepEqual(pages, [1, 1]);
 });
 
-test("a node without its ticks is refused: it would never stand for election", () => {
+test("a node configured without ticks is rejected, because it would never campaign", () => {
   assert.throws(() => new Member(1n, [1n], { electionTick: undefined as never }), /election tick/);
   assert.throws(() => new Member(1n, [1n], { heartbeatTick: undefined as never }), /heartbeat tick must/);
 });

@@ -19,7 +19,7 @@ import { Group, Member } from "./group.ts";
 
 const readsOf = (member: Member): [string, number][] => member.reads.map((r) => [utf8Text(r.requestCtx), r.index]);
 
-test("a read is answered with the commit index, wherever it is asked (Raft thesis, 6.4)", () => {
+test("a read returns the commit index, on whichever member it is requested (Raft thesis, 6.4)", () => {
   const group = new Group(3);
   group.campaign(1);
   for (const id of [1, 2, 3]) {
@@ -30,7 +30,7 @@ test("a read is answered with the commit index, wherever it is asked (Raft thesi
   }
 });
 
-test("a follower passes a read on without a term, so that a leader of any term takes it (etcd-io/raft, send)", () => {
+test("a follower forwards a read without a term, so that a leader of any term accepts it (etcd-io/raft, send)", () => {
   const group = new Group(3);
   group.campaign(1);
   group.get(2).raw.readIndex(utf8("r"));
@@ -96,7 +96,7 @@ test("a read that lost its heartbeats is confirmed by the next ones (Raft thesis
   ]);
 });
 
-test("a follower that makes up a quorum with its leader needs nobody else to confirm it; of five members more must", () => {
+test("a follower that forms a quorum with its leader needs no other confirmation, but among five members it does", () => {
   for (const { size, answered } of [
     { size: 3, answered: 1 },
     { size: 5, answered: 0 },
@@ -175,7 +175,7 @@ test("the only voter knows its read index itself, once it has committed an entry
   assert.equal(lone.raw.ownReadIndex(), 4);
 });
 
-test("a leader that was removed is not the only voter, though one is left: it answers no read without that one", () => {
+test("a removed leader with one remaining voter serves no read without that voter", () => {
   const group = new Group(2);
   group.campaign(1);
   group.get(1).raw.proposeConfChange(newConfChange(ConfChangeType.ConfChangeRemoveNode, 1n));
@@ -203,7 +203,7 @@ test("the only voter of the incoming half of a joint configuration answers no re
   assert.deepEqual([leader.raw.voterCount, leader.raw.ownReadIndex(), readsOf(leader)], [1, -1, []]);
 });
 
-test("who is left as the only voter answers reads after it committed an entry of its term (Raft thesis, 6.4)", () => {
+test("a member left as the only voter serves reads after it commits an entry of its term (Raft thesis, 6.4)", () => {
   // The other one was removed by entry 2, and has committed entry 3 since.
   const left = new Member(2n, [2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 2 } });
   left.raw.campaign();
@@ -224,7 +224,7 @@ test("lease-based reads need no round of messages (Raft thesis, 6.4.1)", () => {
   assert.throws(() => new Group(3, { readOnlyOption: ReadOnlyOption.ReadOnlyLeaseBased }), /CheckQuorum/);
 });
 
-test("confirmed reads leave in order, each once, and malformed contexts confirm nothing (etcd-io/raft, readOnly)", () => {
+test("confirmed reads are released in order and once each, and malformed contexts confirm nothing (etcd-io/raft, readOnly)", () => {
   const reads = new ReadOnly(ReadOnlyOption.ReadOnlySafe);
   const voters = new JointConfig(new MajorityConfig([1n, 2n, 3n]));
   assert.equal(reads.heartbeatContext().length, 0);
@@ -250,7 +250,7 @@ test("confirmed reads leave in order, each once, and malformed contexts confirm 
   assert.equal(reads.heartbeatContext().length, 0);
 });
 
-test("voters that have confirmed nothing yet do not let waiting reads go (etcd-io/raft, readOnly)", () => {
+test("pending reads are not released by voters that have confirmed nothing yet (etcd-io/raft, readOnly)", () => {
   const reads = new ReadOnly(ReadOnlyOption.ReadOnlySafe);
   const ask = (): void => {
     reads.addRequest(10, newMessage(MessageType.MsgReadIndex, 0n));

@@ -26,7 +26,7 @@ function leaderOf(voters: readonly bigint[], overrides: Overrides = {}): Member 
 const appends = (messages: readonly { type: number }[]): number =>
   messages.filter((m) => m.type === MessageType.MsgApp).length;
 
-test("a leader appends proposals to its log and sends them with the position before them (Raft paper, 5.3)", () => {
+test("a leader appends proposals to its log and sends them with the preceding index and term (Raft paper, 5.3)", () => {
   const leader = leaderOf([1n, 2n, 3n]);
   leader.propose("some data");
   const sent = leader.take();
@@ -40,7 +40,7 @@ test("a leader appends proposals to its log and sends them with the position bef
   assert.deepEqual(leader.logTerms, [1, 1]);
 });
 
-test("an entry commits once a majority has it, whoever they are (Raft paper, 5.3)", () => {
+test("an entry commits once any majority has it (Raft paper, 5.3)", () => {
   for (const [size, ackers, committed] of [
     [1, [], true],
     [3, [], false],
@@ -113,7 +113,7 @@ test("a follower commits no further than the entries that the leader vouches for
   assert.equal(follower.commit, 1);
 });
 
-test("a follower takes entries only where its log has the one before, and says where it may match (Raft paper, 5.3)", () => {
+test("a follower accepts entries only if it has the preceding one, and hints where its log may match (Raft paper, 5.3)", () => {
   for (const [logTerm, index, accepted, hint] of [
     [0, 0, true, 0],
     [1, 1, true, 0],
@@ -240,7 +240,7 @@ test("proposed payloads are shared, and a proposal that arrives twice makes two 
   assert.ok(entries.every((e) => e.data === data));
 });
 
-test("a member that leads again has forgotten what the others had, and what it had not committed (Raft paper, figure 2)", () => {
+test("a re-elected leader has reset its followers' progress and its count of uncommitted entries (Raft paper, figure 2)", () => {
   const leader = leaderOf([1n, 2n, 3n, 4n, 5n], { maxUncommittedEntriesSize: 10 });
   for (const text of ["lost", "too"]) leader.propose(text);
   leader.answers(MessageType.MsgAppResp, { from: 2n, term: 1, index: 3 });
@@ -273,7 +273,7 @@ test("late rejections, acknowledgements and reports on snapshots do not disturb 
   assert.equal(progress(), "StateProbe match=2 next=3");
 });
 
-test("a probed member gets one append at a time, a replicating one gets them ahead (etcd-io/raft, progress)", () => {
+test("a probed member gets one append at a time, and a replicating one gets them pipelined (etcd-io/raft, progress)", () => {
   const leader = new Member(1n, [1n, 2n]);
   leader.raw.campaign();
   leader.take();
@@ -290,7 +290,7 @@ test("a probed member gets one append at a time, a replicating one gets them ahe
   assert.equal(appends(leader.take()), 2);
 });
 
-test("appends stop at maxInflightMsgs, go on with an acknowledgement, and one probes after a heartbeat (etcd-io/raft, flow control)", () => {
+test("appends pause at maxInflightMsgs, resume on an acknowledgement, and one probe follows a heartbeat (etcd-io/raft, flow control)", () => {
   const leader = leaderOf([1n, 2n], { maxInflightMsgs: 3 });
   for (let i = 0; i < 3; i++) {
     leader.propose(`p${i}`);
@@ -335,7 +335,7 @@ test("uncommitted payloads beyond maxUncommittedEntriesSize are refused, empty o
   assert.ok(!propose(1));
 });
 
-test("the payloads of an earlier leader make no room for more uncommitted ones when they are applied (etcd-io/raft, uncommitted limit)", () => {
+test("applying an earlier leader's entries frees no quota for uncommitted entries (etcd-io/raft, uncommitted limit)", () => {
   const leader = new Member(1n, [1n, 2n], { maxUncommittedEntriesSize: 10 });
   leader.answers(MessageType.MsgApp, { from: 2n, term: 1, entries: [entry(1, 1, "x".repeat(100))] });
   leader.raw.campaign();
@@ -387,7 +387,7 @@ test("no snapshot goes to a member that was not heard from, nor while the storag
   assert.deepEqual(sentOnAnswer(), [MessageType.MsgSnap]);
 });
 
-test("replication waits for a snapshot under way and resumes with the report on it (Raft paper, 7)", () => {
+test("replication pauses during a snapshot and resumes when its result is reported (Raft paper, 7)", () => {
   for (const outcome of ["finish", "failure"] as const) {
     const leader = leaderOf([1n, 2n, 3n]);
     for (let i = 0; i < 5; i++) {

@@ -58,7 +58,7 @@ test("a split vote is followed by another election within half a timeout, not af
   assert.ok(sum(helped) < sum(alone) / 2, `${sum(helped)} and ${sum(alone)} ticks`);
 });
 
-test("only one campaign comes sooner: a member that then stays alone asks once in a timeout", () => {
+test("only the first retry comes early, and an isolated member then campaigns once per timeout", () => {
   const member = new Member(1n, [1n, 2n, 3n], { electionTick: ELECTION_TICKS, preVote: true });
   member.raw.campaign();
   assert.ok(!member.raw.standAgainSoon(), "a pre-candidate has split no vote");

@@ -27,7 +27,7 @@ const leaderOf = (group: Group): bigint[] =>
   group.members.filter((m) => m.state === StateType.StateLeader).map((m) => m.id);
 const transferee = (group: Group): bigint => group.get(1).raw.basicStatus().leadTransferee;
 
-test("a member with the whole log takes over at once, even within the lease and with pre-vote (Raft thesis, 3.10)", () => {
+test("an up-to-date member takes over at once, even within the lease and with pre-vote (Raft thesis, 3.10)", () => {
   for (const overrides of [{}, { checkQuorum: true }, { preVote: true, checkQuorum: true }]) {
     const group = ledBy1(3, overrides);
     group.get(1).tick(1);
@@ -81,7 +81,7 @@ test("a member that lags is sent entries at once, and told to campaign only when
   ]);
 });
 
-test("a transfer has a whole timeout, outlasts the addition of a member, and ends with one to the leader itself (Raft thesis, 3.10)", () => {
+test("a transfer gets a full timeout, survives a member's addition, and is cancelled by a transfer to the leader (Raft thesis, 3.10)", () => {
   const group = ledBy1();
   group.isolate(3);
   group.get(1).tick(9);
@@ -93,7 +93,7 @@ test("a transfer has a whole timeout, outlasts the addition of a member, and end
   assert.equal(transferee(group), NONE);
 });
 
-test("while leadership moves no proposals are taken (Raft thesis, 3.10)", () => {
+test("proposals are dropped during a leadership transfer (Raft thesis, 3.10)", () => {
   const group = ledBy1();
   group.isolate(3);
   transfer(group, 3);
@@ -123,7 +123,7 @@ test("a second request replaces the first, one for the same member does not rest
   assert.deepEqual(leaderOf(group), [2n]);
 });
 
-test("transfers to the leader itself, a learner or a stranger do nothing (Raft thesis, 3.10)", () => {
+test("transfers to the leader itself, a learner or a non-member do nothing (Raft thesis, 3.10)", () => {
   const group = new Group(3, { learners: [3n] });
   group.campaign(1);
   for (const target of [1, 3, 4]) {

@@ -76,14 +76,14 @@ test("a JWT that etcd signed is verified here", { skip }, async () => {
   assert.equal(String(info?.revision), status.authRevision);
 });
 
-test("a JWT that was signed here is taken by etcd, and a stranger's is not", { skip }, async () => {
+test("etcd accepts a JWT that we signed, and rejects a foreign one", { skip }, async () => {
   const { authRevision } = await post("/v3/auth/status", {}, (await login("root", "rootpw")) as string);
   const token = await tokens.issue("", "root", Number(authRevision));
   assert.deepEqual((await post("/v3/auth/user/list", {}, token)).users, ["alice", "root"]);
   assert.match(String((await post("/v3/auth/user/list", {}, `${token}x`)).message), /invalid auth token/);
 });
 
-test("bcrypt hashes made here let users in at etcd", { skip }, async () => {
+test("etcd accepts logins against our bcrypt hashes", { skip }, async () => {
   for (const bcrypt of [loadNativeBcrypt(), loadPortableBcrypt()]) {
     const passwords = new PasswordHasher({ bcrypt, random: new NodeRandom(), logger: SILENT_LOGGER, cost: 5 });
     const hash = Buffer.from(await passwords.hash(`by ${bcrypt.name}`)).toString("base64");

@@ -49,7 +49,7 @@ describe("Azurite", { skip: absent("azurite-blob") }, () => {
     assert.deepEqual(sent, [["client", FEDERATED_TOKEN, "https://storage.azure.com/.default"]]);
   });
 
-  test("a refused or missing token is named, and is not repeated", async (t) => {
+  test("a rejected or missing token is reported without being printed", async (t) => {
     const file = `${scratchFolder(t)}/token`;
     await useAuthority(t, { AZURE_FEDERATED_TOKEN_FILE: file });
     assert.match((await failures()).join(), /no token for the workload identity: .*ENOENT.*token/);
@@ -57,7 +57,7 @@ describe("Azurite", { skip: absent("azurite-blob") }, () => {
     assert.match((await failures()).join(), /workload identity: .*AADSTS700213: no match for \[redacted\]/);
   });
 
-  test("a client secret is exchanged, and a wrong one is not repeated", async (t) => {
+  test("a client secret is exchanged, and a wrong one is not printed", async (t) => {
     await useAuthority(t, { AZURE_CLIENT_SECRET: "right~secret" });
     await (await open(t)).folders("");
     process.env.AZURE_CLIENT_SECRET = "wrong~secret";

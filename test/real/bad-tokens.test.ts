@@ -121,7 +121,7 @@ async function outcomes(command: readonly string[]): Promise<Readonly<Record<str
   }
 }
 
-test("bad tokens are refused by ours as by etcd, and the server goes on", { skip: missing("etcd") }, async () => {
+test("we reject bad tokens as etcd does, and the server keeps running", { skip: missing("etcd") }, async () => {
   const theirs = await outcomes([reference("etcd")!]);
   const ours = await outcomes(OUR_ETCD);
   assert.deepEqual(ours, theirs);

@@ -125,7 +125,7 @@ for (const pageSize of [1024, 4096, 16384, 65536])
       assert.equal(await dump(path), go("dump", path));
     });
 
-test("a nested bucket is refused politely, and checked all the same", { skip: skipGo }, async () => {
+test("a nested bucket is rejected with a clear error, and is still checked", { skip: skipGo }, async () => {
   const path = join(folder.path, "nested.db");
   go("make", path, "4096", "1", "1");
   await assert.rejects(open(path), BoltUnsupportedError);
@@ -134,7 +134,7 @@ test("a nested bucket is refused politely, and checked all the same", { skip: sk
   await file.close();
 });
 
-test("real bbolt waits for the file while ours has it open, and ours refuses one that is taken", {
+test("real bbolt waits for a file that we have open, and we refuse a file that is locked", {
   skip: missing("bbolt"),
 }, async () => {
   const path = join(folder.path, "locked.db");
@@ -213,7 +213,7 @@ test("a database of real etcd, copied entry by entry into a file of ours, has th
   await last.close();
 });
 
-test("a snapshot taken while writes go on is a whole database for bbolt", { skip: skipGo }, async () => {
+test("a snapshot taken during writes is a valid database for bbolt", { skip: skipGo }, async () => {
   const path = join(folder.path, "snapped.db");
   const backend = await open(path);
   const random = new Prng(9);

@@ -13,7 +13,7 @@ import { OUR_ETCD, repository, startMember, temporaryFolder } from "./reference.
 const packages = join(process.env.ETCD_TS_ETCD3 ?? "", "node_modules");
 const skip = existsSync(join(packages, "etcd3")) ? false : "npm etcd3 is not installed (ETCD_TS_ETCD3)";
 
-test("the same program on etcd3 and on this client prints the same", { skip, timeout: 60_000 }, async () => {
+test("a program prints the same output with etcd3 and with this client", { skip, timeout: 60_000 }, async () => {
   const folder = temporaryFolder("migration");
   const member = await startMember({ command: OUR_ETCD, dataDir: join(folder.path, "data") });
   try {

@@ -67,7 +67,7 @@ test("kills of a real etcd leave no gap, no duplicate and no lost write", { skip
   }
 });
 
-test("locks and elections have the keys of etcdctl's", { skip }, async () => {
+test("locks and elections use the same keys as etcdctl's", { skip }, async () => {
   const clientPort = await freePort();
   const dataDir = join(folder.path, "calls");
   const member = await startMember({ command: [reference("etcd")!], dataDir, clientPort });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
 
-test("keys come and go on a lease that has nine million of them", () => {
+test("keys can be added to and removed from a lease that has nine million keys", () => {
   const count = 9_000_000;
   const keys = new LeaseKeys();
   for (let i = 0; i < count; i++) keys.add(`k${i}`);

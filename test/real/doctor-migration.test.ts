@@ -32,7 +32,7 @@ async function mustPaste(command: unknown, folder: string): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-test("its steps lead from etcd 3.6 to etcd-ts", { skip: missing("etcd-3.6") }, async (t) => {
+test("doctor's migration steps lead from etcd 3.6 to etcd-ts", { skip: missing("etcd-3.6") }, async (t) => {
   const flags = [...FAST, "--experimental-compaction-batch-limit", "500"];
   const { cluster, url } = await start(t, "etcd-3.6", 2, flags);
   const first = await expectStatus(url, "possible");
@@ -57,7 +57,9 @@ test("its steps lead from etcd 3.6 to etcd-ts", { skip: missing("etcd-3.6") }, a
   await expectStatus(url, "done");
 });
 
-test("on etcd 3.7 it only adds a section, and finds a downgrade", { skip: missing("etcd") }, async (t) => {
+test("on etcd 3.7, the migration check only adds a section, and detects a downgrade", {
+  skip: missing("etcd"),
+}, async (t) => {
   const { cluster, url } = await start(t, "etcd", 1, FAST);
   const { code, checks, steps } = await expectStatus(url, "possible");
   assert.equal(code, 0);
@@ -79,7 +81,9 @@ test("on etcd 3.7 it only adds a section, and finds a downgrade", { skip: missin
   await expectStatus(url, "possible");
 });
 
-test("on etcd 3.5 it finds keys of the v2 API, and writes nothing", { skip: missing("etcd-3.5") }, async (t) => {
+test("on etcd 3.5, the migration check finds keys of the v2 API, and writes nothing", {
+  skip: missing("etcd-3.5"),
+}, async (t) => {
   const { cluster, url } = await start(t, "etcd-3.5", 1, [...FAST, "--enable-v2"]);
   assert.deepEqual((await expectStatus(url, "possible")).codes, ["flags-refused"]);
   assert.equal((await fetch(`${url}/v2/keys/a/b?value=1`, { method: "PUT" })).status, 201);

@@ -64,7 +64,10 @@ function withoutVerdict(ended: Ended): Ended {
   return { ...ended, stdout: ended.stdout.replace(/^(PASS|FAIL)\n?$/m, "VERDICT\n"), end: 0 };
 }
 
-test("check perf runs for a minute, judges, and leaves nothing behind", { skip, timeout: 240_000 }, async () => {
+test("check perf runs for a minute, prints a verdict, and leaves nothing behind", {
+  skip,
+  timeout: 240_000,
+}, async () => {
   const flags = ["--auto-compact", "--auto-defrag", "--prefix=/perf/"];
   const { stdout } = await same(async (tool, at) =>
     withoutVerdict(await tool.run([at, "check", "perf", "--load=small", ...flags])),
@@ -77,7 +80,10 @@ test("check perf runs for a minute, judges, and leaves nothing behind", { skip, 
   assert.equal(left.stdout, "");
 });
 
-test("check perf that is interrupted cleans up and judges what there was", { skip, timeout: 60_000 }, async () => {
+test("an interrupted check perf cleans up and prints a verdict on the partial run", {
+  skip,
+  timeout: 60_000,
+}, async () => {
   await same(async (tool, at) => {
     const running = tool.start([at, "check", "perf"], { stdin: "" });
     setTimeout(() => running.signal("SIGINT"), 4000);
@@ -87,7 +93,7 @@ test("check perf that is interrupted cleans up and judges what there was", { ski
   assert.equal(left.stdout, "");
 });
 
-test("check datascale tells how much memory the keys took", { skip, timeout: 240_000 }, async () => {
+test("check datascale reports how much memory the keys used", { skip, timeout: 240_000 }, async () => {
   const { stdout } = await same((tool, at) => tool.run([at, "check", "datascale", "--load=s", "--auto-compact"]));
   assert.match(
     stdout,
@@ -97,7 +103,7 @@ test("check datascale tells how much memory the keys took", { skip, timeout: 240
   assert.equal(left.stdout, "");
 });
 
-test("checks refuse what they cannot work with", { skip, timeout: 60_000 }, async () => {
+test("the check commands reject unusable input", { skip, timeout: 60_000 }, async () => {
   const dead = `--endpoints=127.0.0.1:${await freePort()}`;
   for (const check of ["perf", "datascale"]) {
     await same((tool, at) => tool.run([at, "check", check, "--load=huge"]));

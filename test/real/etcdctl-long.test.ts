@@ -70,7 +70,7 @@ function interrupted(running: Running, signal: NodeJS.Signals = "SIGINT"): Promi
 // ---- locks and elections --------------------------------------------------------------------------------------------
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  test(`lock prints its key and lets go at ${signal}`, { skip, timeout: 60_000 }, async () => {
+  test(`lock prints its key and releases it on ${signal}`, { skip, timeout: 60_000 }, async () => {
     const [first, second] = await same(async (tool) => {
       const holder = tool.start([at, "lock", "door"]);
       await holder.prints(/door\/[0-9a-f]+\n/);
@@ -83,7 +83,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     assert.equal(second!.end, 0);
   });
 
-  test(`lock that waits its turn leaves the line at ${signal}`, { skip, timeout: 60_000 }, async () => {
+  test(`a waiting lock leaves the queue on ${signal}`, { skip, timeout: 60_000 }, async () => {
     await same(async (tool) => {
       const holder = tool.start([at, "lock", "door"]);
       await holder.prints(/door\/[0-9a-f]+\n/);
@@ -100,7 +100,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     });
   });
 
-  test(`elect holds the office until ${signal}`, { skip, timeout: 60_000 }, async () => {
+  test(`elect stays leader until ${signal}`, { skip, timeout: 60_000 }, async () => {
     await same(async (tool) => {
       const leader = tool.start([at, "elect", "office", "me"]);
       await leader.prints("me\n");
@@ -111,7 +111,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     });
   });
 
-  test(`elect -l tells of every leader and what it proclaims until ${signal}`, { skip, timeout: 60_000 }, async () => {
+  test(`elect -l prints every leader and its proclamations until ${signal}`, { skip, timeout: 60_000 }, async () => {
     await same(async (tool) => {
       const early = tool.start([at, "elect", "-l", "office"]);
       const first = admin.start([at, "elect", "office", "one"]);
@@ -135,7 +135,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 
-test("lock runs a program with the key and revision in its environment, and ends as it does", {
+test("lock runs a program with the key and revision in its environment, and exits with its status", {
   skip,
   timeout: 60_000,
 }, async () => {
@@ -162,7 +162,7 @@ test("lock whose lease is revoked ends with an error", { skip, timeout: 60_000 }
   await same(async (tool) => [await revoked(tool.start([at, "lock", "--ttl=3", "door"]), /door\/([0-9a-f]+)\n/)]);
 });
 
-test("lock and a signal while its program runs", { skip, timeout: 60_000 }, async () => {
+test("lock handles a signal while its program runs", { skip, timeout: 60_000 }, async () => {
   await same(async (tool) => {
     const running = tool.start([at, "lock", "door", "--", "sh", "-c", "echo started; sleep 1; echo done"]);
     await running.prints("started\n");
@@ -266,7 +266,7 @@ const TRANSACTIONS: readonly string[] = [
   "\nput\n",
 ];
 
-test("txn -i shows what it waits for and takes it line by line", { skip, timeout: 60_000 }, async () => {
+test("txn -i prompts for each part and reads it line by line", { skip, timeout: 60_000 }, async () => {
   for (const stdin of TRANSACTIONS) {
     for (const flags of [["-i"], ["--interactive", "-w", "json"], []])
       await same(async (tool) =>
@@ -350,7 +350,7 @@ test("passwords are asked for on a terminal and not shown", { skip: skipTerminal
   for (const { stdout } of seen) assert.doesNotMatch(stdout, /secret|other|new|pw|wrong/);
 });
 
-test("snapshot save in a pipe prints what the original prints; on a terminal its progress leaves no trace", {
+test("snapshot save prints what etcd's etcdctl prints in a pipe, and erases its progress on a terminal", {
   skip: skipTerminal,
 }, async () => {
   const path = join(folder.path, "snap.db");
@@ -363,7 +363,7 @@ test("snapshot save in a pipe prints what the original prints; on a terminal its
   assert.match(lines[1]!, /^Server version 3\.7/);
 });
 
-test("a hangup without a terminal leaves a watch as it is, as nohup has it", { skip }, async () => {
+test("a watch ignores a hangup without a terminal, as under nohup", { skip }, async () => {
   const watch = new Tool("etcdctl", "ours").start([at, "watch", "hangup", "--rev=1"]);
   await put("hangup", "before");
   // The program is past its start once it shows an event.
@@ -375,7 +375,7 @@ test("a hangup without a terminal leaves a watch as it is, as nohup has it", { s
   assert.equal((await watch.ended).end, "SIGTERM");
 });
 
-test("snapshot save leaves a pipe or device that has the name in its place", { skip }, async () => {
+test("snapshot save does not replace a pipe or device at its output path", { skip }, async () => {
   const path = join(folder.path, "fifo");
   assert.equal(spawnSync("mkfifo", [path]).status, 0);
   const { end, stderr } = await new Tool("etcdctl", "ours").run([at, "snapshot", "save", path]);

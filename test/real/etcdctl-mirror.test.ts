@@ -121,7 +121,7 @@ for (const [title, flags, waitFor] of CASES) {
   });
 }
 
-test("make-mirror copies more than one page, and goes on by --rev after an interruption", { skip }, async () => {
+test("make-mirror copies more than one page, and resumes with --rev after an interruption", { skip }, async () => {
   const scenario = async (tool: Tool) => {
     await emptyBoth(tool);
     for (let page = 0; page < 25; page++) {
@@ -173,7 +173,7 @@ test("make-mirror says every 30 seconds how many keys it has mirrored", { skip, 
   assert.equal(ours!.stdout, "3\n");
 });
 
-test("make-mirror ends with what the source refuses: compacted revisions", { skip }, async () => {
+test("make-mirror exits with the source's error for compacted revisions", { skip }, async () => {
   const tools = await both("etcdctl", async (tool) => {
     const revision = await put(tool, "c", "1");
     await put(tool, "c", "2");
@@ -184,7 +184,7 @@ test("make-mirror ends with what the source refuses: compacted revisions", { ski
   assert.equal(tools.ours.end, 1);
 });
 
-test("make-mirror where nobody listens", { skip, timeout: 120_000 }, async () => {
+test("make-mirror with an endpoint where nothing listens", { skip, timeout: 120_000 }, async () => {
   const dead = `127.0.0.1:${await freePort()}`;
   const outcome = async (tool: Tool, args: string[]): Promise<Ended> => {
     const running = tool.start(args);

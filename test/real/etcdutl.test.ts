@@ -239,7 +239,9 @@ for (const from of ["theirs", "mine"]) {
   }
 }
 
-test("the log and the snapshot of a restored member of three hold what the real tool writes", { skip }, async () => {
+test("the WAL and the snapshot of a restored member of three match those that etcd's etcdutl writes", {
+  skip,
+}, async () => {
   const urls = [1, 2, 3].map((n) => `http://127.0.0.1:100${n}`);
   const cluster = urls.map((url, i) => `m${i + 1}=${url}`).join(",");
   for (const [i, url] of urls.entries()) {

@@ -32,7 +32,9 @@ function story(gateway: ProxyProcess, dead: string, alive: string): unknown[] {
 }
 
 for (const server of ["real", "ours"] as const) {
-  test(`etcdctl through both gateways before ${server} etcd: same answers, same log, same end`, { skip }, async () => {
+  test(`etcdctl gets the same responses, log and exit through both gateways in front of ${server} etcd`, {
+    skip,
+  }, async () => {
     const folder = temporaryFolder("gateway");
     let member: Member | undefined;
     const open: ProxyProcess[] = [];

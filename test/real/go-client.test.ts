@@ -37,7 +37,7 @@ describe("etcd's Go client", { skip: noGo }, () => {
     assert.equal(await situations("ours", OUR_ETCD), theirs);
   });
 
-  it("keeps its watch, lease and places in line while authentication changes; others get no event", async () => {
+  it("keeps its watch, lease and queue positions while authentication changes, and other clients get no event", async () => {
     const args = ["--auth-token-ttl=2", "--bcrypt-cost=4"];
     const member = await startMember({ command: OUR_ETCD, dataDir: join(folder.path, "auth"), args });
     try {

@@ -159,7 +159,7 @@ const SCENARIO: readonly (readonly string[])[] = [
 ];
 
 for (const server of KINDS) {
-  test(`${SCENARIO.length} etcdctl commands before ${server} etcd print the same through both proxies`, {
+  test(`${SCENARIO.length} etcdctl commands print the same through both proxies in front of ${server} etcd`, {
     skip,
   }, async () => {
     const outputs: string[][] = [];
@@ -198,7 +198,7 @@ async function metric(address: string, path: string, name: string): Promise<numb
 
 for (const server of KINDS) {
   for (const proxyKind of KINDS) {
-    test(`ten etcdctl that watch one range through the ${proxyKind} proxy are few watches for ${server} etcd`, {
+    test(`ten etcdctl watches of one range through the ${proxyKind} proxy make few watches on ${server} etcd`, {
       skip,
     }, async () => {
       await inSetting(server, proxyKind, [], async ({ proxy, member, ctl }) => {
@@ -240,7 +240,7 @@ for (const server of KINDS) {
   }
 }
 
-test("a snapshot through our proxy is one that etcdutl takes", {
+test("etcdutl accepts a snapshot taken through our proxy", {
   skip: missing("etcd", "etcdctl", "etcdutl"),
 }, async () => {
   await inSetting("real", "ours", [], async ({ ctl, folder }) => {
@@ -252,7 +252,7 @@ test("a snapshot through our proxy is one that etcdutl takes", {
   });
 });
 
-test("a namespace holds for etcdctl, through both proxies alike", { skip }, async () => {
+test("both proxies apply a namespace to etcdctl in the same way", { skip }, async () => {
   const outputs: string[] = [];
   for (const proxyKind of KINDS) {
     await inSetting("real", proxyKind, ["--namespace=app/"], async ({ ctl, member }) => {
@@ -272,7 +272,7 @@ test("a namespace holds for etcdctl, through both proxies alike", { skip }, asyn
   assert.equal(outputs[1], outputs[0]);
 });
 
-test("TLS in and out: clients with a certificate get through, others do not", { skip }, async () => {
+test("with TLS on both sides, the proxy admits only clients with a certificate", { skip }, async () => {
   const folder = temporaryFolder("grpc-proxy-tls");
   const authority = new CertificateAuthority("proxy");
   const write = (name: string, text: string): string => {
@@ -350,7 +350,7 @@ test("--auto-tls serves with a certificate of its own", { skip }, async () => {
   });
 });
 
-test("proxies of both kinds share a leasing prefix: what one owns the other can write, and nobody reads old values", {
+test("both kinds of proxy share a leasing prefix: each can write keys that the other owns, and no read is stale", {
   skip,
 }, async () => {
   await inSetting("real", "ours", ["--experimental-leasing-prefix=lk/"], async ({ proxy, member, folder }) => {

@@ -18,7 +18,7 @@ interface Family {
   readonly bounds: Set<string>;
 }
 
-test("ours shows the families of a real etcd, and no others but those of its disk, maintenance and quotas", {
+test("we export etcd's metric families, and add only those for the disk, maintenance and quotas", {
   skip: missing("etcd", "etcdctl"),
 }, async () => {
   const folder = temporaryFolder("metrics");

@@ -160,7 +160,7 @@ const STEPS: readonly Step[] = [
   ["/v3/auth/authenticate", '{"name":"root","password":"x"}'],
 ];
 
-test("every request gets from ours what a real etcd answers", { skip: missing("etcd") }, async () => {
+test("every request gets the same response from etcd-ts as from etcd", { skip: missing("etcd") }, async () => {
   const folder = temporaryFolder("http");
   const real = await startMember({ command: [reference("etcd")!], dataDir: join(folder.path, "real") });
   const ours = await startEtcd({ config: { bcryptCost: 4 } });

@@ -28,7 +28,7 @@ async function told(command: readonly string[], name: string, folder: string): P
   }
 }
 
-test("jetcd is told the same by real etcd and by ours", {
+test("jetcd gets the same responses from etcd and from etcd-ts", {
   skip: missing("etcd") || absent("java", "mvn"),
 }, async (t) => {
   const folder = temporaryFolder("jetcd");

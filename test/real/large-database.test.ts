@@ -18,7 +18,7 @@ const skip =
     ? "other versions of Node are not installed (ETCD_TS_NODES)"
     : totalmem() < 6e9 && "Node takes all it may by itself";
 
-test("a member with a large database has half of the machine's memory for its heap, unless somebody chose a size", {
+test("a member with a large database gets half of the machine's memory as its heap, unless a size is configured", {
   skip,
   timeout: 120_000,
 }, async () => {
@@ -44,7 +44,7 @@ test("a member with a large database has half of the machine's memory for its he
     }
 });
 
-test("so has etcdutl where it keeps all keys of a large file, and it says the same as ever", {
+test("etcdutl gets the larger heap too when it holds all keys of a large file, and its output is unchanged", {
   skip,
   timeout: 120_000,
 }, async (t) => {

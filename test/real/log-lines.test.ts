@@ -52,7 +52,7 @@ function linesOf(log: string, isCompared: (line: Record<string, unknown>) => boo
     .sort();
 }
 
-test("start, stop and restart are told in etcd's lines", { skip: missing("etcd") }, async () => {
+test("start, stop and restart log etcd's messages", { skip: missing("etcd") }, async () => {
   const ports = { clientPort: await freePort(), peerPort: await freePort() };
   const metrics = `--listen-metrics-urls=http://127.0.0.1:${await freePort()}`;
   const logs: string[][] = [];

@@ -21,7 +21,7 @@ async function verify(path: string): Promise<string> {
 
 for (const program of ["etcd", "etcd-3.6"] as const) {
   const skip = missing(program, "etcdctl", "etcdutl", "bbolt");
-  test(`${program} takes a file with checksums, changes it and gives it back`, { skip, timeout }, async () => {
+  test(`${program} opens and changes a file with checksums, and we can open it again`, { skip, timeout }, async () => {
     // Begun by the real one, so that the cluster has a version that both know.
     const cluster = await ProcessCluster.start(["real"], { real: [reference(program)!] });
     const member = cluster.members[0]!;
@@ -73,7 +73,7 @@ for (const program of ["etcd", "etcd-3.6"] as const) {
   });
 }
 
-test("etcd's Go client takes reads and writes past a damaged member", {
+test("etcd's Go client routes reads and writes around a damaged member", {
   skip: missing("etcdctl"),
   timeout,
 }, async () => {

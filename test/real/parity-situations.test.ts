@@ -28,7 +28,7 @@ const ALL = { key: utf8("\0"), rangeEnd: utf8("\0") };
 const SOON = { headers: { "grpc-timeout": "300m" } };
 
 function situation(name: string, flags: readonly string[], run: (calls: SideBySideCalls) => Promise<void>): void {
-  test(`${name}: ours answers as a real etcd`, { skip: missing("etcd") }, async () => {
+  test(`${name}: etcd-ts responds as etcd does`, { skip: missing("etcd") }, async () => {
     const twins = await Twins.start(flags);
     const calls = new SideBySideCalls(twins);
     try {

@@ -126,7 +126,7 @@ function comparable({ headers, trailers, messages, reset }: GrpcAnswer, isSnapsh
   };
 }
 
-test("odd gRPC calls get from ours what a real etcd answers", { skip: missing("etcd") }, async () => {
+test("unusual gRPC calls get the same response from etcd-ts as from etcd", { skip: missing("etcd") }, async () => {
   const twins = await Twins.start();
   const different: string[] = [];
   try {

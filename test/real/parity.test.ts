@@ -44,7 +44,7 @@ const RUNS: readonly (readonly [name: string, options: Omit<RunOptions, "seed">,
 ];
 
 for (const [name, options, ...flags] of RUNS) {
-  test(`random ${name}: ours answers as a real etcd`, { skip: missing("etcd") }, async (t) => {
+  test(`random ${name}: etcd-ts responds as etcd does`, { skip: missing("etcd") }, async (t) => {
     t.diagnostic(`SEED=${SEED}`);
     assert.equal(await differences({ ...options, seed: SEED }, flags), "", `SEED=${SEED}`);
   });

@@ -84,7 +84,7 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
     for (const cluster of clusters.values()) await cluster.close();
   });
 
-  test("of ours answers as one of real etcd does", async () => {
+  test("of etcd-ts responds as one of etcd does", async () => {
     const answersOf = async (kind: Kind): Promise<string[]> => {
       const { cluster, member } = ids.get(kind)!;
       const peer = {
@@ -175,7 +175,7 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
   });
 
   for (const kind of ["real", "ours"] as const) {
-    test(`of a member (${kind}) answers our questions`, async () => {
+    test(`of a member (${kind}) responds to our requests`, async () => {
       const urls = [urlOf(kind)];
       const { url } = clusters.get(kind)!.members[0]!;
       const running = await requests.cluster(urls);

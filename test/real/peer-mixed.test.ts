@@ -143,7 +143,7 @@ for (const mix of mixes) {
   });
 }
 
-test("a member applies no entry twice that is in the database of an etcd which was killed before it knew it committed", {
+test("a member does not reapply an entry from the database of an etcd that was killed before it recorded the commit", {
   skip,
   timeout: 120_000,
 }, async (t) => {
@@ -163,7 +163,7 @@ test("a member applies no entry twice that is in the database of an etcd which w
   assert.equal(stored(behind!), stored(sender!));
 });
 
-test("all members judge alike whether a user may write in a transaction with a range that ends before its key", {
+test("all members agree on write permission for a transaction with a range that ends before its key", {
   skip,
   timeout: 120_000,
 }, async (t) => {

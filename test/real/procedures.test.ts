@@ -46,7 +46,7 @@ describe("operators' procedures", { skip: missing("etcd", "etcdctl", "etcdutl"),
   }
 });
 
-it("a refusal passes only in a row whose harm was seen on etcd, and a harm of ours never does", () => {
+it("a refusal passes only in a row where etcd showed harm, and harm from etcd-ts never passes", () => {
   const reason = "splits the cluster";
   const [harm, refusal] = [new Harm(reason, ""), new Refusal()];
   assert.equal(judge(reason, { etcd: harm, ours: refusal }), undefined);

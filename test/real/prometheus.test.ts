@@ -36,7 +36,7 @@ test("promtool accepts the alert rules", { skip: absent("promtool") }, () => {
   assert.match(checked.stdout, /SUCCESS: \d+ rules found/);
 });
 
-test("a member that stands still while others write raises an alert, but not where hardly anything is written", {
+test("a member that stalls while others write raises an alert, but not in a nearly idle cluster", {
   skip: absent("promtool"),
 }, () => {
   const folder = temporaryFolder("rules");
@@ -65,7 +65,7 @@ test("a member that stands still while others write raises an alert, but not whe
   }
 });
 
-test("promtool says of the metrics page what it says of etcd's", {
+test("promtool reports the same for our metrics page as for etcd's", {
   skip: absent("promtool") || missing("etcd"),
 }, async () => {
   const folder = temporaryFolder("promtool");

@@ -31,7 +31,7 @@ async function told(command: readonly string[], name: string, folder: string): P
   }
 }
 
-test("aetcd and etcd3gw are told the same by real etcd and by ours", {
+test("aetcd and etcd3gw get the same responses from etcd and from etcd-ts", {
   skip: missing("etcd") || absent("python3") || withoutClients(),
 }, async (t) => {
   const folder = temporaryFolder("python-clients");

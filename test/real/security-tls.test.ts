@@ -74,7 +74,7 @@ function secure(files: { cert: string; key: string }, crlFile: string): Partial<
   };
 }
 
-test("etcdctl gets in with a good certificate and is told off with each bad one, while files change", {
+test("etcdctl is admitted with a valid certificate and rejected with each bad one, while the files change", {
   skip,
 }, async () => {
   const stranger = new CertificateAuthority("another CA");

@@ -351,7 +351,7 @@ function comparable(spans: readonly CollectedSpan[], port: number): StepSpans {
     .sort();
 }
 
-test("calls in sampled traces give the spans of etcd", { skip: missing("etcd") }, async () => {
+test("calls in sampled traces produce the same spans as in etcd", { skip: missing("etcd") }, async () => {
   const theirs = await observe([reference("etcd")!], []);
   const ours = await observe(OUR_ETCD, []);
   assert.deepEqual(Object.fromEntries(ours), Object.fromEntries(theirs));

@@ -146,7 +146,7 @@ test("etcdctl watches a stream of events", { skip: missing("etcdctl") }, async (
   await transport.close(500);
 });
 
-test("etcdctl passes with TLS", { skip: missing("etcdctl") }, async () => {
+test("etcdctl works over TLS", { skip: missing("etcdctl") }, async () => {
   const { transport, port } = await serve({ material: () => ({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }) });
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-transport-"));
   const ca = join(folder, "ca.crt");

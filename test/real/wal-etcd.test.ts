@@ -129,7 +129,7 @@ describe("etcd's WAL package", { skip: noGo }, () => {
       }
     });
 
-  it("appends to our log, we append to that, and so on", async () => {
+  it("takes turns with us at appending to one WAL", async () => {
     const directory = join(folder.path, "in-turns");
     await writeOurs(directory, 30, 2500);
     for (let turn = 0; turn < 4; turn++) {
@@ -150,7 +150,7 @@ describe("etcd's WAL package", { skip: noGo }, () => {
     assert.deepEqual(await ours(directory), reading);
   });
 
-  it("goes on in the next segment that we had begun when we were killed", async (t) => {
+  it("continues in the next segment that we had started when we were killed", async (t) => {
     const directory = join(folder.path, "unnamed");
     const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
     t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
@@ -194,7 +194,7 @@ describe("etcd's WAL package", { skip: noGo }, () => {
 });
 
 describe("etcd-dump-logs", { skip: missing("etcd-dump-logs") }, () => {
-  it("prints our log (entries with a type: without one version 3.7.1 of it crashes, on etcd's files too)", async () => {
+  it("prints our WAL (typed entries only: version 3.7.1 crashes on untyped ones, even in etcd's files)", async () => {
     const member = join(folder.path, "dump/member");
     mkdirSync(member, { recursive: true });
     const wal = await Wal.create(optionsOf(join(member, "wal"), 3000), Buffer.from("08011002", "hex"));
@@ -218,7 +218,7 @@ describe("real etcd", { skip: missing("etcd", "etcdctl") }, () => {
   const directory = join(dataDir, "member/wal");
   before(() => rmSync(dataDir, { recursive: true, force: true }));
 
-  it("keeps us out of its log while it runs, and starts from a log that we continued", async () => {
+  it("locks us out of its WAL while it runs, and starts from a WAL that we continued", async () => {
     const command = [reference("etcd")!];
     const first = await startMember({ command, dataDir });
     for (let i = 0; i < 20; i++) mustRun("etcdctl", "--endpoints", first.endpoint, "put", `key${i}`, `value${i}`);

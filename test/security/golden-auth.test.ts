@@ -40,7 +40,7 @@ function replay(): Replayed {
   return { backend, store, tokens, refusals, applied };
 }
 
-test("the log of a real etcd gives the buckets auth, authUsers and authRoles byte for byte", () => {
+test("replaying etcd's Raft log reproduces the buckets auth, authUsers and authRoles byte for byte", () => {
   const { backend, applied } = replay();
   assert.equal(applied, 58);
   for (const bucket of ["auth", "authUsers", "authRoles"] as const) {

@@ -13,7 +13,9 @@ import { MemberLeaseServer } from "../../src/server/services/lease-server.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("keys that only the leader has seen yet are not told to who may not read them", { timeout: 60_000 }, async () => {
+test("a lease's keys that only the leader has seen so far are not revealed to a user without read permission", {
+  timeout: 60_000,
+}, async () => {
   const cluster = await LocalCluster.start(2, { bcryptCost: 4 });
   const auth = { username: "root", password: "secret" };
   const client = new EtcdClient({ endpoints: cluster.members.map((member) => member.clientUrl), auth });
@@ -40,7 +42,7 @@ test("keys that only the leader has seen yet are not told to who may not read th
   }
 });
 
-test("leases end also where the server cannot sign tokens (in etcd they stay)", { timeout: 60_000 }, async () => {
+test("leases expire even if the server cannot sign tokens (in etcd they do not)", { timeout: 60_000 }, async () => {
   const folder = await mkdtemp(join(tmpdir(), "etcd-ts-lease-"));
   const { publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
   const file = join(folder, "key.pem");

@@ -12,7 +12,7 @@ import { metric } from "../support/http-client.ts";
 import { type PermissionMatrix, permissionMatrix } from "../support/permission-matrix.ts";
 import { until } from "../support/until.ts";
 
-test("each caller is allowed and refused what a real etcd allows and refuses it", async () => {
+test("each caller is allowed and denied the same calls as in etcd", async () => {
   const path = join(import.meta.dirname, "../golden/permission-matrix.golden.json");
   const golden = JSON.parse(readFileSync(path, "utf8")) as { matrix: PermissionMatrix };
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
@@ -36,7 +36,7 @@ async function addRoot(etcd: Etcd): Promise<EtcdClient> {
   return root;
 }
 
-test("who is nobody hears no more of a watch once authentication is on", async () => {
+test("an anonymous watch gets no more events once authentication is enabled", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await using root = await addRoot(etcd);
   await using nobody = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -47,7 +47,7 @@ test("who is nobody hears no more of a watch once authentication is on", async (
   await assert.rejects(watcher.next(), /user name is empty/);
 });
 
-test("a client that has its password keeps its watch and its place in a line when authentication is enabled", async () => {
+test("a client with a password keeps its watch and its queue position when authentication is enabled", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await using root = await addRoot(etcd);
   await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
@@ -65,7 +65,7 @@ test("a client that has its password keeps its watch and its place in a line whe
   await (await waiting).release();
 });
 
-test("who is nobody makes no lease by way of a lock or an election", async () => {
+test("an anonymous client cannot create a lease through a lock or an election", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await using root = await addRoot(etcd);
   await root.auth.enable();

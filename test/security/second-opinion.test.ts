@@ -60,7 +60,7 @@ async function start(t: TestContext, program: string, ...flags: string[]) {
 }
 
 for (const program of ["member", "proxy"]) {
-  test(`a ${program} counts each handshake that needs the second opinion, and logs the certificate once`, async (t) => {
+  test(`a ${program} counts each handshake that needs --tls-second-opinion, and logs the certificate once`, async (t) => {
     const { countSeenBy, warnings } = await start(t, program);
     assert.deepEqual([await countSeenBy(usual), await countSeenBy(odd), await countSeenBy(odd)], [0, 1, 2]);
     await assert.rejects(countSeenBy(new OddCertificate("stranger")));

@@ -123,7 +123,7 @@ function secureConfig(more: Partial<ServerConfig> = {}, crlFile = ""): Partial<S
   };
 }
 
-test("a watch needs read on all of its range, and ends when that is taken away", async () => {
+test("a watch needs read permission on its whole range, and ends when that is revoked", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await addUsers(etcd);
   const anonymous = new Caller(etcd);
@@ -178,7 +178,7 @@ test("a watch needs read on all of its range, and ends when that is taken away",
   for (const caller of [anonymous, alice, root]) caller.client.close();
 });
 
-test("a watch without an end is cancelled as soon as its last keys are taken away, though nothing is written", async () => {
+test("an open-ended watch is cancelled as soon as permission for its last keys is revoked, even without a write", async () => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await addUsers(etcd);
   const as = (username: string) =>
@@ -193,7 +193,7 @@ test("a watch without an end is cancelled as soon as its last keys are taken awa
   await assert.rejects(watcher.next(), /permission denied/);
 });
 
-test("running watches are not checked again for changes that only give rights, but when a grant replaces one", async (t) => {
+test("running watches are not rechecked when permissions are only added, but are when a grant replaces one", async (t) => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
   await addUsers(etcd);
   const as = (username: string) =>
@@ -212,7 +212,7 @@ test("running watches are not checked again for changes that only give rights, b
   await assert.rejects(watcher.next(), /permission denied/);
 });
 
-test("nothing is read for a signed token of a revision that the member has not reached: its rights are not known", async () => {
+test("a signed token from an auth revision that the member has not reached cannot read, because its permissions are unknown", async () => {
   const key = "a shared key of enough bytes for HS256";
   await using etcd = await startEtcd({
     config: { bcryptCost: 4, authToken: `jwt,sign-method=HS256,priv-key=${write(key)}` },
@@ -228,7 +228,7 @@ test("nothing is read for a signed token of a revision that the member has not r
   for (const outcome of outcomes) assert.match(outcome, /revision of auth store is old/);
 });
 
-test("a watch and a place in the line for a lock outlast changes of users that do not concern them", async () => {
+test("a watch and a position in a lock's queue survive unrelated changes of users", async () => {
   // A signed token names the revision of its login: every change makes it too old for further calls.
   const authToken = `jwt,sign-method=HS256,priv-key=${write("a shared key of enough bytes for HS256")}`;
   await using etcd = await startEtcd({ config: { bcryptCost: 4, authToken } });
@@ -360,7 +360,7 @@ test("passwords, their hashes and tokens are in no log line and no refusal, at a
   );
 });
 
-test("the limits that an operator sets for streams, requests and silence reach the clients' port", async () => {
+test("the configured limits for streams, request size and keepalive apply to the client port", async () => {
   const config = {
     maxConcurrentStreams: 1,
     maxRequestBytes: 1000,

@@ -86,7 +86,7 @@ async function run(seed: number, plant?: (running: RunningMember) => void): Prom
   }
 }
 
-test("permissions, passwords and tokens mean the same on every member, whatever happens", async (t) => {
+test("permissions, passwords and tokens are consistent on all members under faults", async (t) => {
   const sums = { allowed: 0, denied: 0, unanswered: 0, rounds: 0, oldPasswords: 0 };
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     const counts = await run(seed);
@@ -124,20 +124,20 @@ async function findsIt(expected: RegExp, plant?: (running: RunningMember) => voi
   assert.fail("not found with 30 seeds");
 }
 
-test("it finds: writes are not checked when they are applied", () =>
+test("the simulation finds: writes are not checked when they are applied", () =>
   withCheck(
     "refusePut",
     () => undefined,
     () => findsIt(/a write (of a\d+ by (alice is answered behind|bob is answered)|without a token is answered)/),
   ));
 
-test("it finds: reads are checked before they have waited for the log", () =>
+test("the simulation finds: reads are checked before they have waited for the log", () =>
   findsIt(/a read of a\d+ by alice is (answered behind|denied)/, (running) => {
     // The read index is never asked for: what is here has to do.
     running.member.reads.add = (waiter) => waiter(undefined);
   }));
 
-test("who waits in line for a lock reads on while users and roles change", async () => {
+test("a client that waits for a lock keeps reading while users and roles change", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   await cluster.await(new AuthWorld(cluster, cluster.random.fork()).setUp(), 10_000, "the users");
   const { member, kv, leases, watches } = leader.running!;
@@ -158,7 +158,7 @@ test("who waits in line for a lock reads on while users and roles change", async
   assert.throws(() => local.watch(watched, undefined), /user name is empty/);
 });
 
-test("a watch gets nothing that was written after its permission was revoked, though both are applied in one turn", async () => {
+test("a watch gets nothing written after its permission was revoked, even if both are applied in one event-loop iteration", async () => {
   const { cluster, leader } = await clusterOf(1, 1, {}, { busy: false });
   await cluster.await(new AuthWorld(cluster, cluster.random.fork()).setUp(), 10_000, "the users");
   const { member, methods, watches } = leader.running!;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterOf, put } from "./serving-cluster.ts";
 
-test("a backup comes in pieces of at most 128 KiB", async () => {
+test("a snapshot is streamed in chunks of at most 128 KiB", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   for (let i = 0; i < 10; i++) await put(cluster, leader, `k${i}`, "v".repeat(100_000));
   const backup = await cluster.await(leader.running!.maintenance.snapshot(), 1000, "a backup");

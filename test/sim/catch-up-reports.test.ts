@@ -66,7 +66,7 @@ async function missWrites(given: Scene, seconds: number): Promise<void> {
   given.cluster.network.rejoin(given.follower);
 }
 
-test("nothing is said of healthy followers under load at a distance of 100 ms, nor of a stopped one", async () => {
+test("no catch-up is reported for healthy followers under load at 100 ms latency, nor for a stopped one", async () => {
   const given = await scene();
   const { cluster, leader, follower } = given;
   Object.assign(cluster.network.weather, { delayMinMs: 50, delayMaxMs: 55 });
@@ -80,14 +80,14 @@ test("nothing is said of healthy followers under load at a distance of 100 ms, n
   assert.equal(metricsPage(leader), "");
 });
 
-test("nothing is said of a follower that is frozen, although its connections stay open", async (t) => {
+test("no catch-up is reported for a frozen follower, although its connections stay open", async (t) => {
   const given = await scene();
   t.mock.method(given.follower.running!.member.raft, "step", () => undefined);
   await write(given, 40);
   assert.deepEqual(reports(given, given.leader), []);
 });
 
-test("the leader and the follower both report its entries, the time left, and the end", async (t) => {
+test("the leader and the follower both report the entries to catch up, the time left, and the completion", async (t) => {
   const given = await scene();
   const { leader, follower } = given;
   await missWrites(given, 20);
@@ -115,7 +115,7 @@ for (const [cause, entriesPerSecond] of [
   ["slow", 5],
   ["stalled", 0],
 ] as const)
-  test(`both warn once of a follower that takes ${entriesPerSecond} of 10 entries a second`, async (t) => {
+  test(`the leader and the follower each warn once if the follower takes ${entriesPerSecond} of 10 entries a second`, async (t) => {
     const given = await scene();
     throttle(t, given, entriesPerSecond);
     await write(given, 50);
@@ -127,7 +127,7 @@ for (const [cause, entriesPerSecond] of [
     }
   });
 
-test("both report the bytes of a database on its way, and the follower its installation", async (t) => {
+test("the leader and the follower report a database transfer's bytes, and the follower its installation", async (t) => {
   const given = await scene(SNAPSHOTS);
   const { cluster, leader, follower } = given;
   const { member } = leader.running!;

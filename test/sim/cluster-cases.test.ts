@@ -27,7 +27,7 @@ test("reads are answered while the leadership is handed over", async () => {
   }
 });
 
-test("a request for a read index names its member: a leader of etcd 3.6 takes those with equal IDs for one", async (t) => {
+test("a read index request includes its member, because an etcd 3.6 leader merges requests with equal IDs", async (t) => {
   const { cluster } = await clusterOf(3, 1);
   for (const { running } of cluster.nodes) {
     const { member } = running!;
@@ -38,7 +38,7 @@ test("a request for a read index names its member: a leader of etcd 3.6 takes th
   }
 });
 
-test("a leader that was stopped for a while hands on what it is asked to write before it hears of its successor", async () => {
+test("a paused leader forwards the writes that it receives before it learns of its successor", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member } = leader.running!;
@@ -61,7 +61,7 @@ test("a leader that was stopped for a while hands on what it is asked to write b
   }
 });
 
-test("what is proposed while the leadership is handed over goes on to the next leader, once", async () => {
+test("a proposal during a leadership transfer reaches the next leader exactly once", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const others = cluster.nodes.filter((node) => node !== leader);
@@ -80,7 +80,7 @@ test("what is proposed while the leadership is handed over goes on to the next l
   }
 });
 
-test("what the others are asked to write after the leader was killed goes to the next one, once", async () => {
+test("writes sent to followers after the leader was killed reach the next leader exactly once", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const others = cluster.nodes.filter((node) => node !== leader);
@@ -127,7 +127,7 @@ test("a storage version that does not follow the cluster version is found", asyn
   }
 });
 
-test("a member that is behind cancels a downgrade that it has yet to hear of", async () => {
+test("a lagging member cancels a downgrade that it has not applied yet", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member, maintenance } = leader.running!;
   assert.ok(await cluster.runUntil(() => member.state.cluster.version?.minor === 7, 10_000));
@@ -139,7 +139,7 @@ test("a member that is behind cancels a downgrade that it has yet to hear of", a
   assert.equal(member.state.cluster.downgradeInfo.enabled, false);
 });
 
-test("an operator who moves the leadership to a member that is cut off is told that it has not moved", async () => {
+test("moving the leadership to a partitioned member reports failure", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const absent = cluster.nodes.find((node) => node !== leader)!;
   cluster.network.isolate(absent);

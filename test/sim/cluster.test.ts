@@ -11,13 +11,13 @@ const GIVEN = process.env.SIM_SEED ?? "50000";
 const FIRST = GIVEN === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(GIVEN);
 const SECONDS = Number(process.env.SIM_SECONDS ?? 18);
 
-test("a run is the same again from the same seed", async () => {
+test("the same seed reproduces a run", async () => {
   const options = { seed: FIRST, members: 3, durationMs: 5000 };
   const first = await runScenario(options);
   assert.equal((await runScenario(options)).fingerprint, first.fingerprint);
 });
 
-test("clusters of one to five members keep their promises under faults", async (t) => {
+test("clusters of one to five members keep their guarantees under faults", async (t) => {
   const started = performance.now();
   let simulatedMs = 0;
   let seed = FIRST;

@@ -149,7 +149,7 @@ for (const check of ["periodic", "compaction"] as const)
     t.diagnostic(`${named} of ${SEEDS} were named, the others are known to be among the members`);
   });
 
-test("a member with a flipped bit does not start beside others that can be asked, and the others do", async () => {
+test("a member with a flipped bit does not start if its peers are reachable, and the peers do start", async () => {
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     const rot = await started(seed, "initial");
     const { cluster, victim } = rot;

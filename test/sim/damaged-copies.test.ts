@@ -75,7 +75,7 @@ test("a leader that cannot read its database for a follower hands over", async (
   assert.equal(leader.end, undefined);
 });
 
-test("a leader whose sound database is refused stays", async () => {
+test("a leader stays leader if a follower rejects its intact database", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   follower.disk.inject({ operations: ["rename"], code: "EIO", times: 2 });
   assert.ok(!(await cluster.runUntil(() => !leader.running!.member.isLeader, 3000)));

@@ -39,7 +39,7 @@ async function withValue(members: number, config: Partial<MemberConfig> = SCRUBB
   return { cluster, leader, member: memberOf(leader) };
 }
 
-test("a leader with a damaged database hands over and sends its clients away, until the file is replaced", async () => {
+test("a leader with a damaged database hands over and rejects its clients until the file is replaced", async () => {
   const { cluster, leader, member } = await withValue(3);
   const watch = beginCall(leader, WatchService.watch.path);
   assert.ok(damageText(leader.disk, TEXT) > 0);
@@ -94,7 +94,7 @@ test("damaged voters serve what is intact, and keep their leader, for as long as
   assert.deepEqual([await serves(second), await serves(third)], [true, false]);
 });
 
-test("a member gives its database to a peer, unless it is damaged; once outvoted it gives its keys to nobody", async () => {
+test("a member serves its database to a peer unless it is damaged, and serves no keys once its hash is outvoted", async () => {
   const { cluster, leader, member } = await withValue(1, { scrubIntervalMs: 0, corruptCheckTimeMs: 0 });
   const copy = async (): Promise<Uint8Array> =>
     wholeBody(withoutChecksum((await openDatabaseCopy(member)).chunks), 1 << 30);
@@ -116,7 +116,7 @@ test("the only member reports damage, and serves what is intact", async () => {
   assert.ok(Buffer.from((await unaryCall(cluster, leader, KVService.range.path, READ)).sent[0]!).includes(TEXT));
 });
 
-test("a read that meets damage is Unavailable, and a hash of this member is not", async () => {
+test("a read that hits damage fails with Unavailable, but a hash request to this member does not", async () => {
   const { cluster, leader } = await withValue(1, { backendCacheBytes: 1, corruptCheckTimeMs: 0 });
   await put(cluster, leader, "key", TEXT.repeat(100));
   await cluster.run(500);
@@ -126,7 +126,7 @@ test("a read that meets damage is Unavailable, and a hash of this member is not"
   assert.deepEqual([hash.error?.code, read.error?.code], [GrpcCode.Unknown, GrpcCode.Unavailable]);
 });
 
-test("a database that the disk cannot read is damaged, and one failed read is not", async () => {
+test("a persistently unreadable database counts as damaged, but one failed read does not", async () => {
   const { cluster, leader, member } = await withValue(1);
   leader.disk.inject({ operations: ["read"], path: DATABASE, code: "EIO", times: 1 });
   await cluster.run(5000);
@@ -156,7 +156,7 @@ for (const [part, path] of [
     assert.equal(member.damage[part]!.failedRead, undefined);
   });
 
-test("a client's read that fails is damage, without a scrub, if the disk fails it again", async () => {
+test("a failed client read counts as damage without a scrub, if the disk fails it again", async () => {
   const { cluster, leader, member } = await withValue(1, { scrubIntervalMs: 0, corruptCheckTimeMs: 0 });
   for (const times of [1, 1000]) {
     leader.disk.inject({ operations: ["read"], path: DATABASE, code: "EIO", times });
@@ -193,7 +193,7 @@ async function restartedWithoutChecksums(cluster: SimulatedCluster): Promise<voi
   assert.ok(cluster.nodes.every((node) => !memberOf(node).state.backend.hasChecksums));
 }
 
-test("databases without checksums get them by themselves, one member after the other and the leader last", async () => {
+test("databases without checksums get them automatically, one member at a time and the leader last", async () => {
   const { cluster } = await withValue(3, { ...SCRUBBING, autoMaintenance: true });
   await restartedWithoutChecksums(cluster);
   const isCovered = (node: SimulatedNode): boolean => memberOf(node).state.backend.hasChecksums;

@@ -16,7 +16,7 @@ import type { SimulatedNode } from "./node.ts";
 import { runScenario } from "./scenario.ts";
 import { clusterOf, compact, grant, put, requestPut, settled } from "./serving-cluster.ts";
 
-test("a leader whose disk stands still hands over, and those who can write go on", async () => {
+test("a leader whose disk stalls hands over, and the other members keep writing", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
@@ -37,7 +37,7 @@ test("a leader whose disk stands still hands over, and those who can write go on
   }
 });
 
-test("a leader whose disk stands still hands over also when nobody writes any more", async () => {
+test("a leader whose disk stalls hands over even if there are no further writes", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
@@ -47,7 +47,7 @@ test("a leader whose disk stands still hands over also when nobody writes any mo
   }
 });
 
-test("a leader that is about to stop passes over a follower whose disk stands still, and stays for the vote", async () => {
+test("a stopping leader skips a follower whose disk stalls, and stays for the vote", async () => {
   for (let seed = 1; seed <= 40; seed++) {
     const place = seed % 2;
     const { cluster, leader } = await clusterOf(3, seed);
@@ -60,7 +60,7 @@ test("a leader that is about to stop passes over a follower whose disk stands st
   }
 });
 
-test("a member whose disk stands still says so while it does: in its log, and to who asks for its health", async () => {
+test("a member reports a stalled disk in its log and its health checks for as long as it lasts", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const told = (): number => cluster.log.text(1000).split("a write of the log has not ended").length - 1;
@@ -80,7 +80,7 @@ test("a member whose disk stands still says so while it does: in its log, and to
   assert.equal(await answer, undefined);
 });
 
-test("members whose disks stand still together keep their leader", async () => {
+test("members whose disks stall together keep their leader", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     // A disk that had written more, the first entries of a new cluster say, would be worth an election.
@@ -97,7 +97,7 @@ test("members whose disks stand still together keep their leader", async () => {
   }
 });
 
-test("busy members whose disks stand still together keep their leader, though the others have written more", async () => {
+test("busy members whose disks stall together keep their leader, even if the followers have written more", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     // One that is slow falls behind, and may write nothing while the others' disks begin to stand still.
     const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
@@ -137,7 +137,7 @@ function slowDown(cluster: SimulatedCluster, node: SimulatedNode, path: string, 
   cluster.blameDisk(node);
 }
 
-test("members whose logs are all slow keep their leader, so leases expire, until its disk stands still", async () => {
+test("members whose WALs are all slow keep their leader, so leases expire, until the leader's disk stalls", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { snapshotCatchupEntries: 5000 }, { busy: false });
   const { member } = leader.running!;
   const term = member.header.raftTerm;
@@ -153,7 +153,7 @@ test("members whose logs are all slow keep their leader, so leases expire, until
   assert.ok(await cluster.runUntil(() => !member.isLeader, 10_000));
 });
 
-test("a leader is elected though each write of the log takes longer than an election timeout", async () => {
+test("a leader is elected even if each WAL write takes longer than an election timeout", async () => {
   // Elections are given up after 500 to 1000 ms. One of three members needs two writes in a row: the candidate's, then
   // a voter's.
   for (const { members, stallMs } of [
@@ -188,7 +188,7 @@ test("of two candidates on slow disks, the one that gets the third vote waits fo
   }
 });
 
-test("snapshots that come faster than the disk saves them do not pile up for the stop to wait for", async () => {
+test("snapshots that come faster than the disk saves them do not pile up and delay shutdown", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { snapshotCount: 1 });
   slowDown(cluster, leader, "snap/", 300);
   for (let i = 0; i < 40; i++) await put(cluster, leader, "key", "value");
@@ -198,7 +198,7 @@ test("snapshots that come faster than the disk saves them do not pile up for the
   assert.ok(Number(saved.fields["snapshot-index"]) >= appliedIndex - 1, "the newest one is saved");
 });
 
-test("a follower whose disk stands still notices that its leader is gone", async () => {
+test("a follower whose disk stalls notices that its leader is gone", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const [stalled, other] = cluster.nodes.filter((node) => node !== leader);
   stalled!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
@@ -208,7 +208,7 @@ test("a follower whose disk stands still notices that its leader is gone", async
   assert.ok(await cluster.runUntil(() => stalled!.running!.member.leader === NONE, 2000));
 });
 
-test("a leader without room hands over also when nobody writes any more", async () => {
+test("a leader with a full disk hands over even if there are no further writes", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member } = leader.running!;
@@ -226,7 +226,7 @@ test("a leader without room hands over also when nobody writes any more", async 
   }
 });
 
-test("members whose disks are full lose nothing: a leader hands over, a follower waits for room", async () => {
+test("members whose disks are full lose nothing: a leader hands over, and a follower waits for free space", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const victim = seed % 2 === 0 ? leader : cluster.nodes.find((node) => node !== leader)!;
@@ -263,7 +263,7 @@ function insisting({ running }: SimulatedNode): FakeCall | string {
   return running!.gate.admitStream(call)?.message ?? call;
 }
 
-test("a follower that a full disk keeps behind sends away who insists on a leader: its watches would be silent", async () => {
+test("a follower that lags because of a full disk rejects clients that require a leader, whose watches would get no events", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const { member } = follower.running!;
@@ -298,7 +298,7 @@ test("members whose database lost a meta page while they were down come back wit
   }
 });
 
-test("a compaction that meets a full disk goes on when there is room, and later ones follow", async () => {
+test("a compaction that hits a full disk resumes when there is free space, and later ones run", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const { member } = leader.running!;
   for (let i = 0; i < 60; i++) await put(cluster, leader, "key", `value ${i}`);
@@ -334,7 +334,7 @@ for (const members of [1, 3])
     assert.ok(await torn.runUntil(() => torn.leader?.running?.member.isPublished === true, 10_000));
   });
 
-test("a member that is started while its disk is full may end, and starts when there is room", async () => {
+test("a member that is started on a full disk may exit, and starts once there is free space", async () => {
   const { cluster } = await clusterOf(3, 1);
   const node = cluster.nodes[0]!;
   cluster.blameDisk(node);
@@ -350,7 +350,7 @@ test("a member that is started while its disk is full may end, and starts when t
   assert.ok(await cluster.runUntil(() => node.running?.member.isPublished === true, 10_000));
 });
 
-test("a member whose log finds no room, as on btrfs, refuses writes, tells who asks for alarms, and recovers", async () => {
+test("a member whose WAL runs out of space, as on btrfs, rejects writes, lists an alarm, and recovers", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const { kv, maintenance } = leader.running!;
   const alarms = async (): Promise<unknown> => {
@@ -368,7 +368,7 @@ test("a member whose log finds no room, as on btrfs, refuses writes, tells who a
   assert.deepEqual(await alarms(), []);
 });
 
-test("a start removes old files at once: they may be what fills the disk", async () => {
+test("a start removes old files immediately, because they may be filling the disk", async () => {
   const config = { snapshotCount: 5, maxSnapshots: 2, purgeMs: 3_600_000 };
   const { cluster, leader } = await clusterOf(1, 1, config);
   const snapshots = async (): Promise<number> => {
@@ -398,7 +398,7 @@ test("WAL segments beyond the limit do not wait for the periodic purge", async (
   assert.equal(names.filter((name) => name.endsWith(".wal")).length, 3);
 });
 
-test("a member whose log fails while it stops closes its database all the same", async () => {
+test("a member whose WAL fails during shutdown still closes its database", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   await put(cluster, leader, "key", "value");
   cluster.blameDisk(leader);
@@ -408,14 +408,14 @@ test("a member whose log fails while it stops closes its database all the same",
   assert.deepEqual(leader.disk.openPaths("named"), []);
 });
 
-test("a member whose database fails in its last commit does not say that it has stopped well", async () => {
+test("a member whose last database commit fails does not report a clean shutdown", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { backendBatchIntervalMs: 60_000 });
   await put(cluster, leader, "key", "value");
   leader.disk.inject({ operations: ["write"], path: "snap/db", code: "EIO" });
   await assert.rejects(cluster.await(leader.stop(), 5000, "the stop"), { name: "BackendFatalError" });
 });
 
-test("a physical compaction is answered when its end is in the file", async () => {
+test("a physical compaction returns only once its completion is in the file", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { backendBatchIntervalMs: 60_000 });
   for (let i = 0; i < 3; i++) await put(cluster, leader, "key", "value");
   const { member, kv } = leader.running!;
@@ -426,7 +426,7 @@ test("a physical compaction is answered when its end is in the file", async () =
   file.release();
 });
 
-test("a member whose log's folder cannot be written to says so at the start, not when the segment is full", async () => {
+test("a member reports an unwritable WAL directory at startup, not when the segment is full", async () => {
   const { cluster } = await clusterOf(1, 1);
   const node = cluster.nodes[0]!;
   cluster.crash(node, true);
@@ -437,7 +437,7 @@ test("a member whose log's folder cannot be written to says so at the start, not
   assert.ok(node.end !== undefined);
 });
 
-test("a follower whose log or database stands still takes a bounded amount of entries, and the rest later", async () => {
+test("a follower whose WAL or database stalls accepts a bounded amount of entries, and the rest later", async () => {
   for (const path of [".wal", "snap/db"]) {
     const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
     const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -468,7 +468,7 @@ test("a leader whose database is behind takes a bounded amount of its followers'
   assert.ok(heldMax >= 15 && heldMax <= 25, `${heldMax} entries waited`);
 });
 
-test("a leader whose followers answer but write nothing takes a bounded amount of proposals, and more once they write", async () => {
+test("a leader whose followers respond but write nothing accepts a bounded amount of proposals, and more once they write", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 20_000 });
   for (const node of cluster.nodes.filter((other) => other !== leader)) {
     node.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 3000 });
@@ -485,7 +485,7 @@ test("a leader whose followers answer but write nothing takes a bounded amount o
   await cluster.await(Promise.all(puts), 3000, "all puts");
 });
 
-test("short writes that gather behind a slow commit are bounded by their number", async () => {
+test("the number of small writes that queue up during a slow commit is bounded", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { backendBatchBytes: 1 << 24, backendWaitingWrites: 20 });
   await cluster.run(500);
   leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 3000 });
@@ -504,7 +504,7 @@ test("short writes that gather behind a slow commit are bounded by their number"
   await cluster.await(Promise.all(puts), 3000, "all puts");
 });
 
-test("a leader whose database stands still hands over before the proposals that it holds are given up", async () => {
+test("a leader whose database stalls hands over before its pending proposals time out", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 20_000 });
@@ -529,7 +529,7 @@ test("members whose databases are all too slow do not pass the leadership round 
   assert.ok(await cluster.runUntil(() => !running!.member.isLeader, 10_000), "one whose disk stands still asks again");
 });
 
-test("a write that is found beyond the quota only when it is applied is answered once the alarm is raised", async () => {
+test("a write that exceeds the quota only when it is applied gets its response after the alarm is raised", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { quotaBackendBytes: 1 });
   await assert.rejects(cluster.await(requestPut(leader, "key"), 1000, "an answer"), { kind: "NoSpace" });
   assert.ok(leader.running!.member.state.alarms.isRaised(AlarmType.NOSPACE));

@@ -54,7 +54,7 @@ async function files(world: SimulatedClock, node: SimulatedNode): Promise<Map<st
   return found;
 }
 
-test("a failed fsync ends the member, is never retried, and loses nothing that was acknowledged", async (t) => {
+test("a failed fsync stops the member, is never retried, and loses nothing that was acknowledged", async (t) => {
   t.diagnostic(`SIM_SEED=${SEED}`);
   const script = makeScript(SEED, 80);
   const states = await statesOf(script);
@@ -88,7 +88,7 @@ test("a failed fsync ends the member, is never retried, and loses nothing that w
   assert.ok(ended > 3, `${ended} of 24 lives met their fault`);
 });
 
-test("a member whose database fails in the middle of a long write ends as any other, without an exception", async () => {
+test("a member whose database fails during a long write stops as on any disk failure, without an exception", async () => {
   const world = new SimulatedClock();
   const node = new SimulatedNode({
     name: "n1",
@@ -109,7 +109,7 @@ test("a member whose database fails in the middle of a long write ends as any ot
   assert.ok(node.end !== undefined);
 });
 
-test("a compaction that cannot read the database ends the member: later ones would wait for it for ever", async () => {
+test("a compaction that cannot read the database stops the member, because later ones would wait forever", async () => {
   const { world, node } = machine(1);
   const propose = (field: RequestField, request: Uint8Array): Promise<unknown> =>
     world.runUntil(node.running!.member.proposer.request(field, request));
@@ -135,7 +135,7 @@ for (const [reader, fault, reason] of [
   ["a write", "damage", /snap\/db: page \d+ at offset \d+: /],
   ["a watch", "EIO", /snap\/db: input\/output error/],
 ] as const)
-  test(`a page that ${reader} cannot read (${fault}) ends the member, and no part of that write is kept`, async () => {
+  test(`a page that ${reader} cannot read (${fault}) stops the member, and no part of that write is kept`, async () => {
     const { world, node, log } = machine(1, { backendCacheBytes: 1 << 20 });
     const start = async (): Promise<void> => world.runUntil((await world.runUntil(node.start())).member.ready);
     const write = (...puts: Partial<PutRequest>[]): Promise<unknown> => {
@@ -164,7 +164,7 @@ for (const [reader, fault, reason] of [
     assert.equal(node.running!.member.state.store.revision, reader === "a watch" ? revision : revision + 1);
   });
 
-test("a disk that stalls for seconds delays answers and changes nothing", async (t) => {
+test("a disk that stalls for seconds only delays responses", async (t) => {
   t.diagnostic(`SIM_SEED=${SEED}`);
   const script = makeScript(SEED, 80);
   const states = await statesOf(script);
@@ -179,7 +179,7 @@ test("a disk that stalls for seconds delays answers and changes nothing", async 
   }
 });
 
-test("writes wait for a database whose disk takes less than is written, and do not fill the memory", async () => {
+test("writes wait for a database whose disk cannot keep up, and do not fill the memory", async () => {
   const { world, node } = machine(1);
   const { member } = await world.runUntil(node.start());
   await world.runUntil(member.ready);
@@ -273,7 +273,7 @@ test("a member starts on a full disk also when it is told to defragment its data
   assert.equal(node.running!.member.state.store.revision, 41);
 });
 
-test("a flipped bit at rest is named with its file and written over by nothing, or it changes nothing", async (t) => {
+test("a flipped bit at rest is either harmless, or reported with its file and never overwritten", async (t) => {
   t.diagnostic(`SIM_SEED=${SEED}`);
   const script = makeScript(SEED, 80);
   const states = await statesOf(script);

@@ -29,7 +29,7 @@ async function create(disk: SimulatedDisk, path: string): Promise<File> {
 }
 
 describe("SimulatedClock", () => {
-  it("calls in the order of time and then of asking, and lets promises settle in between", async () => {
+  it("fires timers by due time and then by creation order, and lets promises settle in between", async () => {
     const clock = new SimulatedClock();
     const calls: string[] = [];
     clock.setTimer(20, () => calls.push("c"));
@@ -70,7 +70,7 @@ describe("SimulatedClock", () => {
 });
 
 describe("SeededRandom", () => {
-  it("repeats itself from a seed and differs between seeds", () => {
+  it("produces the same sequence for one seed and different ones for others", () => {
     const draw = (seed: number): number[] => {
       const random = new SeededRandom(seed);
       return Array.from({ length: 50 }, () => random.integer(1000));
@@ -251,7 +251,7 @@ describe("SimulatedDisk", () => {
     }
   });
 
-  it("is full at its capacity, honours reserved space, and has room again when files go", async () => {
+  it("is full at its capacity, honours reserved space, and frees space when files are removed", async () => {
     const { disk, run } = world(1, { capacityBytes: 64 * 1024 });
     await run(async () => {
       const reserved = await create(disk, "/reserved");
@@ -269,7 +269,7 @@ describe("SimulatedDisk", () => {
     });
   });
 
-  it("fails, stalls and rots as told", async () => {
+  it("injects failures, stalls and bit rot on request", async () => {
     const { clock, disk, run } = world(1);
     await run(async () => {
       const file = await create(disk, "/f");
@@ -302,7 +302,7 @@ describe("SimulatedDisk", () => {
     assert.equal(settled, false);
   });
 
-  it("answers as an operating system does to what cannot be", async () => {
+  it("rejects invalid operations as an operating system does", async () => {
     const { disk, run } = world(1);
     await run(async () => {
       await disk.makeDirectory("/d/e");

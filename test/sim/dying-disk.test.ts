@@ -74,7 +74,7 @@ for (const [name, prepare, logged] of [
   ["a new member", newMember, "finished defragmenting directory"],
   ["a member with a torn log", withTornLog, "repaired WAL"],
 ] as const)
-  test(`${name} tells the first failure of its disk, keeps nothing open, and starts again in the same process`, async (t) => {
+  test(`${name} reports the first failure of its disk, leaves nothing open, and restarts in the same process`, async (t) => {
     t.diagnostic(`SIM_SEED=${SEED}`);
     const states = await statesOf(SCRIPT);
     const sound = await prepare();

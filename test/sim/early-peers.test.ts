@@ -64,7 +64,7 @@ test("a starting member follows a leader that answers at once", async () => {
   assert.equal(member.state.cluster.member(member.leader)?.name, "b");
 });
 
-test("a starting member ends as removed when a peer says so at once", async () => {
+test("a starting member exits as removed when a peer reports that immediately", async () => {
   const { ends } = await startBeside(410);
   assert.ok(ends[0] instanceof MemberRemovedError);
 });

@@ -34,12 +34,12 @@ async function assertRefused(cluster: SimulatedCluster, node: SimulatedNode): Pr
   cluster.crash(node, false);
 }
 
-test("a member whose database claims the entry that it has just proposed says so, and does not wait for ever", async () => {
+test("a member whose database claims to have applied an entry that it just proposed reports that, and does not hang", async () => {
   const { cluster, node } = await withDatabaseAhead(100_000);
   await assertRefused(cluster, node);
 });
 
-test("a member whose database claims entries of a later leader does not go on without them, at no start", async () => {
+test("a member whose database claims to have applied a later leader's entries refuses to run, at every start", async () => {
   const { cluster, leader, node } = await withDatabaseAhead(3);
   const other = cluster.alive.find((each) => each !== leader)!;
   leader.running!.member.transferLeader(other.running!.member.memberId);

@@ -17,7 +17,7 @@ function slowDown(cluster: SimulatedCluster, node: SimulatedNode, stallMs: numbe
 
 const termOf = ({ running }: SimulatedNode): number => running!.member.header.raftTerm;
 
-test("a leader whose database stands still hands over, also when it is elected again and again", async () => {
+test("a leader whose database stalls hands over, even if it is re-elected repeatedly", async () => {
   const { cluster, leader: stuck } = await clusterOf(3, 1);
   slowDown(cluster, stuck, HOUR_MS);
   await put(cluster, stuck, "key", "1");
@@ -32,7 +32,7 @@ test("a leader whose database stands still hands over, also when it is elected a
   }
 });
 
-test("a follower whose database stands still says so, once", async () => {
+test("a follower reports once that its database has stalled", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   slowDown(cluster, cluster.nodes.find((node) => node !== leader)!, HOUR_MS);
   await put(cluster, leader, "key", "1");
@@ -40,7 +40,7 @@ test("a follower whose database stands still says so, once", async () => {
   assert.equal(cluster.log.text(1000).split("a write of the database has not ended").length - 1, 1);
 });
 
-test("a leader stays whose commits take long, but go on", async () => {
+test("a leader whose commits are slow but progressing stays leader", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const term = termOf(leader);
   slowDown(cluster, leader, 5000);
@@ -49,7 +49,7 @@ test("a leader stays whose commits take long, but go on", async () => {
   assert.deepEqual([cluster.leader?.name, termOf(leader)], [leader.name, term]);
 });
 
-test("members whose databases stand still together do not pass the leadership round for ever", async () => {
+test("members whose databases stall together do not pass the leadership around forever", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   for (const node of cluster.nodes) slowDown(cluster, node, HOUR_MS);
   await put(cluster, leader, "key", "1");

@@ -117,7 +117,7 @@ test("three members serve while two others are harmed", async (t) => {
   }
 });
 
-test("members stop while their disks stay full or away, and their peers out of reach", async (t) => {
+test("members shut down while their disks stay full or unavailable and their peers unreachable", async (t) => {
   const lasting: Fault[] = ["diskFull", "diskFullFor", "moveAway", "diskError", "partition"];
   const work: Fault[] = ["lag", "maintain", "compact", "transfer", "members", "downgrade", "diskStall"];
   // These runs are short.

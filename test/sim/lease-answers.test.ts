@@ -29,7 +29,7 @@ test("a leader that is cut off does not deny a lease that its successor has gran
   assert.deepEqual(await cluster.await(answers, 5000, "the answers"), [granted, granted]);
 });
 
-test("while an expired lease cannot be revoked, only the renewals of clients that are still there wait for that", async () => {
+test("while an expired lease cannot be revoked, only renewals from connected clients keep waiting", async () => {
   const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
   const { member, maintenance } = leader.running!;
   const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -55,7 +55,7 @@ test("while an expired lease cannot be revoked, only the renewals of clients tha
   assert.equal(LeaseKeepAliveResponse.decode(staying!.sent[0]!).ttl, 0);
 });
 
-test("a lease revoked by two quick disks is not renewed by a leader whose own is slow, and others do not wait", async () => {
+test("a leader with a slow disk does not renew a lease whose revocation two followers committed, and other renewals do not wait", async () => {
   const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (const id of [77n, 78n]) await grant(cluster, leader, id, 60);
@@ -83,7 +83,7 @@ test("a lease revoked by two quick disks is not renewed by a leader whose own is
   assert.deepEqual(ttlsOf(revoked), [0, 0]);
 });
 
-test("a leader that has yet to take over the leases neither tells their time nor answers a batch of renewals", async () => {
+test("a leader that has not yet taken over the leases neither reports their TTL nor responds to a batch of renewals", async () => {
   const { cluster, leader } = await clusterOf(1, 1, {}, { busy: false });
   const { leases, member } = leader.running!;
   await grant(cluster, leader, 77n, 60);

@@ -30,7 +30,7 @@ async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNo
   return renewed;
 }
 
-test("a leader that was stopped for a while renews no lease before it knows that it still leads", async () => {
+test("a leader that was paused renews no lease until it has confirmed its leadership", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member, leases } = leader.running!;
@@ -50,7 +50,7 @@ test("a leader that was stopped for a while renews no lease before it knows that
   }
 });
 
-test("a leader that was stopped for a while, and whose question whether it still leads fails, renews no lease", async (t) => {
+test("a leader that was paused renews no lease if confirming its leadership fails", async (t) => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member } = leader.running!;
   await grant(cluster, leader, 77n, 60);
@@ -63,7 +63,7 @@ test("a leader that was stopped for a while, and whose question whether it still
   assert.ok(member.isLeader, "it does not know better yet");
 });
 
-test("a leader that is cut off renews no lease while it is asked to hand over, which keeps it in office", async () => {
+test("a partitioned leader renews no lease during a leadership transfer, which delays its stepping down", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member } = leader.running!;
   await grant(cluster, leader, 77n, 60);
@@ -80,7 +80,7 @@ test("a leader that is cut off renews no lease while it is asked to hand over, w
   assert.equal(await renewedAtOnce(cluster, leader), undefined);
 });
 
-test("a leader that is cut off and short of processor time renews no lease for as long as its few ticks keep it in office", async () => {
+test("a partitioned leader that is starved of CPU renews no lease while its slow ticks delay its stepping down", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member } = leader.running!;
@@ -123,7 +123,7 @@ test("leases are renewed while the leadership is handed over", async () => {
   }
 });
 
-test("a lease that is kept through a follower outlives a leader that stands still", async () => {
+test("a lease that is renewed through a follower survives a frozen leader", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     await grant(cluster, leader, 77n, 5);
@@ -133,7 +133,7 @@ test("a lease that is kept through a follower outlives a leader that stands stil
   }
 });
 
-test("a change of the configuration that raft passes over does not prolong the leases (etcd does)", async () => {
+test("a configuration change that Raft ignores does not extend the leases (in etcd it does)", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member, cluster: service } = leader.running!;
   await grant(cluster, leader, 77n, 60);
@@ -146,7 +146,7 @@ test("a change of the configuration that raft passes over does not prolong the l
   assert.equal(expiryMs(), before);
 });
 
-test("a revocation that a leader did not come to propose in its term does not end a lease that its successor renewed", async () => {
+test("a revocation that a leader failed to propose in its term does not end a lease that its successor renewed", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member } = leader.running!;
@@ -171,7 +171,7 @@ test("a revocation that a leader did not come to propose in its term does not en
   }
 });
 
-test("a lease granted by two quick disks is renewed by a leader whose own is slow", async () => {
+test("a leader with a slow disk renews a lease whose grant two followers committed", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 400 });
@@ -188,7 +188,7 @@ for (const [revoker, grantAfterMs] of [
   ["its owner", 4500],
   ["its expiry", 6000],
 ] as const) {
-  test(`a lease that ${revoker} revoked stays when it is granted again while the disks stand still`, async () => {
+  test(`a lease that ${revoker} revoked survives if it is granted again while the disks stall`, async () => {
     const { cluster, leader } = await clusterOf(3, 1);
     const { proposer, state } = leader.running!.member;
     await grant(cluster, leader, 77n, 5);
@@ -208,7 +208,7 @@ for (const [revoker, grantAfterMs] of [
 }
 
 for (const way of ["the leader", "a follower"]) {
-  test(`a lease stays that is granted again through ${way} in the turn in which its expiry is proposed`, async (t) => {
+  test(`a lease survives if it is granted again through ${way} in the event-loop iteration that proposes its expiry`, async (t) => {
     const { cluster, leader } = await clusterOf(3, 1);
     const { state } = leader.running!.member;
     await grant(cluster, leader, 77n, 5);
@@ -218,7 +218,7 @@ for (const way of ["the leader", "a follower"]) {
   });
 }
 
-test("a lease expires though others keep asking in vain to revoke it and to have its ID", async () => {
+test("a lease expires even while other clients keep failing to revoke it and to reuse its ID", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { metrics, proposer } = leader.running!.member;
   await grant(cluster, leader, 77n, 5);
@@ -256,7 +256,7 @@ test("a follower keeps a hundred leases alive with one request at a time, and le
   }
 });
 
-test("renewals that pile up before a leader that stands still go to the next one only, and make room again", async (t) => {
+test("renewals that queue up for a frozen leader go only to the next leader, and free their queue slots", async (t) => {
   // On a busy machine each look at the clock may take milliseconds.
   const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
   const { leases } = cluster.nodes.find((node) => node !== leader)!.running!;

@@ -42,7 +42,7 @@ for (const way of ["the leader", "a follower"]) {
   });
 }
 
-test("a checkpoint that still waits when its lease has been granted again is left out", async (t) => {
+test("a pending checkpoint is dropped if its lease has been granted again", async (t) => {
   const { cluster, leader } = await clusterOf(1, 1, CHECKPOINTS, { busy: false });
   const { proposer, state } = leader.running!.member;
   await grant(cluster, leader, 77n, 5);

@@ -10,7 +10,7 @@ import { memberNetwork } from "./member-network.ts";
 import { clusterOf, put, settled } from "./serving-cluster.ts";
 
 for (const members of [1, 3])
-  test(`a first start is made again where the database has the first member and the log nothing (members: ${members})`, async () => {
+  test(`the bootstrap is repeated if the database has only the first member and the WAL is empty (members: ${members})`, async () => {
     const cluster = new SimulatedCluster({ seed: 1, members });
     let firstName: string | undefined;
     for (const node of cluster.nodes) {
@@ -40,7 +40,7 @@ for (const members of [1, 3])
     for (const { running } of cluster.nodes) assert.equal(running!.member.state.cluster.members().length, members);
   });
 
-test("a first start is not made again where the database has more than that, though the log has nothing", async () => {
+test("the bootstrap is not repeated if the database has more than the first member, even if the WAL is empty", async () => {
   const cluster = new SimulatedCluster({ seed: 1, members: 3 });
   const [node, ...others] = cluster.nodes;
   const { onStart } = node!;
@@ -61,7 +61,7 @@ test("a first start is not made again where the database has more than that, tho
   await checkSame(cluster, others[0]!, node!);
 });
 
-test("a received database that was passed over loses nothing: the log continues it", async () => {
+test("a member loses nothing by starting on a received database that etcd ignored, because the WAL continues it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const node = cluster.nodes.find((each) => each !== leader)!;
   for (let i = 0; i < 70; i++) await put(cluster, leader, "key", "earlier");

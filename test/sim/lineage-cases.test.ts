@@ -53,7 +53,7 @@ test("after an empty restart the member says so, and only times from before it r
   await candidates(world, { timeMs: empty.timeMs + 100 });
 });
 
-test("an empty cluster that outgrows the old one while the store is away does not pass for its successor", async () => {
+test("an empty cluster that outgrows the old one during a store outage is not mistaken for its successor", async () => {
   const { world, last } = await firstLife();
   const config = { walSegmentBytes: 2000, snapshotCount: 5, snapshotCatchupEntries: 1 };
   world.isStoreAway = true;
@@ -80,7 +80,7 @@ test("a restored cluster is the newest whatever its clock says, also after a his
   assert.equal(world.logged(RIVAL), 0);
 });
 
-test("an old volume that returns says so, and a choice holds until the other line changes a key", async () => {
+test("an old volume that returns is reported, and a choice holds until the other lineage changes a key", async () => {
   const { world, last, volume } = await firstLife();
   await world.start(await world.restore());
   const restored = await world.write();
@@ -242,7 +242,7 @@ test("a member whose clock is a year ahead leaves no lasting trace when another 
   await shipping.assertExact(2);
 });
 
-test("an empty cluster that began under a missing mount succeeds nothing when the archive returns", async () => {
+test("an empty cluster that started while the archive was unmounted is no successor when the archive returns", async () => {
   const { world, last } = await firstLife();
   const unmounted = new Map(world.objects);
   world.objects.clear();

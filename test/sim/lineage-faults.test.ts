@@ -149,7 +149,7 @@ function requireRefusal(error: unknown): HistoryChoiceError {
   throw error;
 }
 
-test("every restore gives the end of the true line or refuses, and retention keeps the window", async (t) => {
+test("every restore returns the end of the true lineage or refuses, and retention keeps the window", async (t) => {
   const totals = { restores: 0, refusals: 0, moments: 0, expiries: 0 };
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const world = new LineageWorld(seed);

@@ -27,7 +27,7 @@ test("a put without an outcome may take effect late or never, once", () => {
   );
 });
 
-test("of two exchanges from one value only one succeeds", () => {
+test("only one of two compare-and-swaps from the same value succeeds", () => {
   const cas = (value: string, succeeded: boolean): KeyCall => ({ kind: "cas", expected: undefined, value, succeeded });
   assert.ok(isLinearizable([call(0, 5, cas("1", true)), call(1, 6, cas("2", false))]));
   assert.ok(!isLinearizable([call(0, 5, cas("1", true)), call(1, 6, cas("2", true))]));
@@ -49,7 +49,7 @@ function bruteForce(calls: readonly TimedCall[], state?: string): boolean {
   });
 }
 
-test("isLinearizable() decides as a search through all orders does", (t) => {
+test("isLinearizable() agrees with a brute-force search of all orders", (t) => {
   const seed = freshSeed();
   t.diagnostic(`seed ${seed}`);
   const random = new SeededRandom(seed);

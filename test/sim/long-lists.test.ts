@@ -18,7 +18,7 @@ import { clusterOf, compact, put } from "./serving-cluster.ts";
 const KEYS = 40;
 const VALUE_BYTES = 50_000;
 
-test("a list that nobody reads on keeps no old pages of the database, and goes on until its revision is compacted", async () => {
+test("a list whose client stops reading pins no old pages, and can continue until its revision is compacted", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const { member, kv } = leader.running!;
   const write = async (character: string): Promise<void> => {
@@ -50,7 +50,7 @@ test("a list that nobody reads on keeps no old pages of the database, and goes o
   await assert.rejects(readOn(lists[1]!), /required revision has been compacted/);
 });
 
-test("a long list does not wait for the commit of what was written before it", async () => {
+test("a long list does not wait for earlier writes to be committed to the database", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const { kv } = leader.running!;
   leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 60_000 });
@@ -68,7 +68,7 @@ test("a long list does not wait for the commit of what was written before it", a
   assert.ok(call.bytes > KEYS * 100);
 });
 
-test("a transaction with conditions on many values is answered as of its beginning though a snapshot of the leader replaces the database", async (t) => {
+test("a transaction that compares many values sees the state at its start, even if a leader's snapshot replaces the database", async (t) => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "old");
@@ -102,7 +102,7 @@ function putAndList({ running }: SimulatedNode, call: FakeCall): void {
   method.handle(call, TxnRequest.encode({ success: [{ requestPut }, { requestRange }] }));
 }
 
-test("the list of a write is read as fast as its client takes it, and as of that write, while others write and compact", async () => {
+test("a list in a write transaction follows its client's pace and shows that write's revision, while others write and compact", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "a".repeat(VALUE_BYTES));
@@ -127,7 +127,7 @@ test("the list of a write is read as fast as its client takes it, and as of that
 });
 
 for (const fate of ["is cancelled", "has waited too long", "is beyond the quota"])
-  test(`the list of a write that ${fate} gives back its memory, and holds up no compaction`, async (t) => {
+  test(`the list of a write that ${fate} frees its memory, and blocks no compaction`, async (t) => {
     const { cluster, leader } = await clusterOf(1, 1, { keysPerStep: 1 });
     for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "a".repeat(VALUE_BYTES));
     const { member, kv } = leader.running!;

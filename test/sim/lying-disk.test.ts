@@ -83,12 +83,12 @@ async function story(seed: number, lie: Lie | undefined, scrubIntervalMs = 1000)
 }
 
 for (const lie of LIES) {
-  test(`a disk that ${lie} writes is found out, and no client gets a wrong byte`, async () => {
+  test(`a disk that ${lie} writes is detected, and no client gets a wrong byte`, async () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed++) assert.ok(await story(seed, lie), `SIM_SEED=${seed}`);
   });
 }
 
-test("a disk that does not lie is never called damaged", async () => {
+test("a healthy disk is never reported as damaged", async () => {
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++)
     assert.equal(await story(seed, undefined), false, `SIM_SEED=${seed}`);
 });

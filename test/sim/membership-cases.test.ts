@@ -17,7 +17,7 @@ import { memberNetwork } from "./member-network.ts";
 import { Nemesis } from "./nemesis.ts";
 import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
 
-test("what is proposed after the leader was removed waits for the next one", async () => {
+test("a proposal after the leader was removed waits for the next leader", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     // Members are to be connected for five seconds before one of them may go.
@@ -79,7 +79,7 @@ test("a slow follower that removes the leader takes over itself if the other one
   assert.equal(cluster.leader?.name, asked!.name);
 });
 
-test("a leader that is asked to remove itself answers that it did, though it hears so only from those who refuse it", async () => {
+test("a leader that removes itself reports success, even if it learns that only from peers that reject it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await cluster.run(6000);
   cluster.toBeRemoved.add(leader);
@@ -102,7 +102,7 @@ test("a leader that is asked to remove itself answers that it did, though it hea
   assert.deepEqual(new Set(answer.map(({ id }) => id)), new Set(left));
 });
 
-test("the removal of a leader is checked again when it has handed over: another one may have been made meanwhile", async () => {
+test("a leader's removal is checked again after the handover, because another member may have been removed meanwhile", async () => {
   const { cluster, leader } = await clusterOf(4, 1);
   await cluster.run(6000);
   const [asked, other, down] = cluster.nodes.filter((node) => node !== leader);
@@ -122,7 +122,7 @@ test("the removal of a leader is checked again when it has handed over: another 
   await put(cluster, asked!, "key", "value");
 });
 
-test("a promotion that was asked of a follower goes to the next leader when the present one has gone", async () => {
+test("a promotion requested at a follower goes to the next leader if the current one is gone", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     await cluster.run(6000);
@@ -144,14 +144,14 @@ test("a promotion that was asked of a follower goes to the next leader when the 
   }
 });
 
-test("the last voter is not removed, though nothing be checked before: it would end, and never start again", async () => {
+test("the last voter is not removed even without the strict check, because it could never start again", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { strictReconfigCheck: false });
   const { member, cluster: service } = leader.running!;
   await assert.rejects(cluster.await(service.removeMember(member.memberId), 1000, "an answer"), /not enough started/);
   await put(cluster, leader, "key", "value");
 });
 
-test("a member goes on with voters that its database calls learners, as etcd 3.5.16 leaves them when they were promoted", async () => {
+test("a member works with voters that its database lists as learners, as etcd 3.5.16 leaves them after a promotion", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { features: { ...CONFIG.features, InitialCorruptCheck: false } });
   const { memberId, state } = leader.running!.member;
   for (const member of state.cluster.members())
@@ -165,7 +165,7 @@ test("a member goes on with voters that its database calls learners, as etcd 3.5
   assert.equal(leader.running!.member.state.cluster.votingMembers().length, 3);
 });
 
-test("a member of the cluster before a backup, which etcdctl 3.4 leaves in the database that it restores, has no vote", async () => {
+test("a member of the old cluster that etcdctl 3.4 leaves in a restored database has no vote", async () => {
   for (const snapshotCount of [10, 10_000]) {
     const { cluster, leader } = await clusterOf(1, 1, { snapshotCount });
     for (let i = 0; i < 20; i++) await put(cluster, leader, `key${i}`, "value");
@@ -180,7 +180,7 @@ test("a member of the cluster before a backup, which etcdctl 3.4 leaves in the d
   }
 });
 
-test("of two members that were added a member knows the first one, though a torn write took from its log how far that is committed", async () => {
+test("a member knows the first of two added members, even if a torn write lost the commit index from its WAL", async () => {
   const { cluster, leader } = await clusterOf(3, 1, {
     strictReconfigCheck: false,
     snapshotCatchupEntries: 5000,
@@ -220,7 +220,7 @@ test("of two members that were added a member knows the first one, though a torn
   assert.ok(torn.alive);
 });
 
-test("a change of the membership that follows another one does not fail because the leader's disk is slower than the others'", async () => {
+test("the second of two membership changes does not fail if the leader's disk is slower than its followers'", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     await cluster.run(6000);
@@ -235,7 +235,7 @@ test("a change of the membership that follows another one does not fail because 
   }
 });
 
-test("a change of the membership that waited for a leader is made, though that has a write of the last one yet to commit", async () => {
+test("a membership change that waited for a leader succeeds, even if that leader must first commit its predecessor's write", async () => {
   for (const asked of [0, 1]) {
     const { cluster, leader } = await clusterOf(3, 1);
     const { memberId, proposer } = leader.running!.member;
@@ -259,7 +259,7 @@ test("a change of the membership that waited for a leader is made, though that h
   }
 });
 
-test("of two members that are added at once to a cluster of one, the second is not: one that runs would not be enough for both", async () => {
+test("of two concurrent additions to a cluster of one, the second fails, because one running member would be no quorum", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const service = leader.running!.cluster;
   const add = (port: number): Promise<string> => {
@@ -273,7 +273,7 @@ test("of two members that are added at once to a cluster of one, the second is n
   assert.deepEqual(outcomes, ["added", "etcdserver: request timed out"]);
 });
 
-test("changes of the membership that would endanger the cluster are refused in etcd's lines", async () => {
+test("unsafe membership changes are rejected with etcd's log messages", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member, cluster: service } = leader.running!;
   const refused = async (change: Promise<unknown>): Promise<string> => {
@@ -293,7 +293,7 @@ test("changes of the membership that would endanger the cluster are refused in e
   ]);
 });
 
-test("a leader whose removal is refused has not handed over for it", async () => {
+test("a leader does not hand over for a removal that is rejected", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member, cluster: service } = leader.running!;
   await assert.rejects(cluster.await(service.removeMember(member.memberId), 3000, "an answer"), { kind: "Unhealthy" });
@@ -318,7 +318,7 @@ test("while a voter has yet to publish its name, a learner may be added, but no 
   await add(true);
 });
 
-test("a learner tells that it is one to who asks for its health, and may be removed while no voter can be spared", async () => {
+test("a learner's health check reports that it is a learner, and it may be removed when no voter can be spared", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await cluster.run(6000);
   const { member, cluster: service } = leader.running!;
@@ -338,7 +338,7 @@ test("a learner tells that it is one to who asks for its health, and may be remo
   assert.equal((await cluster.await(service.removeMember(id), 1000, "the removal")).length, 3);
 });
 
-test("a member that is cut off tells that it has no leader, to who asks for its health or for a promotion", async () => {
+test("a partitioned member reports that it has no leader to health checks and promotion requests", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const { member, cluster: service } = leader.running!;
   const health = healthSource(member);
@@ -352,7 +352,7 @@ test("a member that is cut off tells that it has no leader, to who asks for its 
   assert.equal(await probe, "etcdserver: server stopped");
 });
 
-test("the last member of a lost cluster becomes a new one with --force-new-cluster, has all that was committed, and goes on without the flag", async () => {
+test("--force-new-cluster makes a new cluster of the last member, with all committed data, and it restarts without the flag", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   for (let i = 0; i < 5; i++) await put(cluster, leader, `k${i}`, "before");
   await settled(cluster);
@@ -370,7 +370,7 @@ test("the last member of a lost cluster becomes a new one with --force-new-clust
   }
 });
 
-test("--force-new-cluster drops a change of the members that was not committed, and what follows it, for good", async () => {
+test("--force-new-cluster permanently drops an uncommitted membership change and the entries after it", async () => {
   // Loading takes time that is not simulated.
   await import("../../src/server/member/bootstrap/force-new-cluster.ts");
   const { cluster, leader } = await clusterOf(3, 1);
@@ -416,7 +416,7 @@ test("a member that was replaced before its first entry cannot know that, and a 
   assert.deepEqual([cluster.nodes.length, cluster.nodes.includes(stale)], [3, false]);
 });
 
-test("an addition that was refused, because a member has that ID, does not change its vote at the next start", async () => {
+test("an addition that was rejected for a duplicate ID does not change that member's voting status at the next start", async () => {
   for (const isLearner of [true, false]) {
     const { cluster, leader } = await clusterOf(3, 1, { strictReconfigCheck: false });
     const service = leader.running!.cluster;
@@ -433,7 +433,7 @@ test("an addition that was refused, because a member has that ID, does not chang
   }
 });
 
-test("the database has the configuration after each change of the members, for etcd's tools", async () => {
+test("the database stores the Raft configuration after each membership change, for etcd's tools", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   const { member, cluster: service } = leader.running!;
   const learner = createMember({ id: 7n, peerURLs: cluster.prepareJoin().peerUrls, isLearner: true });

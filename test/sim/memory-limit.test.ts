@@ -43,7 +43,7 @@ async function call(
   return fake.error?.message ?? "ok";
 }
 
-test("a write whose response does not fit never enters the log, and one that fits is made", async () => {
+test("a write whose response would not fit in memory never enters the log, and one that fits is applied", async () => {
   const { cluster, leader } = await clusterOf(3, 1, TIGHT);
   await fill(cluster, leader);
   await settled(cluster);

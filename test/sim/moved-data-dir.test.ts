@@ -16,7 +16,7 @@ async function moveAway(cluster: SimulatedCluster, node: SimulatedNode): Promise
   await cluster.run(2 * DATA_DIR_LOOK_MS);
 }
 
-test("a leader without its files hands over, and catches up when they are back", async () => {
+test("a leader whose files were moved away hands over, and catches up when they are back", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   await moveAway(cluster, leader);
   assert.ok(await cluster.runUntil(() => cluster.leader !== undefined && cluster.leader !== leader, 3000));
@@ -27,7 +27,7 @@ test("a leader without its files hands over, and catches up when they are back",
   await put(cluster, leader, "after", "2");
 });
 
-test("a follower without its files does not count for a majority", async () => {
+test("a follower whose files were moved away does not count towards a majority", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const [misplaced, down] = cluster.nodes.filter((node) => node !== leader);
   await moveAway(cluster, misplaced!);
@@ -63,7 +63,7 @@ test("a defragmentation that ends while the files are away fails, and the member
   await cluster.await(node.running!.maintenance.defragment(), 5000, "the next defragmentation");
 });
 
-test("a member that cannot make the name of its defragmented database durable ends, however late it hears so, and loses nothing", async () => {
+test("a member that cannot sync the rename of its defragmented database stops, however late the error comes, and loses nothing", async () => {
   const { cluster, leader: node } = await clusterOf(1, 1);
   await put(cluster, node, "before", "1");
   cluster.blameDisk(node);

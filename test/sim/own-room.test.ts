@@ -16,7 +16,7 @@ async function fullMember(maxWals: number): Promise<{ cluster: SimulatedCluster;
   return { cluster, node };
 }
 
-test("a compaction that meets a full disk takes the room of old segments of the log", async () => {
+test("a compaction that hits a full disk frees old WAL segments", async () => {
   const { cluster, node } = await fullMember(10);
   const { member } = node.running!;
   await put(cluster, node, "last", "v".repeat(50_000));
@@ -25,7 +25,7 @@ test("a compaction that meets a full disk takes the room of old segments of the 
   assert.ok(await cluster.runUntil(() => readCompactionMarks(member.state.backend).finished === 100, 5000));
 });
 
-test("a defragmentation that meets a full disk takes the room of old segments, and the member starts again", async () => {
+test("a defragmentation that hits a full disk frees old WAL segments, and the member can restart", async () => {
   const { cluster, node } = await fullMember(10);
   await compact(cluster, node, 100);
   await cluster.run(1000);
@@ -37,13 +37,13 @@ test("a defragmentation that meets a full disk takes the room of old segments, a
   assert.ok(await cluster.runUntil(() => node.running?.member.state.store.revision === 101, 5000));
 });
 
-test("with --max-wals 0 all segments stay, and a defragmentation without room fails", async () => {
+test("with --max-wals 0 all segments are kept, and a defragmentation without free space fails", async () => {
   const { cluster, node } = await fullMember(0);
   await assert.rejects(cluster.await(node.running!.maintenance.defragment(), 5000, "the defragmentation"), /no space/);
   assert.match(cluster.log.text(10), /failed to defragment/);
 });
 
-test("on a disk that is filling up, each new segment brings a snapshot, which releases the older ones", async () => {
+test("on a nearly full disk, each new WAL segment triggers a snapshot, which releases the older segments", async () => {
   const { cluster, leader: node } = await clusterOf(1, 1, {
     snapshotCount: 100_000,
     maxWals: 100,

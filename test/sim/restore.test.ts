@@ -5,7 +5,7 @@ import { restore, takeBackup } from "./backup.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { clusterOf } from "./serving-cluster.ts";
 
-test("a data directory that was restored outlasts a power failure, and so does its log elsewhere", async () => {
+test("a restored data directory survives a power failure, and so does its separate WAL directory", async () => {
   const { cluster: lost } = await clusterOf(1, 1);
   const backup = await takeBackup(lost);
   for (const walDir of ["data/member/wal", "logs/etcd/wal"])

@@ -14,7 +14,7 @@ async function installingFollower(seed: number, stallMs = INSTALLATION_MS): Retu
   return { cluster, leader, follower };
 }
 
-test("it takes the entries behind the snapshot meanwhile, and needs no second one", async (t) => {
+test("a follower accepts later entries while it installs a snapshot, and needs no second snapshot", async (t) => {
   const { cluster, leader, follower } = await installingFollower(1);
   const { mock } = t.mock.method(leader.running!.member.peers, "sendSnapshot");
   for (let ms = 0; ms < INSTALLATION_MS; ms += 100) {
@@ -25,7 +25,7 @@ test("it takes the entries behind the snapshot meanwhile, and needs no second on
   assert.equal(mock.callCount(), 0);
 });
 
-test("it counts for the quorum meanwhile, and what it has confirmed outlasts a power loss", async () => {
+test("a follower counts for the quorum while it installs a snapshot, and what it acknowledged survives a power loss", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader, follower } = await installingFollower(seed);
     const other = cluster.nodes.find((node) => node !== leader && node !== follower)!;
@@ -40,7 +40,7 @@ test("it counts for the quorum meanwhile, and what it has confirmed outlasts a p
   }
 });
 
-test("of the snapshots that come meanwhile it keeps and installs the newest only", async (t) => {
+test("a follower keeps and installs only the newest of the snapshots that arrive during an installation", async (t) => {
   const { cluster, leader, follower } = await installingFollower(1, 2 * INSTALLATION_MS);
   const { hub, node } = follower.running!.member;
   const { mock } = t.mock.method(hub, "restore");
@@ -62,7 +62,7 @@ test("of the snapshots that come meanwhile it keeps and installs the newest only
   assert.equal(mock.callCount(), 2);
 });
 
-test("entries that a second snapshot has replaced leave their room to those behind it", async (t) => {
+test("entries that a second snapshot replaces free their buffer space for later entries", async (t) => {
   const { cluster, leader, follower } = await installingFollower(1);
   const { mock } = t.mock.method(leader.running!.member.peers, "sendSnapshot");
   await put(cluster, leader, "key", "v".repeat(250_000));
@@ -74,7 +74,7 @@ test("entries that a second snapshot has replaced leave their room to those behi
   assert.equal(mock.callCount(), 1);
 });
 
-test("a second snapshot may come while the database that the first one replaces is behind its writes", async () => {
+test("a second snapshot may arrive while the database that the first one replaces still has pending writes", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, backendBatchBytes: 1000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const { member } = follower.running!;
@@ -99,7 +99,7 @@ test("a second snapshot may come while the database that the first one replaces 
   await checkSame(cluster, leader, follower);
 });
 
-test("a defragmentation that is asked for meanwhile is made of the new database", async () => {
+test("a defragmentation requested during an installation runs on the new database", async () => {
   const { cluster, leader, follower } = await installingFollower(1);
   const { member, maintenance } = follower.running!;
   const before = member.state;
@@ -118,7 +118,7 @@ test("a defragmentation that the installation interrupts begins again with the n
   await checkSame(cluster, leader, follower);
 });
 
-test("a defragmentation that waits for the installation hears that the member stops", async () => {
+test("a defragmentation that waits for the installation fails when the member stops", async () => {
   const { cluster, follower } = await installingFollower(1);
   const { maintenance, stop } = follower.running!;
   const refused = assert.rejects(maintenance.defragment(), { kind: "Stopped" });

@@ -27,7 +27,7 @@ test("a follower that loses its power after it has installed a snapshot still ha
   }
 });
 
-test("a received database takes the place of the old one when the log durably has its snapshot", async () => {
+test("a received database replaces the old one once its snapshot is durable in the WAL", async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
     // It is killed before it has synced the commit index without which the snapshot does not count, and loses its power
@@ -85,7 +85,7 @@ test("a follower that stopped while it saved a snapshot, and then got the entrie
   await checkSame(cluster, next, follower);
 });
 
-test("a member that stops while it writes a database that it receives gives the file back", async () => {
+test("a member that stops while it receives a database releases the file", async () => {
   const { cluster, follower } = await laggingFollower(1);
   follower.disk.inject({ operations: ["datasync"], path: "snap/tmp", times: 1, stallMs: 1000 });
   const isReceiving = (): boolean => follower.disk.openPaths("named").some((path) => path.includes("snap/tmp"));
@@ -94,7 +94,7 @@ test("a member that stops while it writes a database that it receives gives the 
   cluster.findings.raise();
 });
 
-test("a defragmentation that is under way when a snapshot of the leader is installed does not take the place of its database", async () => {
+test("a defragmentation in progress does not overwrite the database of a snapshot that is installed meanwhile", async () => {
   let refused = 0;
   for (let seed = 1; seed <= 16; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
@@ -114,7 +114,7 @@ test("a defragmentation that is under way when a snapshot of the leader is insta
   assert.ok(refused > 0 && refused < 16, `${refused} of 16 were given up`);
 });
 
-test("a compaction that was under way in the database of a snapshot is ended by the member that received it, and later ones follow", async () => {
+test("a member finishes a compaction that was in progress in a received database, and later ones run", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed, { ...SNAPSHOTS, compactionSleepIntervalMs: 1000 });
     const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -130,7 +130,7 @@ test("a compaction that was under way in the database of a snapshot is ended by 
   }
 });
 
-test("who waits for a compaction in a database that a snapshot replaces is answered", async () => {
+test("a caller that waits for a compaction gets a response if a snapshot replaces the database", async () => {
   const { cluster, leader } = await clusterOf(3, 1, {
     ...SNAPSHOTS,
     compactionBatchLimit: 1,
@@ -147,7 +147,7 @@ test("who waits for a compaction in a database that a snapshot replaces is answe
   await cluster.await(call, 5000, "the compaction");
 });
 
-test("a compaction that waits in a database that a snapshot replaces ends, though no other one follows", async () => {
+test("a pending compaction completes if a snapshot replaces the database, even if no other compaction follows", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (let i = 0; i < 9; i++) await put(cluster, follower, "key", `value ${i}`);
@@ -162,7 +162,7 @@ test("a compaction that waits in a database that a snapshot replaces ends, thoug
   assert.equal(cluster.log.lines.filter(isEnd).length, 1);
 });
 
-test("a backup of a member is read to its end though a snapshot of the leader replaces the database", async () => {
+test("a client's snapshot download completes even if a leader's snapshot replaces the database", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   const { member, maintenance } = follower.running!;
   const before = member.state;
@@ -179,7 +179,7 @@ test("a backup of a member is read to its end though a snapshot of the leader re
   await put(cluster, leader, "key", "value");
 });
 
-test("a snapshot that brings the cluster version which a member knows is no change of it in the log", async () => {
+test("a snapshot with an unchanged cluster version logs no version update", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   await checkSame(cluster, leader, follower);
   const changes = cluster.log.lines.filter(({ message }) => message === "updated cluster version");
@@ -210,7 +210,7 @@ test("a second snapshot of a leader waits until the first one is installed", asy
   }
 });
 
-test("a member that stops while it installs a snapshot of the leader leaves its database to the next one", async () => {
+test("a member that stops while it installs a snapshot leaves that database for its next start", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, follower } = await laggingFollower(seed);
     const { member } = follower.running!;
@@ -224,7 +224,7 @@ test("a member that stops while it installs a snapshot of the leader leaves its 
   }
 });
 
-test("a member that cannot go on with the database of a snapshot leaves it to the next one", async () => {
+test("a member that fails on a snapshot's database leaves it for its next start", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   const { running } = follower;
   const { backend } = leader.running!.member.state;
@@ -237,7 +237,7 @@ test("a member that cannot go on with the database of a snapshot leaves it to th
   assert.equal(await cluster.await(file.lock(), 100, "its lock"), true);
 });
 
-test("a member that stops while it installs a snapshot of the leader leaves no timer behind that keeps its program alive", async () => {
+test("a member that stops while it installs a snapshot leaves no timer that keeps the process alive", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   await cluster.await(new AuthWorld(cluster, cluster.random.fork()).setUp(), 10_000, "the users");
   const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -251,7 +251,7 @@ test("a member that stops while it installs a snapshot of the leader leaves no t
   assert.equal(cluster.world.pending, 0);
 });
 
-test("a RangeStream of a member goes on though a snapshot of the leader replaces the database", async () => {
+test("a RangeStream continues even if a leader's snapshot replaces the database", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (let i = 0; i < 40; i++) await put(cluster, follower, `a${i}`, "value");
@@ -277,7 +277,7 @@ test("a RangeStream of a member goes on though a snapshot of the leader replaces
   assert.equal(keys.length, 40);
 });
 
-test("a RangeStream that failed is read no further, as for a client that asked for a leader", async () => {
+test("a failed RangeStream stops reading, for example when its client required a leader", async () => {
   const { cluster, leader } = await clusterOf(1, 1);
   for (let i = 0; i < 40; i++) await put(cluster, leader, `a${i}`, "value");
   const call = new FakeCall();
@@ -294,7 +294,7 @@ test("a RangeStream that failed is read no further, as for a client that asked f
   assert.equal(call.sent.length, 1);
 });
 
-test("a downgrade is judged by the state after a snapshot that came while it waited for its linearizable read", async () => {
+test("a downgrade is validated against the snapshot that arrived while it waited for its linearizable read", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   await cluster.run(1000);

@@ -42,7 +42,7 @@ test("a snapshot names the members that its database holds, also when one is add
   }
 });
 
-test("a follower of a cluster restored from a backup can be sent a snapshot: the database still has the raft configuration of the cluster before", async () => {
+test("a restored cluster can send a follower a snapshot, although its database still has the old cluster's Raft configuration", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const before = confStateOf([createMember({ id: 99n })]);
   for (const { running } of cluster.nodes) {
@@ -55,7 +55,7 @@ test("a follower of a cluster restored from a backup can be sent a snapshot: the
   await checkSame(cluster, leader, follower);
 });
 
-test("the members of a snapshot are those of its raft configuration: a leader of etcd 3.5 may have others in its database", async () => {
+test("a snapshot's members come from its Raft configuration, because an etcd 3.5 leader may have others in its database", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const { peers, state, confState } = leader.running!.member;
   saveMember(state.backend, createMember({ id: 99n, peerURLs: ["http://former:2380"] }));
@@ -76,7 +76,7 @@ test("the members of a snapshot are those of its raft configuration: a leader of
   assert.equal(after.cluster.members().length, 3);
 });
 
-test("entries behind a snapshot that its database holds already are not applied again", async () => {
+test("entries after a snapshot that its database already contains are not applied again", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const { state } = leader.running!.member;
@@ -111,7 +111,7 @@ test("a member that was added while a snapshot waited for the disk is still know
   assert.deepEqual(follower.running!.member.confState.learners, [added.id]);
 });
 
-test("raft hears of a change of the members that is behind a snapshot, and in its database", async () => {
+test("Raft learns of a membership change that comes after a snapshot but is already in its database", async () => {
   for (const isRemoval of [false, true]) {
     const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, strictReconfigCheck: false });
     const follower = cluster.nodes.find((node) => node !== leader)!;

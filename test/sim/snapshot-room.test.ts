@@ -14,7 +14,7 @@ function leaveRoom(cluster: SimulatedCluster, node: SimulatedNode, bytes: number
   node.disk.capacityBytes = node.disk.usedBytes + bytes;
 }
 
-test("a follower without room for the file of a snapshot waits for it, and may be stopped meanwhile", async () => {
+test("a follower without space for a snapshot file waits for space, and can be stopped meanwhile", async () => {
   for (const stops of [false, true]) {
     const { cluster, leader, follower } = await laggingFollower(1);
     cluster.blameDisk(follower);
@@ -28,7 +28,7 @@ test("a follower without room for the file of a snapshot waits for it, and may b
   }
 });
 
-test("a leader asks ever less often while a follower has no room for the database, and soon enough when it has", async () => {
+test("a leader backs off while a follower has no space for the database, and retries soon enough once it has", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   leaveRoom(cluster, follower, 8192);
   await cluster.run(60_000);
@@ -39,7 +39,7 @@ test("a leader asks ever less often while a follower has no room for the databas
 });
 
 for (const maxWals of [10, 0]) {
-  test(`old segments of the log make room for the database, unless all are to be kept (--max-wals ${maxWals})`, async () => {
+  test(`old WAL segments are removed to make space for the database, unless all must be kept (--max-wals ${maxWals})`, async () => {
     const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, maxWals });
     const follower = cluster.nodes.find((node) => node !== leader)!;
     for (let i = 0; i < 100; i++) await put(cluster, leader, "key", "v".repeat(12_000));
@@ -53,7 +53,7 @@ for (const maxWals of [10, 0]) {
   });
 }
 
-test("the database of a deposed leader, which raft did not take, makes room for that of the next one", async () => {
+test("a deposed leader's database that Raft ignored is removed to make space for the next leader's", async () => {
   const { cluster, leader } = await clusterOf(3, 1, { ...SNAPSHOTS, maxWals: 0 });
   const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
   await put(cluster, leader, "large", "v".repeat(200_000));

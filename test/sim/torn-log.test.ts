@@ -51,7 +51,7 @@ function startForced(cluster: SimulatedCluster, node: SimulatedNode): Promise<Ru
   return cluster.await(node.start(options), 30_000, "the start");
 }
 
-test("a member starts again behind its snapshot of entries that the log did not say were committed", async () => {
+test("a member restarts from its snapshot even if the WAL does not record those entries as committed", async () => {
   const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
   const torn = cluster.nodes.find((node) => node !== leader)!;
   await cluster.run(1000);
@@ -103,7 +103,7 @@ test("--force-new-cluster refuses a learner whose promotion is in its log, but n
   await assert.rejects(startForced(cluster, learner), /is a learner/);
 });
 
-test("--force-new-cluster goes on behind the term of the last entry, which the hard state may lack", async () => {
+test("--force-new-cluster continues after the term of the last entry, which the hard state may lack", async () => {
   const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
   await cluster.run(1000);
   await settled(cluster);
@@ -125,7 +125,7 @@ test("--force-new-cluster goes on behind the term of the last entry, which the h
   );
 });
 
-test("--force-new-cluster makes a leader of a member whose log ends before the removal of the one that had its URL", async () => {
+test("--force-new-cluster makes a member leader even if its log ends before the removal of the previous owner of its URL", async () => {
   const { cluster, leader } = await clusterOf(3, 1, WHOLE_LOG);
   const service = leader.running!.cluster;
   const joiner = cluster.prepareJoin();
@@ -163,14 +163,14 @@ async function aheadOfItsLog(write: (append: MemberLog["append"]) => MemberLog["
   return { cluster, node };
 }
 
-test("--force-new-cluster goes on behind a change of the members that only the database knows to be committed", async () => {
+test("--force-new-cluster continues after a membership change that only the database records as committed", async () => {
   const { cluster, node } = await aheadOfItsLog((append) => (_state, entries) => append(undefined, entries, false));
   const { member } = await startForced(cluster, node);
   assert.ok(await cluster.runUntil(() => member.isLeader, 5000));
   assert.equal(member.state.store.revision, 2);
 });
 
-test("--force-new-cluster refuses a log that ends before the database: nobody is left to send the rest", async () => {
+test("--force-new-cluster refuses a log that ends before the database, because no peer is left to send the rest", async () => {
   const { cluster, node } = await aheadOfItsLog(() => () => undefined);
   await assert.rejects(startForced(cluster, node), /the log ends here/);
   assert.ok(

@@ -7,7 +7,7 @@ import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
 import type { DiskFault } from "./disk-operations.ts";
 import { clusterOf, put, requestPut } from "./serving-cluster.ts";
 
-test("who is left of two leads again after a power failure, though the database did not hold yet that the other one was removed", async () => {
+test("the remaining member of two leads again after a power failure, even if its database lacked the other's removal", async () => {
   for (const powerLoss of [true, false]) {
     const { cluster, leader } = await clusterOf(2, 1, { backendBatchIntervalMs: 60_000 });
     await cluster.run(6000);
@@ -23,7 +23,7 @@ test("who is left of two leads again after a power failure, though the database 
   }
 });
 
-test("who is left of two leads again after a power failure at the moment when anybody hears of the removal", async () => {
+test("the remaining member of two leads again after a power failure just when the removal first becomes visible", async () => {
   for (let seed = 1; seed <= 12; seed++) {
     const { cluster, leader } = await clusterOf(2, seed);
     await cluster.run(6000);
@@ -61,7 +61,7 @@ async function stalledRemoval(whom: "leader" | "follower", fault: Partial<DiskFa
   return { cluster, leader, member, removal, follower: follower.running!.member };
 }
 
-test("the leader of two syncs the removal of the other one first, also if it steps down in the turn of the commit", async () => {
+test("the leader of two syncs the other's removal first, even if it steps down in the event-loop iteration of the commit", async () => {
   const { cluster, member } = await stalledRemoval("follower");
   const from = member.state.cluster.members().find(({ id }) => id !== member.memberId)!.id;
   const term = member.node.basicStatus().hardState.term + 1;
@@ -79,7 +79,7 @@ test("the leader of two keeps its leadership while it syncs the removal of the o
   await cluster.await(removal, 1000, "the removal");
 });
 
-test("the leader of two tells nobody of the removal of the other one when it fails to sync that", async () => {
+test("the leader of two does not announce the other's removal if syncing it fails", async () => {
   const { cluster, leader, member, removal, follower } = await stalledRemoval("follower", { code: "EIO" });
   removal.catch(() => undefined);
   await cluster.run(1000);
@@ -87,12 +87,12 @@ test("the leader of two tells nobody of the removal of the other one when it fai
   for (const { state } of [member, follower]) assert.equal(state.cluster.members().length, 2);
 });
 
-test("the leader of two tells of its own removal at once: after a crash it would know of it alone", async () => {
+test("the leader of two announces its own removal at once, because after a crash only it would know", async () => {
   const { cluster, member, follower } = await stalledRemoval("leader");
   assert.ok(await cluster.runUntil(() => follower.state.cluster.isRemoved(member.memberId), 200));
 });
 
-test("the leader of two hands over before its removal, also if that was asked of a member that had just lost sight of it", async () => {
+test("the leader of two hands over before its removal, even if that was requested at a member that had just lost contact", async () => {
   const { cluster, leader } = await clusterOf(2, 1);
   await cluster.run(6000);
   const { member, cluster: service } = cluster.nodes.find((node) => node !== leader)!.running!;
@@ -115,7 +115,7 @@ test("the leader of two is not removed while the other one does not take over", 
   assert.equal(member.state.cluster.members().length, 2);
 });
 
-test("the leader of two hands over before its removal, also if the other one proposes that as a member of etcd does", async () => {
+test("the leader of two hands over before its removal, even if the other member proposes it directly, as etcd does", async () => {
   for (let seed = 1; seed <= 6; seed++) {
     const { cluster, leader } = await clusterOf(2, seed);
     const other = cluster.nodes.find((node) => node !== leader)!;
@@ -131,7 +131,7 @@ test("the leader of two hands over before its removal, also if the other one pro
   }
 });
 
-test("the leader of two that cannot hand over for such a removal stays, and loses no write", async () => {
+test("the leader of two that cannot hand over for a directly proposed removal stays, and loses no write", async () => {
   const { cluster, leader } = await clusterOf(2, 1);
   const { member } = cluster.nodes.find((node) => node !== leader)!.running!;
   const { driver } = member.raft;
@@ -147,7 +147,7 @@ test("the leader of two that cannot hand over for such a removal stays, and lose
   await put(cluster, leader, "key", "value");
 });
 
-test("such a removal reaches the next leader only when that has had time to apply its log: one of etcd would pass over it", async () => {
+test("a directly proposed removal reaches the next leader only after it could apply its log, because etcd would ignore it earlier", async () => {
   const { cluster, leader } = await clusterOf(2, 1);
   const { member } = cluster.nodes.find((node) => node !== leader)!.running!;
   cluster.toBeRemoved.add(leader);

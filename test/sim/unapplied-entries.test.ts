@@ -27,7 +27,7 @@ function ask({ running }: SimulatedNode, path: string, request: Uint8Array): Fak
   return call;
 }
 
-test("a follower tells of keys, elections and members only when it has applied what was acknowledged", async (t) => {
+test("a follower returns keys, elections and members only after it has applied all acknowledged writes", async (t) => {
   const { cluster, leader } = await clusterOf(3, 1, { strictReconfigCheck: false }, { busy: false });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   await settled(cluster);
@@ -47,7 +47,7 @@ test("a follower tells of keys, elections and members only when it has applied w
   assert.equal(MemberListResponse.decode(list.sent[0]!).members.length, 4);
 });
 
-test("a leader tells no time of a lease whose revocation a follower has acknowledged", async (t) => {
+test("a leader reports no TTL for a lease whose revocation a follower has acknowledged", async (t) => {
   const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
   const { proposer } = cluster.nodes.find((node) => node !== leader)!.running!.member;
   const { member, leases } = leader.running!;
@@ -63,7 +63,7 @@ test("a leader tells no time of a lease whose revocation a follower has acknowle
   await cluster.await(denied, 1000, "the answer");
 });
 
-test("a member that starts again uses no request ID that an entry of its last life may have", async () => {
+test("a restarted member uses no request ID that an entry from its previous run may have", async () => {
   const { cluster, leader } = await clusterOf(1, 1, {}, { busy: false });
   for (let i = 0; i < 10; i++) await put(cluster, leader, "key", "value");
   const last = leader.running!.member.raft.ids.next();

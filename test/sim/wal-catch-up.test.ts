@@ -167,7 +167,7 @@ test("a lower --snapshot-catchup-entries is the limit, on both sides", async () 
   }
 });
 
-test("for a dead member no more is kept than a snapshot takes, and then nothing", async () => {
+test("for a dead member, the leader keeps no more WAL than a snapshot's size, and then none", async () => {
   const { cluster, leader, away, others } = await withOneAway(1, 3, { snapshotCatchupEntries: 20 });
   let segmentsMax = 0;
   for (let round = 0; round < 20; round++) {
@@ -184,7 +184,7 @@ test("for a dead member no more is kept than a snapshot takes, and then nothing"
   assert.equal(await bringBack(cluster, away), 1);
 });
 
-test("on a disk that is filling up the kept segments go, and writes go on", async () => {
+test("on a nearly full disk the retained segments are removed, and writes continue", async () => {
   const { cluster, leader, away } = await withOneAway(1);
   await write(cluster, 400);
   await cluster.run(1500);
@@ -285,7 +285,7 @@ test("a follower that does not respond is sent about 8 MiB from the WAL", async 
   assert.equal(snapshotsOf(away), 0);
 });
 
-test("members that are served from the WAL keep all promises under crashes, partitions and disk faults", async () => {
+test("members that catch up from the WAL keep all guarantees under crashes, partitions and disk faults", async () => {
   const disks: { walServedBytes: number }[] = [];
   for (let seed = 1; seed <= Number(process.env.SIM_SEEDS ?? 4); seed++)
     await runScenario({

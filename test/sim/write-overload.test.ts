@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { clusterOf, requestPut } from "./serving-cluster.ts";
 
 for (const at of ["leader", "follower"]) {
-  test(`smaller writes pass the large ones that wait at a ${at}, and each is applied once`, async () => {
+  test(`smaller writes overtake the large ones that wait at a ${at}, and each is applied once`, async () => {
     const config = { proposalWindowBytes: 200_000, snapshotCatchupEntries: 5000 };
     const { cluster, leader } = await clusterOf(3, 1, config, { busy: false });
     const node = at === "leader" ? leader : cluster.nodes.find((each) => each !== leader)!;
@@ -30,14 +30,14 @@ test("writes that wait at a follower are not lost with its leader", async () => 
   assert.equal(outcomes.filter(({ status }) => status === "fulfilled").length, 18);
 });
 
-test("a member whose syncs are slow puts more writes into each", async () => {
+test("a member whose syncs are slow batches more writes into each", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { proposalWindowBytes: 20_000 }, { busy: false });
   leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 100, times: 1000 });
   const puts = Array.from({ length: 160 }, () => requestPut(leader, "key", 10_000));
   await cluster.await(Promise.all(puts), 4000, "the puts");
 });
 
-test("large writes that find no room to wait are refused, and not applied", async () => {
+test("large writes are rejected and not applied when the queue is full", async () => {
   const { cluster, leader } = await clusterOf(1, 1, { proposalWindowBytes: 100_000, waitingProposalBytes: 100_000 });
   const { store } = leader.running!.member.state;
   const before = store.revision;

@@ -12,7 +12,7 @@ import { LocalCluster } from "../support/local-cluster.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-test("a start defragments what has more free space than the threshold", async () => {
+test("a start defragments a database whose free space exceeds the threshold", async () => {
   const lines: (readonly [string, LogFields])[] = [];
   const info = (message: string, fields?: LogFields): void => {
     lines.push([message, fields ?? {}]);

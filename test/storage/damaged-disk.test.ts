@@ -126,7 +126,7 @@ test("the scrubber's finding shows in the health pages and metrics, and clients 
   }
 });
 
-test("etcdutl verify tells intact, uncovered and damaged files apart", { timeout }, async (t) => {
+test("etcdutl verify distinguishes intact files, files without checksums and damaged files", { timeout }, async (t) => {
   const { dataDir, backup, cluster } = await stoppedMember(t);
   const verify = async (path: string): Promise<string> => {
     const { code, stdout, stderr } = await etcdutl("verify", path);
@@ -179,7 +179,7 @@ for (const [size, expected] of [
     assert.equal((await etcdutl("verify", dataDir)).code, size === 1 ? 1 : 0);
   });
 
-test("recover reports what a start holds against the WAL", { timeout }, async (t) => {
+test("recover reports the WAL problems that a start would find", { timeout }, async (t) => {
   const { dataDir, config } = await stoppedMember(t);
   const id = readFileSync(join(dataDir, "member/wal-mark"), "utf8").split(" ")[0];
   const target = [
@@ -247,7 +247,7 @@ test("another cluster's snapshot was copied over the database: the named command
   assert.equal(await member.valueAfterStart(member.dataDir), VALUE);
 });
 
-test("a restored member refuses its old --wal-dir, and each way out serves the snapshot's data", {
+test("a restored member refuses its old --wal-dir, and each suggested fix serves the snapshot's data", {
   timeout,
 }, async (t) => {
   const { backup, cluster, config, dataDir } = await stoppedMember(t);

@@ -225,7 +225,7 @@ function copyOf(dataDir: string): string {
 }
 
 for (const { name, from, harm, expected } of CASES)
-  test(`${name} is refused by file, place and reason, and nothing is written`, async () => {
+  test(`${name} is refused with the file, position and reason, and nothing is written`, async () => {
     const dataDir = copyOf(await from);
     // The damage is to the member's own files, not to a copy.
     await claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: dataDir } });
@@ -250,7 +250,7 @@ test("data that lies one level too deep is refused, and served after the move th
   assert.match((await http1(`${etcd.clientUrl}/v3/kv/range`, { body: '{"key":"azU5"}' })).body, /"count":"1"/);
 });
 
-test("a database of a later cluster version is refused, and given back", async () => {
+test("a database of a later cluster version is refused and released", async () => {
   const dataDir = copyOf(await plain);
   replaceIn(join(dataDir, DB), "clusterVersion3.7.0", "clusterVersion3.9.0");
   await assert.rejects(startEtcd({ dataDir }), /server version is lower than determined cluster version/);
@@ -264,7 +264,7 @@ test("a database of a later storage version is refused", async () => {
   await assert.rejects(startEtcd({ dataDir }), /cannot open .*: version "3.8.0" is not supported/);
 });
 
-test("a first start that ended before anything was in the log is made again", async () => {
+test("a first start that stopped before it wrote to the WAL is repeated", async () => {
   const dataDir = copyOf(await plain);
   for (const path of [DB, "member/wal-mark"]) rmSync(join(dataDir, path));
   // A new log begins with a checksum, the member's identity and an empty snapshot; a length and padding stand before
@@ -279,7 +279,7 @@ test("a first start that ended before anything was in the log is made again", as
 });
 
 for (const name of ["missing", "empty"])
-  test(`a database that is ${name} is made again from a log that begins at its beginning, and refused behind a snapshot`, async () => {
+  test(`a database that is ${name} is rebuilt from a complete WAL, and refused if the WAL starts at a snapshot`, async () => {
     const harm = (dataDir: string): void => {
       if (name === "missing") rmSync(join(dataDir, DB));
       else truncateSync(join(dataDir, DB), 0);
@@ -307,7 +307,7 @@ function start(dataDir: string, ...more: string[]) {
   return spawnSync(program!, args, { encoding: "utf8", timeout: 60_000 });
 }
 
-test("a file that --wal-dir names stays, and an empty folder is no member's", () => {
+test("a file named by --wal-dir is left alone, and an empty folder does not count as a member's WAL", () => {
   const walDir = join(root, "notes.txt");
   writeFileSync(walDir, "notes");
   const refused = start(join(root, "new"), "--wal-dir", walDir);
@@ -323,13 +323,13 @@ test("a file that --wal-dir names stays, and an empty folder is no member's", ()
   assert.match(ofOthers.stderr, /"member-initialized":false.*"initial-cluster":"a=http:\/\/b:1"/);
 });
 
-test("a log that lies in the data directory, as after a restore without --wal-dir, is pointed to", async () => {
+test("the error points to a WAL inside the data directory, as left by a restore without --wal-dir", async () => {
   const refused = start(copyOf(await plain), "--wal-dir", join(root, "elsewhere"));
   assert.equal(refused.status, 1, refused.stderr);
   assert.match(refused.stderr, /elsewhere: no segment file, but [^"]*\/member\/wal has a log: if it was just restored/);
 });
 
-test("the program says it in one line and ends with code 1", async (t) => {
+test("the program reports a damaged file in one line and exits with code 1", async (t) => {
   const dataDir = copyOf(await plain);
   truncateSync(join(dataDir, WAL), 0);
   const ran = start(dataDir);
@@ -342,7 +342,7 @@ test("the program says it in one line and ends with code 1", async (t) => {
   t.diagnostic(`${lines.length} lines`);
 });
 
-test("a data directory that others may read is warned of", async () => {
+test("a data directory that other users can read causes a warning", async () => {
   const dataDir = mkdtempSync(join(root, "open-"));
   chmodSync(dataDir, 0o755);
   const warnings: string[] = [];

@@ -170,7 +170,7 @@ test("a member starts where no file can be created, as on a full XFS", { timeout
   assert.equal(await count(etcd, false), 1);
 });
 
-test("a snapshot that has no room is refused by the name of its file", {
+test("a snapshot that does not fit on the disk fails with the name of its file", {
   skip: existsSync("/dev/full") ? false : "this system has no /dev/full",
 }, async () => {
   await using etcd = await startEtcd();

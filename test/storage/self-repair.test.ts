@@ -85,7 +85,9 @@ const scratch = temporaryFolder("self-repair");
 after(scratch.remove);
 const folder = (): string => mkdtempSync(join(scratch.path, "test-"));
 
-test("a torn first start is made again, but a cut database without a WAL is not", { timeout }, async (t) => {
+test("a torn first start is repeated, but a truncated database without a WAL is not recreated", {
+  timeout,
+}, async (t) => {
   const { cluster, member, database, fill, value } = await start(t, 1, {});
   await fill();
   await cluster.stopMember(0);
@@ -125,7 +127,7 @@ test("a server that waits for peers to repair from can be closed", { timeout }, 
   assert.ok(logged("cannot repair itself the server is closed"), "the wait was aborted");
 });
 
-test("the archive of another life of the cluster is no source, and its own is", { timeout }, async (t) => {
+test("a repair uses the cluster's own archive, but not that of another incarnation", { timeout }, async (t) => {
   const root = folder();
   const { cluster, member, database, fill, value, logged } = await start(t, 1, { backupUrl: `file://${root}/a` });
   await fill();
@@ -211,7 +213,9 @@ test("the only member restores no backup that lacks writes which its files still
   assert.equal(await value(), "shipped");
 });
 
-test("a member that has run begins no empty cluster when both its files are lost", { timeout }, async (t) => {
+test("a member that has run before does not start an empty cluster when its database and WAL are both lost", {
+  timeout,
+}, async (t) => {
   const { cluster, member, database, value } = await start(t, 1, { snapshotCount: 10_000 });
   await cluster.stopMember(0);
   const at = (name: string): string => join(member.dataDir, "member", name);

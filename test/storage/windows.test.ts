@@ -75,7 +75,7 @@ test("on Windows, paths are split as node:path splits them there", (t) => {
   assert.equal(joinPath("//host/share/a\\b", "..", "member"), "\\\\host\\share\\a\\member");
 });
 
-test("elsewhere a backslash is part of a name", (t) => {
+test("outside Windows, a backslash is part of a name", (t) => {
   setPlatform(t, "linux");
   assert.deepEqual(["C:\\a", "/a\\b", "/", "a/b\\c"].map(parentOf), [".", "/", "/", "a"]);
 });

@@ -113,7 +113,7 @@ test("a backup in Azure can use a workload identity", { skip }, () => {
     assert.ok(text.includes(part), part);
 });
 
-test("without client certificates, peers still need theirs", { skip }, () => {
+test("peers still need certificates when clients do not", { skip }, () => {
   const text = mustHelm(["template"], { tls: { existingSecret: "tls", clientCertAuth: false } });
   assert.doesNotMatch(text, /--client-cert-auth|--trusted-ca-file/);
   assert.match(text, /--join-cacert.*--peer-client-cert-auth/s);

@@ -87,7 +87,7 @@ describe("the release", { skip }, () => {
     assert.ok(existsSync(join(unpacked, "contrib/helm/etcd-ts/files/prometheus-rules.yaml")));
   });
 
-  test("is the program of its name, and keeps etcd's first version line", () => {
+  test("runs the program that it is named after, and keeps etcd's first version line", () => {
     const { stdout, stderr } = run([etcd, "--version"]);
     assert.equal(stdout.split("\n")[0], mustRun("etcd", "--version").split("\n")[0]);
     assert.match(stdout, /v26\./);

@@ -95,7 +95,7 @@ test("a standby asks for no snapshot that would not fit, says so, and takes it o
   await untilFollowing(world, 5000);
 });
 
-test("a few restarts do not wait for the budget, a loop of them does, and a promotion never", async () => {
+test("a few restarts do not wait for the budget, a restart loop does, and a promotion never does", async () => {
   const world = await withLargeSource(50_000);
   world.stockBytes = 2e9;
   world.startFollower();

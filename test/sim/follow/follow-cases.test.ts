@@ -77,7 +77,7 @@ test("a copy never starts without --follow, and a cluster's own data never with 
   assert.match(String(world.follower.end), /is no standby's copy/);
 });
 
-test("a damaged record keeps the member read-only, and is written again once the source equals the copy", async () => {
+test("a damaged record keeps the member read-only, and is rewritten once the source equals the copy", async () => {
   const world = await FollowWorld.start(1);
   const { disk } = world.follower;
   const file = await world.world.runUntil(disk.open("data/member/follow.json", "truncate"));
@@ -150,7 +150,7 @@ test("a lease outlives an outage on the follower, and has its whole TTL after a 
   await world.until(() => !keysText(world.copy.state.store).includes("leased"), "the lease expires", 5000);
 });
 
-test("the backup stands still while the follower is cut off, and shows a gap after a compaction at the source", async () => {
+test("the backup pauses while the follower is cut off, and shows a gap after a compaction at the source", async () => {
   const world = await FollowWorld.start(1, { ships: true });
   const periods = async () => (await listArchive(world.archive)).histories.flatMap((history) => history.periods);
   await world.world.run(5000);
@@ -207,7 +207,7 @@ for (const [name, revisionBump, reason] of [
     /first difference from the copy is in key "other", at revision 2/,
   ],
 ] as const)
-  test(`${name} is not taken for a compaction`, async () => {
+  test(`${name} is not mistaken for a compaction`, async () => {
     const world = await FollowWorld.start(1);
     const backup = await world.backUpSource();
     await putMany(world, 5, "only in the copy");
@@ -236,7 +236,7 @@ test("after a reset the old copy is kept, and another source does not supersede 
   assert.equal((await listArchive(world.archive)).lineage.heads.length, 2);
 });
 
-test("wrong credentials end a follower without a copy, and only pause one that has it", async () => {
+test("wrong credentials stop a follower without a copy, and only pause one that has a copy", async () => {
   const world = await FollowWorld.start(1);
   for (const request of ENABLE_USERS) await world.request(...request);
   world.password = "wrong";
@@ -340,7 +340,7 @@ test("a promotion whose caller has left changes nothing", async () => {
   await world.untilEqual();
 });
 
-test("a follower is no source", async () => {
+test("a follower cannot be used as a source", async () => {
   const world = await FollowWorld.start(1);
   const { member } = world.sources[0]!.running!;
   member.follower = world.copy.follower;

@@ -66,7 +66,7 @@ const STEPS: Record<string, Step> = {
 };
 
 for (const [name, step] of Object.entries(STEPS))
-  test(`a follower comes through a power failure during ${name}`, async () => {
+  test(`a follower survives a power failure during ${name}`, async () => {
     let crashes = 0;
     for (let operation = 1; ; operation += STRIDE, crashes++) {
       const world = await FollowWorld.start(operation);

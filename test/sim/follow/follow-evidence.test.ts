@@ -49,7 +49,7 @@ for (const [where, key, isDeleted] of [
     }
   });
 
-test("a standby goes on after a gap in which one key took every revision, and logs how many keys are gone", async () => {
+test("a standby continues after a gap in which one key took every revision, and logs how many keys are gone", async () => {
   const world = await FollowWorld.start(1);
   for (const key of ["d", "e", "e"]) await world.put(key, "v");
   await remove(world, "d");

@@ -104,7 +104,7 @@ test("a promotion refuses if the standby has never reached a majority of the mem
   assert.match(String((await promote(world)).refusal), /cannot check 2 of its 3 members \(http:\/\/s[45]:2379, /);
 });
 
-test("a promotion refuses if only the balancer is down, before members that the standby has no route to", async () => {
+test("a promotion is refused if only the balancer is down, in front of members that the standby cannot reach directly", async () => {
   const world = await behind("balancer", 3);
   for (const { name } of world.sources) world.hidden.add(name);
   await world.untilEqual();
@@ -113,7 +113,7 @@ test("a promotion refuses if only the balancer is down, before members that the 
   assert.match(String((await promote(world)).refusal), /cannot check 2 of its 3 members/);
 });
 
-test("a source that restarts during a promotion is not taken for unreachable", async () => {
+test("a source that restarts during a promotion is not mistaken for unreachable", async () => {
   const world = await FollowWorld.start(1);
   const [source] = world.sources as [SimulatedNode];
   source.kill();

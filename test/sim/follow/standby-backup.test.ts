@@ -55,7 +55,7 @@ test("a restart before a gap does not make the time since the last copied revisi
   assert.deepEqual([covering, periods], [[], ["4-4", "7-8"]]);
 });
 
-test("an idle source is no outage", async () => {
+test("an idle source does not count as an outage", async () => {
   const world = await FollowWorld.start(1, { ships: true });
   await world.world.run(100_000);
   await world.put("a", "second");

@@ -136,7 +136,7 @@ test("a hole that a slow copy has left in the WAL counts as its end", () =>
     assert.match(cluster.said("is a copy").join(), /zeros in place of records.*the original had reached entry/);
   }));
 
-test("lost writes are damage again once the member has run in the moved directory", () =>
+test("lost writes count as damage again once the member has run in the moved directory", () =>
   simulate(1, async (cluster) => {
     const node = cluster.nodes[0]!;
     await cluster.putBack(0, { log: 4, database: 4, markers: 4 });

@@ -14,7 +14,7 @@ test("two members that start with damaged databases repair them from the third, 
     assert.deepEqual([...cluster.methods.values()], [["peer"], ["peer"]]);
   }));
 
-test("read errors that pass by themselves use up no repair", () =>
+test("transient read errors use up no repair attempt", () =>
   healing({}, async (cluster) => {
     await cluster.fill(10);
     const { disk, running } = cluster.nodes[0]!;

@@ -95,7 +95,7 @@ test("power failures during the replay before a start apply no entry twice, and 
     cluster.start(node);
   }));
 
-test("a start goes on if the disk has no room for the replay before it", () =>
+test("a start continues if the disk has no space for the preceding replay", () =>
   simulate(LAGGING, async (cluster, node) => {
     node.disk.capacityBytes = node.disk.usedBytes;
     cluster.start(node);

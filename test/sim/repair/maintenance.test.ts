@@ -110,7 +110,7 @@ test("a rescue compaction keeps five minutes; without that rule the simulation f
   await assert.rejects(simulate(story), /recent history was dropped/);
 });
 
-test("other history is kept unless asked, with an early warning; after a compaction the alarm ends within a minute", async () => {
+test("non-Kubernetes history is kept by default, with an early warning; after a compaction the alarm clears within a minute", async () => {
   const story: Story = async (cluster, node) => {
     await fill(cluster, node, { bytes: 0.85 * QUOTA_BYTES });
     await cluster.require("a warning", () => logged(cluster, "set --auto-compaction-retention").length === 1);

@@ -145,7 +145,7 @@ test("a learner that is wiped while it catches up joins under a new ID", async (
   });
 });
 
-test("a member that finds its database but no log is not taken for a wiped one", async () => {
+test("a member that has its database but no WAL is not mistaken for a wiped one", async () => {
   const cluster = new RepairCluster({ seed: 1, members: 3 });
   const run = supervise(cluster, async () => {
     cluster.startAll();

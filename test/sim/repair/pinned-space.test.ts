@@ -95,7 +95,7 @@ test("the quota guard refuses nothing for a snapshot", () =>
     await rewrite(cluster, node);
   }));
 
-test("of snapshots that together keep more than the quota, the oldest is cancelled", () =>
+test("if snapshots together pin more than the quota, the oldest is cancelled", () =>
   simulate({}, async (cluster, node) => {
     const older = await stalledSnapshot(cluster, node);
     await rewrite(cluster, node);
@@ -106,7 +106,7 @@ test("of snapshots that together keep more than the quota, the oldest is cancell
     await newer();
   }));
 
-test("a snapshot is cancelled before it fills the disk, but not if it keeps little", () =>
+test("a snapshot is cancelled before it fills the disk, but not if it pins little space", () =>
   simulate({ quotaBackendBytes: -1 }, async (cluster, node) => {
     const disk = node.disk;
     disk.availableBytes = () => Promise.resolve(200_000);

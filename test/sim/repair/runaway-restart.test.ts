@@ -18,7 +18,7 @@ import {
 
 const SECRETS = "/registry/secrets/";
 
-test("restarts keep the culprit, and its deletion cures although other data takes over 90% of the quota", () =>
+test("restarts remember the culprit, and deleting it recovers the cluster although other data takes over 90% of the quota", () =>
   simulate(async (cluster, clients) => {
     const node = cluster.nodes[0]!;
     const write = (resource: string, name = "ns/probe", bytes = 1): Promise<string> =>

@@ -198,7 +198,7 @@ test("without compact_rev_key, or with --quota-guard=never, NOSPACE comes at the
   await assert.rejects(simulate(alarmAtQuota, { isKubernetes: false, quotaGuard: "always" }), /widgets\/ holds/);
 });
 
-test("beside a member that answers as etcd does, NOSPACE comes at the quota", async (t) => {
+test("if one member responds as etcd does, NOSPACE is raised at the quota", async (t) => {
   t.mock.method(SimulatedRequests.prototype, "renewLeases", async () => undefined);
   await simulate(alarmAtQuota, { members: 3 });
 });
