@@ -46,7 +46,7 @@ test("renamed flags on the command line are all listed at once, below etcd's err
   ]);
 });
 
-test("renamed flags are also reported in a file and in the environment, where they are ignored", () => {
+test("renamed flags in a file or in the environment have no effect, and cause a warning", () => {
   const file = { args: ["etcd", "--config-file=x"], readFile: () => utf8("experimental-initial-corrupt-check: true") };
   for (const [outside, successor] of [
     [file, "feature-gates: "],

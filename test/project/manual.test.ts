@@ -16,7 +16,9 @@ const pages = readdirSync(join(repository, "docs"), { recursive: true, encoding:
 /** The matches of a pattern, in all pages, that are not valid. */
 function invalid(pattern: RegExp, isValid: (match: RegExpMatchArray, page: string) => boolean): string[] {
   return pages.flatMap((page) =>
-    [...readRepositoryFile(page).matchAll(pattern)].filter((match) => !isValid(match, page)).map(([text]) => `${page}: ${text}`),
+    [...readRepositoryFile(page).matchAll(pattern)]
+      .filter((match) => !isValid(match, page))
+      .map(([text]) => `${page}: ${text}`),
   );
 }
 

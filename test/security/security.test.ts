@@ -1,7 +1,7 @@
 /**
  * What etcd's published advisories were about, and what must never be seen, over a whole server:
  *
- *   GHSA-xg4h-6gfc-h4m8   a watch needs read on all of its range
+ *   GHSA-xg4h-6gfc-h4m8   a watch needs read permission on its whole range
  *   GHSA-3wh4-j44w-pg92   a revoked certificate is refused where gRPC has a port of its own too
  *   (3.3, CVE-2018-16886) a common name is no user through the gateway, nor without --client-cert-auth
  *   passwords, hashes and tokens in no log line and no error

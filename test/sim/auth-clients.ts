@@ -1,11 +1,11 @@
 /**
- * Users of a simulated cluster, who call its gRPC methods with tokens, and an administrator who gives and takes
- * permissions and passwords. Each round of the administrator has a role and a key of its own, so that a request that
- * was given up and takes effect late brings back nothing.
+ * Simulated users who call gRPC methods with tokens, and an administrator who grants and revokes permissions and
+ * changes passwords. Each round of the administrator uses a new role and key, so that an abandoned request that takes
+ * effect late cannot restore a permission.
  *
- * Checked is what every answer says about real time: after an answered revocation no write and no linearizable read of
- * that key succeeds on any member; between an answered grant and the revocation none is denied; who was given nothing
- * gets nothing; a password that was replaced opens no session.
+ * Every response is checked against real-time order. After an acknowledged revocation, no write and no linearizable
+ * read of that key succeeds on any member. Between an acknowledged grant and the revocation, none is denied. A user
+ * without permissions gets no access, and a replaced password cannot log in.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { PermissionType } from "../../src/proto/generated/auth.ts";

@@ -1,4 +1,4 @@
-/** Whether a backup is a database, and holds what the log of revisions says about its newest revision. */
+/** Checks that a backup is a valid database whose keys match the revision log at the backup's newest revision. */
 
 import { latin1 } from "../../src/base/bytes.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";

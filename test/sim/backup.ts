@@ -1,6 +1,6 @@
 /**
- * Backups as operators use them: `etcdctl snapshot save` from a cluster in whatever state, `etcdutl snapshot restore`
- * on the disk of a new member.
+ * Simulates an operator's backups: `etcdctl snapshot save` from a cluster in any state, and `etcdutl snapshot restore`
+ * onto the disk of a new member.
  */
 
 import { concatBytes } from "../../src/base/bytes.ts";

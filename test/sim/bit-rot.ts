@@ -1,4 +1,4 @@
-/** Bits that turn over on the disk of a member, and writes that it gets wrong. */
+/** Injects flipped bits and faulty writes into a member's disk. */
 import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/codec/bolt/meta.ts";
 import { FileError } from "../../src/io/file-system.ts";
 import type { SimulatedDisk } from "./disk.ts";

@@ -1,7 +1,7 @@
 /**
- * A client with many keys, under a lease or without one, that takes them away at once: by a deletion, by a transaction
- * with a condition on all of them, or with their lease. A member needs many turns for that, so that anything may happen
- * in the middle of it. Reads meanwhile see all keys or none.
+ * A client that writes many keys, with or without a lease, and removes them all at once: by a range deletion, by a
+ * transaction with a condition on all of them, or by revoking their lease. That takes a member many event-loop
+ * iterations, so faults can occur in the middle. Concurrent reads must see all of the keys or none.
  */
 import { latin1, utf8, utf8Text } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

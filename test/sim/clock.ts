@@ -1,11 +1,11 @@
 /**
- * Virtual time. Nothing happens but what is in the queue, in the order of (time, order of asking), so a run depends on
- * its seed alone.
+ * A virtual clock. Events run only from its queue, ordered by due time and then by insertion, so a run depends only on
+ * its seed.
  *
- * Between two events all promise jobs run to their end: an event's consequences are complete before the next event. For
- * this the queue is drained with real `setImmediate` turns, which cost no virtual time.
+ * All promise jobs finish between two events, so an event's consequences are complete before the next event. To achieve
+ * this, the queue is drained with real `setImmediate` calls, which take no virtual time.
  *
- * Example: `clock.setTimer(10_000, f); await clock.run(10_000)` calls f after no time at all.
+ * Example: `clock.setTimer(10_000, f); await clock.run(10_000)` calls f without waiting in real time.
  */
 import type { Clock, Timer } from "../../src/io/clock.ts";
 

@@ -1,6 +1,6 @@
 /**
- * A cluster of simulated members under checkers, and what a fault injector may do to it. Everything follows from one
- * seed.
+ * A cluster of simulated members with invariant checkers, and the operations that a fault injector uses on it. One seed
+ * determines the whole run.
  */
 import { memberId } from "../../src/core/membership/member.ts";
 import { FileError } from "../../src/io/file-system.ts";

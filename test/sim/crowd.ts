@@ -1,4 +1,7 @@
-/** All who use a cluster at once: each kind of client checks what it is told, and what they wrote is checked here. */
+/**
+ * Runs all kinds of simulated clients at once. Each client checks its own responses, and this file checks the data that
+ * they wrote.
+ */
 import { BulkClient } from "./bulk-client.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { KV_PREFIX, KvClient, storedValue } from "./kv-client.ts";

@@ -1,7 +1,7 @@
 /**
- * A cluster that is lost, and the one that goes on from what is left: from the disk of one member
- * (--force-new-cluster), or from a backup (`etcdutl snapshot restore`). The second one has checkers of its own, which
- * know what the first one held; new clients use it under all kinds of harm.
+ * Simulates the loss of a cluster and the recovery of a new one, either from one member's disk (--force-new-cluster) or
+ * from a backup (`etcdutl snapshot restore`). The new cluster has its own checkers, which know the old cluster's data.
+ * New clients then use it under all kinds of faults.
  */
 // Loaded by the server when it is wanted: that would take time that is not simulated.
 import "../../src/server/member/bootstrap/force-new-cluster.ts";

@@ -1,9 +1,9 @@
 /**
- * The bytes of one simulated file: what was written, and what of it power loss would leave. Sparse: pages never written
- * take no memory, so a preallocated WAL segment of 64 MB costs nothing.
+ * The contents of one simulated file: the written bytes, and those that would survive a power loss. The file is sparse:
+ * unwritten pages take no memory, so a preallocated WAL segment of 64 MB costs nothing.
  *
- * Durability is kept by sector of 512 bytes. A sector that was written since it was last synced has an undo copy of
- * what is on the platter; power loss takes it back or not, sector by sector, by the dice.
+ * Durability is tracked per 512-byte sector. A sector that was written since its last sync has an undo copy of its
+ * durable contents. A power loss decides at random for each such sector whether to restore that copy.
  */
 import type { SeededRandom } from "./random.ts";
 

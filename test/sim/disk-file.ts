@@ -1,6 +1,6 @@
 /**
- * An open file of a simulated disk. What is written is visible at once, and durable when the sync that began after it
- * has ended.
+ * An open file on a simulated disk. A write is visible immediately, and durable once a sync that started after it has
+ * completed.
  */
 import assert from "node:assert/strict";
 import { type File, FileError } from "../../src/io/file-system.ts";

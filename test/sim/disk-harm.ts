@@ -1,4 +1,4 @@
-/** What goes wrong with the disk of a member: errors, no room, slowness; for all of it, or for one kind of files. */
+/** Disk faults of a member: I/O errors, a full disk and slowness, for the whole disk or for one kind of file. */
 import type { DiskOperation } from "./disk-operations.ts";
 import type { HarmTools } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";

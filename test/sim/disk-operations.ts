@@ -1,7 +1,7 @@
 /**
- * When the operations of a simulated disk begin and end, and which of them go wrong. Each acts at once and completes
- * through the clock's queue after its latency, so a seed replays a run exactly. Once the disk is dead they never
- * settle, as those of a process that is gone.
+ * Schedules the operations of a simulated disk and decides which of them fail. Each takes effect immediately and
+ * completes through the clock's queue after its latency, so a seed replays a run exactly. After a crash of the disk,
+ * its operations never settle, as if the process had died.
  */
 import type { Clock } from "../../src/io/clock.ts";
 import { FileError } from "../../src/io/file-system.ts";

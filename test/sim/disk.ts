@@ -1,14 +1,14 @@
 /**
- * A disk in memory, driven by a seed and virtual time: keeps what was synced, loses what was not by the dice, fills,
- * fails, stalls and rots.
+ * An in-memory disk, driven by a seed and virtual time. It keeps synced data, loses unsynced data at random, and can
+ * fill up, fail, stall and flip bits.
  *
- * - A write is visible at once and durable when the sync that began after it has ended; writevDurable syncs what it
- *   writes, and all that was written before by way of the same open file.
- * - Names (create, rename, remove) are durable after syncDirectory of their folder. After power loss a prefix of the
- *   others is kept, in their order, as a journalling file system does.
- * - After {@link SimulatedDisk.crash} the disk is dead: its operations never settle, as those of a process that is
- *   gone. The returned disk is what the next process finds.
- * - Sectors arrive whole or not, which etcd's log relies on, unless `tornSectors` is set.
+ * - A write is visible immediately, and durable once a sync that started after it has completed. writevDurable syncs
+ *   its own data and all earlier writes through the same open file.
+ * - Directory changes (create, rename, remove) are durable after syncDirectory of their folder. A power loss keeps a
+ *   prefix of the unsynced changes, in order, as a journalling file system does.
+ * - After {@link SimulatedDisk.crash}, this disk's operations never settle, as if the process had died. The returned
+ *   disk is the one that the next process sees.
+ * - Sector writes are atomic, which etcd's WAL relies on, unless `tornSectors` is set.
  */
 import type { Clock } from "../../src/io/clock.ts";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";

@@ -1,4 +1,4 @@
-/** The kinds of harm, and how often each is drawn. */
+/** The kinds of injected faults, and how often each is chosen. */
 import type { SeededRandom } from "./random.ts";
 
 export const FAULTS = {

@@ -1,7 +1,4 @@
-/**
- * What must hold once the harm is over: all members are there again, in the same state, and nobody waits for what will
- * not come.
- */
+/** The checks after fault injection has stopped: all members run again, their states are equal, and no caller hangs. */
 import { EtcdError } from "../../src/base/errors/etcd-error.ts";
 import { versionText } from "../../src/base/text/semver.ts";
 import { SERVER_MINOR_VERSION } from "../../src/core/version/server-version.ts";

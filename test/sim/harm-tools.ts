@@ -1,4 +1,4 @@
-/** What kinds of harm need of the one who does them. */
+/** The interface that fault implementations need from the fault injector. */
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";

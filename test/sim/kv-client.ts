@@ -1,7 +1,7 @@
 /**
- * A client of the simulated cluster: one call at a time over a few keys, on whichever member it likes, with a patience
- * of its own. Every answer is checked at once against the log of revisions and against real time: what begins after
- * another call has ended sees its effect.
+ * A KV client of the simulated cluster. It makes one call at a time on a few keys, to any member, with its own timeout.
+ * Every response is checked immediately against the revision log and against real-time order: a call that starts after
+ * another has finished must see its effect.
  */
 
 import { latin1, latin1Bytes, utf8, utf8Text } from "../../src/base/bytes.ts";

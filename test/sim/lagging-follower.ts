@@ -1,4 +1,4 @@
-/** A follower that has to catch up by a snapshot of its leader. */
+/** Sets up a follower that needs a snapshot from its leader to catch up. */
 import assert from "node:assert/strict";
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import type { SimulatedCluster } from "./cluster.ts";

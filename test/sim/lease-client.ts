@@ -1,7 +1,7 @@
 /**
- * A client that holds leases: it grants one, attaches a key, renews it for a while and then lets it go. The key must
- * not go away while the lease was renewed within its time to live, and must go away after that (the second is checked
- * when the cluster is whole again).
+ * A client that grants a lease, attaches a key, renews the lease for a while and then lets it expire. The key must
+ * exist while the lease is renewed within its TTL, and must disappear afterwards. The latter is checked once the
+ * cluster has recovered.
  */
 import { latin1Bytes, utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

@@ -1,4 +1,6 @@
-/** What must not be left over when the harm has ended and everybody is served: calls, compactions, readers, files. */
+/**
+ * Checks that no calls, compactions, readers or files have leaked once the faults are over and all clients are served.
+ */
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { LongCalls } from "./long-calls.ts";

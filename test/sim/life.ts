@@ -1,6 +1,4 @@
-/**
- * One life of a lone member that runs the script: from its start to the end of the script, or to its death on the way.
- */
+/** One run of a single member through the script of `script.ts`, from its start until the script ends or it crashes. */
 import assert from "node:assert/strict";
 import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,6 +1,6 @@
 /**
- * One machine whose volumes an operator wipes, swaps and restores, with a clock that may be wrong, beside one archive.
- * Every write adds a key of its own, so a state is the set of writes that it holds.
+ * One simulated machine and one backup archive. An operator wipes, swaps and restores the machine's volumes, and its
+ * clock may be wrong. Every write adds a unique key, so a state is identified by the set of writes that it contains.
  */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";

@@ -1,10 +1,10 @@
 /**
- * Is a history of calls to one key linearizable? Wing and Gong's search with Lowe's memory of visited states ("Testing
- * for linearizability", 2017; the algorithm of porcupine). It knows nothing of revisions but what the calls returned,
- * so it checks the other checkers.
+ * Checks whether a sequence of calls to one key is linearizable. Uses Wing and Gong's search with Lowe's cache of
+ * visited states ("Testing for linearizability", 2017; the algorithm of porcupine). It knows only the revisions that
+ * the calls returned, so it is an independent check of the other checkers.
  *
- * A call takes effect at one moment between its start and its end; one without an outcome at some moment after its
- * start, or never.
+ * A call takes effect at one instant between its start and its end. A call with an unknown outcome takes effect at any
+ * time after its start, or never.
  *
  * Worked example: put(1) 0..10, get->none 5..6, get->1 7..8 is linearizable (get, put, get); with the gets exchanged it
  * is not.

@@ -1,6 +1,6 @@
 /**
- * A client that takes locks and wins elections through any member, and keeps its lease for as long as it likes. Two
- * that hold the same one are a finding, and so is one that waits on when all others have gone.
+ * A client that acquires locks and wins elections through any member, and keeps its lease for a random time. It is a
+ * violation if two clients hold the same lock, or if one still waits after all others have left.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

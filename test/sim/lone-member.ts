@@ -1,6 +1,5 @@
 /**
- * A member without peers, in a world of its own. It takes snapshots and commits often, so that a short script has
- * several of each.
+ * A simulated single-member cluster. It snapshots and commits often, so that a short script includes several of each.
  */
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { SimulatedClock } from "./clock.ts";

@@ -1,7 +1,7 @@
 /**
- * Calls that are under way while other things happen to their member: lists of megabytes, backups, hashes, compactions
- * that wait for their end. Clients take them slowly, and some give up. Each gets an answer as long as its member goes
- * on, and the answer is checked against the log of revisions; an error must be one that etcd has a name for.
+ * Long-running calls that overlap with faults: lists of megabytes, backups, hashes and physical compactions. Clients
+ * read the responses slowly, and some give up. Each call must get a response as long as its member keeps running. The
+ * response is checked against the revision log, and an error must be one that etcd defines.
  */
 import { concatBytes, latin1, utf8 } from "../../src/base/bytes.ts";
 import { GrpcCode as Code, type GrpcCode } from "../../src/base/errors/grpc-code.ts";

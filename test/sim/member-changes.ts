@@ -1,4 +1,4 @@
-/** Changes of who is a member, as an operator makes them while the cluster is harmed. */
+/** Membership changes that a simulated operator makes during faults. */
 import { createMember, type Member } from "../../src/core/membership/member.ts";
 import { type HarmTools, ignore } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,10 +1,10 @@
 /**
- * The simulated network as one life of a member sees it. Members share nothing: every message crosses as the bytes of
- * the raftpb codec, databases of snapshots as copied pieces.
+ * The simulated peer transport for one run of a member, from start to exit. Members share no memory: every message is
+ * encoded with the raftpb codec, and a snapshot's database is copied in chunks.
  *
- * What a real transport does is kept: messages to members it does not know are dropped, unless they connected before
- * (they say where they are); those of removed members are refused, a lost connection is reported to raft as
- * unreachable, and the receiver of a snapshot stores the database before it sees the message.
+ * It behaves like the real transport. Messages to unknown members are dropped, unless those members have connected
+ * before and so announced their address. Messages from removed members are rejected. A lost connection is reported to
+ * Raft as unreachable. The receiver of a snapshot stores the database before it sees the message.
  */
 import { type Message, Message as MessageCodec, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";

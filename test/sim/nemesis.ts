@@ -1,6 +1,6 @@
 /**
- * Does harm to a simulated cluster: now and then one of the faults that it was given. All of it can be undone
- * ({@link Nemesis.calm}), so that what must hold in the end can be checked.
+ * The fault injector: from time to time it applies one of its configured faults to a simulated cluster.
+ * {@link Nemesis.calm} undoes all faults, so that the final checks can run.
  */
 import { damageMetaPage } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";

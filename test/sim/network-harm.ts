@@ -1,6 +1,4 @@
-/**
- * What goes wrong between members: links that carry nothing, in one direction or both, and bad weather on all of them.
- */
+/** Network faults between members: links that are cut in one or both directions, and degradation of all links. */
 import type { HarmTools } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

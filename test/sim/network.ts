@@ -1,6 +1,6 @@
 /**
- * The network between simulated members: packets that are lost, sent twice, delayed, reordered and cut off, in one
- * direction or both. What members say through it is in `member-network.ts` and `peer-requests.ts`.
+ * The packet network between simulated members. It can drop, duplicate, delay and reorder packets, and cut links in one
+ * or both directions. The protocols on top of it are in `member-network.ts` and `peer-requests.ts`.
  */
 import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";

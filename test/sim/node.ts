@@ -1,9 +1,10 @@
 /**
- * One simulated member over all its lives: the real `MemberLoop` and `runMember` on a simulated process, disk and, in a
+ * One simulated member across restarts: the real `MemberLoop` and `runMember` on a simulated process, disk and, in a
  * cluster, network.
  *
- * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or
- * by itself when the member says that it cannot go on. The disk is what lives are connected by.
+ * A "life" is one run of the process. It starts with {@link SimulatedNode.start}, and ends with
+ * {@link SimulatedNode.kill} (power loss or kill -9) or when the member reports a fatal error. Only the disk carries
+ * over between lives.
  */
 
 import { hostUrl } from "../../src/base/go/go-url.ts";

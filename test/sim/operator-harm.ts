@@ -1,4 +1,4 @@
-/** What operators ask of a cluster in the worst moment: to hand over, to compact, to prepare a downgrade. */
+/** Operator requests at inconvenient times: leadership transfers, compactions and preparing a downgrade. */
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { CompactionRequest, DowngradeAction } from "../../src/proto/generated/rpc.ts";
 import { type HarmTools, ignore } from "./harm-tools.ts";

@@ -1,4 +1,4 @@
-/** What one simulated member asks of the others over their peer URLs. */
+/** The requests that a simulated member sends to the peer URLs of the other members. */
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
 import { sleep } from "../../src/io/clock.ts";

@@ -1,4 +1,4 @@
-/** Takes an answer in pieces, one when it is asked to and then all. */
+/** A call that reads a chunked response: first one chunk on request, then all the rest. */
 import { FakeCall } from "../support/fake-call.ts";
 
 export class PiecesCall extends FakeCall {

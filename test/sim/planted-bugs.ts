@@ -1,7 +1,6 @@
 /**
- * Ten classic bugs of servers like this one, put into the running code by the tests of the simulation and taken out
- * again: a simulation that does not find them is worth nothing. Each says which promise it breaks and under which
- * conditions it shows.
+ * Ten classic bugs of replicated servers. The simulation's own tests patch each into the running code temporarily, to
+ * prove that the simulation finds it. Each bug states the guarantee that it breaks and the conditions that expose it.
  */
 import { equalBytes, utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

@@ -1,10 +1,10 @@
 /**
- * The clock of one simulated process on a simulated machine: it drifts, its wall clock jumps, the process is stopped
- * and continued (SIGSTOP), and after the end of the process nothing that it asked for happens any more. On a busy
- * machine time passes while the process works.
+ * The clock of one simulated process. It drifts, its wall clock jumps, and the process can be paused and resumed
+ * (SIGSTOP). After the process exits, none of its callbacks run. On a busy machine, time passes while the process
+ * works.
  *
- * Invariant: callbacks run in the order of the shared queue; those that come up while the process is stopped or at work
- * run when it goes on, in order.
+ * Invariant: callbacks run in the order of the shared queue. Those that become due while the process is paused or busy
+ * run in order when it resumes.
  */
 import type { Clock, Timer } from "../../src/io/clock.ts";
 import type { SimulatedClock } from "./clock.ts";

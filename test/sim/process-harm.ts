@@ -1,4 +1,4 @@
-/** What keeps a process from its work though it lives: it is stopped, or gets little of the processor. */
+/** Faults that slow a process without killing it: it is paused, or starved of CPU. */
 import type { HarmTools } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

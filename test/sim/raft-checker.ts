@@ -1,6 +1,5 @@
 /**
- * What Raft promises, checked on everything that the members' nodes hand out (Raft paper, figure 3), over all lives of
- * all members:
+ * Checks Raft's safety properties (Raft paper, figure 3) on all output of all members' Raft nodes, across restarts:
  *
  * - Election safety: at most one leader in a term.
  * - Log matching: entries with the same index and term are the same, and so are those before them.

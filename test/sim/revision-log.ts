@@ -1,10 +1,9 @@
 /**
- * The history of the key space as the members made it: the changes of each revision, taken from what the first member
- * that applied it told its watchers. Every other member, and every later life, must make the same changes at the same
- * revision.
+ * The revision log: the simulation's record of the changes in each revision, taken from the watch events of the first
+ * member that applied it. Every other member, and every restarted one, must make the same changes at that revision.
  *
- * From it follows what a read at a revision must give and what a watch must deliver, so that the answers to clients are
- * checked without knowing which unanswered requests took effect.
+ * The record determines what a read at a revision must return and what a watch must deliver. Responses can therefore be
+ * checked without knowing which unacknowledged requests took effect.
  */
 import { itemsOf } from "../../src/base/collections/sequence.ts";
 import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";

@@ -1,6 +1,6 @@
 /**
- * The operator of a cluster whose databases outgrow their quota. Sees the alarm, compacts, defragments each member, and
- * takes the alarm back, whatever else goes wrong meanwhile.
+ * A simulated operator for a cluster whose databases outgrow their quota. On the alarm it compacts, defragments each
+ * member and disarms the alarm, despite any concurrent faults.
  */
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/proto/generated/rpc.ts";

@@ -1,5 +1,5 @@
 /**
- * The simulation as a program: many seeds for a given time.
+ * The simulation's command-line program. It runs many seeds for a given time.
  *
  *     npm run sim -- --seed 1 --hours 0.01 --members 3
  *

@@ -1,7 +1,4 @@
-/**
- * One run of the simulation from a seed: a cluster, clients, harm, and in the end the checks of what must hold once the
- * harm is over.
- */
+/** One simulation run from a seed: it starts a cluster and clients, injects faults, and runs the final checks. */
 
 import { LOOKS_MAX } from "../../src/core/watch/watch-hub.ts";
 import type { AutoCompactionPolicy } from "../../src/server/config/compaction-policy.ts";

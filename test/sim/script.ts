@@ -1,7 +1,7 @@
 /**
- * A fixed script of requests for one member, and what its state must be after each: the states of a run without faults.
- * Requests are proposed in order, several at a time, so after a crash the state must be one of those, at or behind the
- * last acknowledged one.
+ * A fixed script of requests for one member, with the expected state after each, taken from a run without faults.
+ * Requests are proposed in order, several at a time. After a crash the state must therefore be one of those states, at
+ * or after the last acknowledged request.
  */
 import assert from "node:assert/strict";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,4 +1,4 @@
-/** Calls that reach a simulated member through its gRPC handlers, and so through its gate. */
+/** Calls that reach a simulated member through its gRPC handlers, and so pass its request gate. */
 import { FakeCall } from "../support/fake-call.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,4 +1,4 @@
-/** A cluster that serves, and calls to it, for tests that lead it step by step. */
+/** Starts a simulated cluster and makes calls to it, for tests that drive it step by step. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,4 +1,4 @@
-/** A simulated cluster that ships to a store in memory, with a record of its state at every revision. */
+/** A simulated cluster that ships backups to an in-memory store, with a record of its state at every revision. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { Archive } from "../../src/backup/archive/archive.ts";

@@ -1,7 +1,6 @@
 /**
- * Situations in which a bug shows that random runs meet too seldom. Each leads a cluster there step by step, by who
- * reaches whom, who stands for election and who is lost, so it does not depend on the draws of a seed. A server without
- * the bug comes through all of them.
+ * Scripted scenarios for bugs that random runs rarely expose. Each drives a cluster step by step, by controlling
+ * connectivity, elections and crashes, so it does not depend on the seed. A correct server passes all of them.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

@@ -1,4 +1,4 @@
-/** A call of a client that takes its answer slowly, and now and then goes away in the middle of it. */
+/** A call whose client reads the response slowly, and sometimes disconnects in the middle. */
 import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import type { ProcessClock } from "./process-clock.ts";

@@ -210,7 +210,7 @@ test("a second snapshot of a leader waits until the first one is installed", asy
   }
 });
 
-test("a member that stops while it installs a snapshot leaves that database for its next start", async () => {
+test("a member that stops while it installs a snapshot releases the database file", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, follower } = await laggingFollower(seed);
     const { member } = follower.running!;
@@ -224,7 +224,7 @@ test("a member that stops while it installs a snapshot leaves that database for 
   }
 });
 
-test("a member that fails on a snapshot's database leaves it for its next start", async () => {
+test("a member that fails on a snapshot's database releases the file", async () => {
   const { cluster, leader, follower } = await laggingFollower(1);
   const { running } = follower;
   const { backend } = leader.running!.member.state;

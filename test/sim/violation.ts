@@ -1,4 +1,4 @@
-/** A promise of the server that was broken: what the checkers of a simulation throw or report. */
+/** The error that a simulation's checkers throw or report when the server breaks a guarantee. */
 export class Violation extends Error {
   override readonly name = "Violation";
 }

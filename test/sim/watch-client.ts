@@ -1,7 +1,7 @@
 /**
- * A watch of all keys that outlives members: when its member goes away it resumes on another one behind the last
- * revision it knows. What it is sent must be every change, once, in order, all of one revision together, and nothing
- * else; a progress notice promises that nothing before it is missing.
+ * A client that watches all keys. When its member goes down, it resumes on another one after the last revision that it
+ * has seen. It must receive exactly the changes that happened, once each, in order, and grouped by revision. A progress
+ * notification guarantees that no earlier change is missing.
  */
 
 import { concatBytes, END_OF_KEYS, latin1 } from "../../src/base/bytes.ts";

@@ -250,7 +250,7 @@ test("data that lies one level too deep is refused, and served after the move th
   assert.match((await http1(`${etcd.clientUrl}/v3/kv/range`, { body: '{"key":"azU5"}' })).body, /"count":"1"/);
 });
 
-test("a database of a later cluster version is refused and released", async () => {
+test("a database of a later cluster version is refused, and its file is released", async () => {
   const dataDir = copyOf(await plain);
   replaceIn(join(dataDir, DB), "clusterVersion3.7.0", "clusterVersion3.9.0");
   await assert.rejects(startEtcd({ dataDir }), /server version is lower than determined cluster version/);

@@ -1,4 +1,4 @@
-/** Transports for the tests of one file to abuse. After each test a bystander must still be served. */
+/** Transports to which a test file sends abusive traffic. After each test, a normal client must still be served. */
 import assert from "node:assert/strict";
 import { after, afterEach } from "node:test";
 import { NodeClock } from "../../src/io/node/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * Counts steps that are taken inside of arrays, maps and sets. Node 20's mocks take no array, and do not put back a
- * method that a symbol names.
+ * Counts the work done inside the built-in methods of arrays, maps and sets. Node 20's mocks cannot do that: they
+ * reject arrays, and do not restore methods with symbol keys.
  */
 
 /** What the method of this prototype returned, call by call, while `work` ran. */

@@ -1,4 +1,4 @@
-/** A client that has used most of what a member offers, and keeps streams and waiting calls open there. */
+/** A client that has used most of a member's API, and keeps streams and pending calls open on it. */
 import assert from "node:assert/strict";
 import { compare, EtcdClient, op } from "../../src/client/index.ts";
 

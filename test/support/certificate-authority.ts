@@ -1,4 +1,4 @@
-/** A certificate authority for tests: certificates of every kind of badness, and revocation lists, made on the spot. */
+/** A certificate authority for tests. It generates valid and invalid certificates, and revocation lists. */
 import { createPrivateKey, type KeyObject, randomBytes } from "node:crypto";
 import { derInteger, derSequence } from "../../src/codec/der.ts";
 import { buildCertificate, derName, derTime, signed } from "../../src/tls/certificate-builder.ts";

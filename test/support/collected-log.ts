@@ -1,4 +1,4 @@
-/** The lines of a JSON log, without time and caller, as the golden files have them. */
+/** A log sink that collects JSON log lines without their time and caller, as in the golden files. */
 import type { LogSink } from "../../src/io/node/log-sink.ts";
 
 export class CollectedLog implements LogSink {

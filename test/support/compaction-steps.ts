@@ -1,4 +1,4 @@
-/** Compactions step by step, in tests that do other things in between. */
+/** Runs a compaction step by step, for tests that do other work between the steps. */
 import { EMPTY_BYTES, keyAfter } from "../../src/base/bytes.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { type CompactionJob, CompactionStep } from "../../src/core/mvcc/compaction.ts";

@@ -1,4 +1,4 @@
-/** Limits as a container has them: control groups (version 1) below those of this process. */
+/** Applies container-like resource limits, using cgroups (v1) below those of this process. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { reasonOf } from "../../src/base/errors/failure-reason.ts";
 

@@ -1,6 +1,6 @@
 /**
- * For tests that tell linear work from quadratic. By the clock they would fail on a machine that gives the process no
- * turn.
+ * Measures CPU time, for tests that distinguish linear from quadratic work. Wall-clock time would make them fail on a
+ * busy machine.
  */
 
 /** Milliseconds that this process has computed, on all its threads. */

@@ -1,7 +1,4 @@
-/**
- * A TCP proxy that breaks its connections when told, in the middle of whatever they carry: for clients that must live
- * with it.
- */
+/** A TCP proxy that breaks its connections on request, even in mid-message, to test how clients recover. */
 import { connect, createServer, type Server, type Socket } from "node:net";
 
 export class CutProxy {

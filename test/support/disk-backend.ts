@@ -1,4 +1,4 @@
-/** A database on a disk in memory, for tests of what disks do to it. */
+/** A database on an in-memory disk, for tests of disk faults. */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { type BackendReader, Bucket } from "../../src/core/mvcc/backend.ts";

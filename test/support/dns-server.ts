@@ -1,6 +1,5 @@
 /**
- * A name server on some loopback address that answers SRV and A questions from a table, and says of all else that it is
- * not there.
+ * A DNS server on a loopback address. It serves SRV and A queries from a table, and reports all other names as missing.
  */
 import { createSocket } from "node:dgram";
 

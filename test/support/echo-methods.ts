@@ -1,5 +1,5 @@
 /**
- * Small gRPC methods of every shape. What a request asks for stands in it as text: numbers with spaces between them.
+ * Small gRPC test methods, unary and streaming. A request holds its parameters as text: numbers separated by spaces.
  */
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";

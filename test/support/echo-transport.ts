@@ -1,6 +1,4 @@
-/**
- * A transport with small gRPC methods and an HTTP handler of every shape, for the tests of both ends of the transport.
- */
+/** A transport with small gRPC test methods and an HTTP test handler, for tests of its client and server sides. */
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";

@@ -1,6 +1,6 @@
 /**
- * What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. And one
- * whose streams are played by hand.
+ * Default settings for etcdctl's connection in tests: no keepalives, no limits and no login. Also has a fake connection
+ * whose streams the test controls.
  */
 import { setImmediate as turn } from "node:timers/promises";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";

@@ -1,5 +1,6 @@
 /**
- * The naive twin of the store's history: all changes in one array, scanned from the front. For tests of the watch hub.
+ * A naive reference implementation of the store's history, for tests of the watch hub: all changes are in one array,
+ * which is scanned from the start.
  */
 import { latin1Bytes } from "../../src/base/bytes.ts";
 import type { EventPosition, EventVisitor } from "../../src/core/mvcc/event-scan.ts";

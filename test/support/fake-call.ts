@@ -1,6 +1,6 @@
 /**
- * A gRPC call without a connection, a clock whose turns are taken by hand, and a gate that lets everybody in. For tests
- * of services.
+ * Fakes for tests of services: a gRPC call without a connection, a manually stepped clock, and a request gate that
+ * admits every caller.
  */
 import assert from "node:assert/strict";
 import type { CallGate } from "../../src/api/grpc/call-gate.ts";

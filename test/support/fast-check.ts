@@ -1,6 +1,4 @@
-/**
- * fast-check with arrays, texts and bytes as long as their maxLength allows: by itself it makes them ten long at most.
- */
+/** fast-check, configured so that arrays, strings and bytes can reach their maxLength. By default it stops at ten. */
 import fc from "fast-check";
 
 fc.configureGlobal({ ...fc.readConfigureGlobal(), defaultSizeToMaxWhenMaxSpecified: true });

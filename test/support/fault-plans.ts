@@ -1,9 +1,9 @@
 /**
- * Every single fault and every pair in the files of stopped members, and what must hold afterwards. The simulator runs
- * all plans (`test/sim/repair/fault-pairs.ts`), and real processes run a sample.
+ * Lists every single fault and every pair of faults in the files of stopped members, with the expected outcome. The
+ * simulator runs all plans (`test/sim/repair/fault-pairs.ts`), and real processes run a sample.
  *
- * The cluster has users, and a WAL that no longer begins with the first entry. Of three members, the last was stopped
- * before the last writes (the laggard). The second is the victim, and the first is the other one that has all writes.
+ * The cluster has users, and a WAL that no longer starts with the first entry. Of the three members, the third was
+ * stopped before the last writes (the laggard). The first and second have all writes, and the second is the victim.
  */
 import { decodeMeta } from "../../src/codec/bolt/meta.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Input whose bytes are gone as soon as their callback has returned: code that kept a view of lent bytes reads nonsense
- * at once.
+ * Input whose buffer is invalidated as soon as its callback returns, so that code which keeps a view of the borrowed
+ * bytes immediately reads garbage.
  */
 import type { Socket } from "node:net";
 import { InputBuffer } from "../../src/net/transport/socket/socket-input.ts";

@@ -1,8 +1,9 @@
 /**
- * Ports of 127.0.0.1 for servers that must know theirs before they listen.
- * They come from below the range in which systems choose ports for connections and for `listen(0)` (32768 on Linux), so
- * nobody takes one between the answer and its use. Test files run side by side: a process listens on the first port of
- * a block as long as it lives, and gives out the others.
+ * Allocates ports on 127.0.0.1 for servers that must know their port before they listen.
+ *
+ * The ports lie below the ephemeral range that the system uses for connections and `listen(0)` (from 32768 on Linux),
+ * so the system cannot assign one between its allocation and its use. Test files run concurrently: each process
+ * reserves a block by listening on its first port until it exits, and allocates the other ports of the block.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";

@@ -1,4 +1,6 @@
-/** The naive twin of a saved index and of a restore in bulk: the store that the backend's entries give, one by one. */
+/**
+ * A naive reference for the saved index and the bulk restore: builds the store from the backend's entries one by one.
+ */
 import assert from "node:assert/strict";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import { crc32c } from "../../src/codec/crc32c.ts";

@@ -1,4 +1,4 @@
-/** V8's collector, run by hand. */
+/** Runs V8's garbage collector on demand. */
 import { getHeapSpaceStatistics, queryObjects, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 

@@ -1,6 +1,6 @@
 /**
- * Clients that make a server hold memory for them: they ask and do not read, begin and do not finish, or ask and go
- * away. The server must have {@link fillForHoarders}' keys.
+ * "Hoarders": clients that make a server hold memory. They send requests without reading the responses, leave requests
+ * unfinished, or disconnect after a request. The server must have the keys of {@link fillForHoarders}.
  */
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";

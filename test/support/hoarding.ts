@@ -1,6 +1,6 @@
 /**
- * What a client that makes a server hold memory is made of, and how it is run (`hoarders.ts`). It sends a bounded
- * number of requests to a port of this machine.
+ * The building blocks and the runner for the clients of `hoarders.ts`, which make a server hold memory. Such a client
+ * sends a bounded number of requests to a local port.
  */
 import { connect, type Socket } from "node:net";
 import { utf8 } from "../../src/base/bytes.ts";

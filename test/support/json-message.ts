@@ -1,4 +1,4 @@
-/** A message from JSON in one go. */
+/** Parses a protobuf message from JSON in one synchronous call. */
 
 import { readJsonMessage } from "../../src/proto/json-reader.ts";
 import type { MessageCodec } from "../../src/proto/message-codec.ts";

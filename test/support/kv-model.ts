@@ -1,6 +1,6 @@
 /**
- * The naive twin of core/mvcc and core/kv: every version of every key in a list, searched from end to end. It answers
- * with decoded messages, which the generated codec encodes; the real store must give the same bytes.
+ * A naive reference implementation of core/mvcc and core/kv: every version of every key is in a list that is searched
+ * linearly. It returns decoded messages, which the generated codec encodes. The real store must return the same bytes.
  */
 import { compareBytes, EMPTY_BYTES, latin1 } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";

@@ -1,4 +1,4 @@
-/** Random KV requests over few keys, so that they meet. */
+/** Generates random KV requests over few keys, so that the requests interact. */
 import { EMPTY_BYTES, latin1, utf8 } from "../../src/base/bytes.ts";
 import {
   Compare,

@@ -1,4 +1,4 @@
-/** Lazy entries of the backend, made from bytes and turned back into them. */
+/** Converts between bytes and the backend's lazy entries. */
 import type { LazyEntry, SortedEntries } from "../../src/core/mvcc/backend.ts";
 
 export type Pair = readonly [key: Uint8Array, value: Uint8Array];

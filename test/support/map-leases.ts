@@ -1,4 +1,4 @@
-/** Leases for tests of the store: maps and sets, no time. */
+/** Fake leases for tests of the store. They are kept in maps and sets, and never expire. */
 import type { LeaseHooks } from "../../src/core/mvcc/lease-hooks.ts";
 
 export class NoLeases implements LeaseHooks {

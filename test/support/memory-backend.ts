@@ -1,7 +1,7 @@
 /**
- * The naive twin of the bbolt backend (`storage/bolt`): the semantics of `core/mvcc/backend.ts` in maps and sorted
- * arrays. What `commit()` made durable survives {@link MemoryBackend.crash}; everything later is lost, whole batches at
- * a time. It never commits by itself: tests decide when.
+ * A naive reference implementation of the bbolt backend (`storage/bolt`): the semantics of `core/mvcc/backend.ts` in
+ * maps and sorted arrays. Committed data survives {@link MemoryBackend.crash}, and later batches are lost whole. It
+ * commits only when a test calls `commit()`.
  */
 
 import { compareBytes, latin1, latin1Bytes } from "../../src/base/bytes.ts";

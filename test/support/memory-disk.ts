@@ -1,7 +1,7 @@
 /**
- * A disk in memory behind `io.FileSystem` for storage tests: keeps the order of writes and syncs per file, so that a
- * test can build what a power loss leaves behind; fills up; fails on demand. (The simulated cluster has a disk of its
- * own, with stalls and bit flips.)
+ * An in-memory `FileSystem` for storage tests. It records the order of writes and syncs per file, so that a test can
+ * construct the state after a power loss. It can also fill up and fail on demand. The simulated cluster has a separate
+ * disk, with stalls and bit flips.
  */
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
 import type { Prng } from "./prng.ts";

@@ -1,6 +1,6 @@
 /**
- * Certificates with any extensions, as people make them with openssl(1): those of `certificate-authority.ts` are always
- * well made.
+ * Generates certificates with arbitrary extensions, as people create them with openssl(1). Those of
+ * `certificate-authority.ts` are always well-formed.
  */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,4 +1,4 @@
-/** Member 1's link to peer 2, with the parts that matter to a test put in their place. */
+/** Builds member 1's link to peer 2, with the dependencies that a test overrides. */
 import type { Clock } from "../../src/io/clock.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import type { PeerLink } from "../../src/net/peer/peer-link.ts";

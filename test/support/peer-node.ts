@@ -1,6 +1,5 @@
 /**
- * One end of the peer protocol for tests: a network with its listener, and a member that only remembers what it was
- * told.
+ * One end of the peer protocol for tests: a network with its listener, and a fake member that records what it receives.
  */
 import type { LeaseTime } from "../../src/core/lease/lease-time.ts";
 import type { Member } from "../../src/core/membership/member.ts";

@@ -1,7 +1,7 @@
 /**
- * Every RPC by every kind of caller, with authentication on: what a server answers to each, as a table.
- * `test/real/record-permission-matrix.ts` fills it from a real etcd into test/golden/permission-matrix.golden.json;
- * `test/security/permission-matrix.test.ts` from ours, and compares.
+ * The permission matrix: a table of a server's response to every RPC from every kind of caller, with authentication on.
+ * `test/real/record-permission-matrix.ts` records etcd's table in test/golden/permission-matrix.golden.json, and
+ * `test/security/permission-matrix.test.ts` compares ours with it.
  *
  * Keys k1, k2, k3 and z are there. Callers:
  *

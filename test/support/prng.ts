@@ -1,4 +1,4 @@
-/** A small seeded generator (mulberry32) for tests: the same seed, the same run. */
+/** A small seeded random number generator (mulberry32), so that a test can be replayed from its seed. */
 export class Prng {
   readonly seed: number;
   #state: number;

@@ -1,6 +1,6 @@
 /**
  * A program that prints, as JSON, how many bytes each kind of short call leaves in V8's old generation, with server and
- * client in this process. A program of its own, because the test runner keeps something of every promise.
+ * client in this process. It runs separately because the test runner retains memory for every promise.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { EtcdClient } from "../../src/client/index.ts";

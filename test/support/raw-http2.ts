@@ -1,4 +1,4 @@
-/** A client that sends any HTTP/2 frames, right or wrong, and shows what comes back. */
+/** A client that sends arbitrary HTTP/2 frames, valid or not, and exposes the frames that it receives. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import {

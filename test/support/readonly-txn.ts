@@ -1,4 +1,4 @@
-/** A transaction of ranges alone as a member answers it, all of it at once. */
+/** Executes a read-only transaction as a member does, but in one synchronous call. */
 
 import type { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
 import { planReadonlyTxn } from "../../src/core/kv/txn.ts";

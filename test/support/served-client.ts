@@ -1,7 +1,4 @@
-/**
- * One member in this process and a client of it, which the tests of a file share. Both are closed after the last of
- * them.
- */
+/** An in-process member and a client, shared by the tests of a file. Both are closed after the last test. */
 import { after } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";

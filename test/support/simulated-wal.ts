@@ -1,6 +1,4 @@
-/**
- * What tests of the WAL share: a simulated disk for it, on a simulated clock, and short ways to write and read entries.
- */
+/** Shared setup for WAL tests: a simulated disk and clock, and shorthands to write and read entries. */
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

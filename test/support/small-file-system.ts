@@ -1,4 +1,4 @@
-/** A small file system of its own, to fill or to lose power: in memory, or on a loop device. */
+/** Mounts a small separate file system, in memory or on a loop device, to test a full disk or a power loss. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync, writeSync } from "node:fs";

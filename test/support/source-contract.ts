@@ -1,4 +1,4 @@
-/** What every source must report of one seeded history, checked against a list of its changes. */
+/** Contract tests for every inspection source: what it reports of a seeded workload must match the list of changes. */
 import assert from "node:assert/strict";
 import { latin1, latin1Bytes, utf8Text } from "../../src/base/bytes.ts";
 import type { EtcdClient } from "../../src/client/etcd-client.ts";

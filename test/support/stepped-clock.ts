@@ -1,6 +1,4 @@
-/**
- * A clock for tests of what happens in which turn: time passes when it is told to, and turns begin one after another.
- */
+/** A clock for tests of the order of event-loop iterations. The test advances the time and runs each iteration. */
 import type { Clock } from "../../src/io/clock.ts";
 
 export interface SteppedClock {

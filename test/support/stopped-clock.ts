@@ -1,4 +1,4 @@
-/** Node's turns and timers, with a time that only moves when a test sets `nowMs`. */
+/** A clock with Node's real scheduling and timers, whose time changes only when a test sets `nowMs`. */
 import { NodeClock } from "../../src/io/node/clock.ts";
 
 export class StoppedClock extends NodeClock {

@@ -1,4 +1,4 @@
-/** Whole operations on a store over a memory backend. */
+/** Runs store operations to completion on a memory backend. */
 import { EMPTY_BYTES, latin1Bytes } from "../../src/base/bytes.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { CompactionStep } from "../../src/core/mvcc/compaction.ts";

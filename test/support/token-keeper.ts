@@ -1,4 +1,4 @@
-/** A TokenKeeper that keeps tokens in a map and notes what it was told. */
+/** A TokenKeeper that keeps tokens in a map and records its calls. */
 import { utf8 } from "../../src/base/bytes.ts";
 import type { TokenKeeper } from "../../src/core/auth/auth-store.ts";
 

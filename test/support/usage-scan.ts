@@ -1,4 +1,4 @@
-/** The naive twin of `ResourceUsage`: the same counts from a scan of the `key` bucket. */
+/** A naive reference for `ResourceUsage`: computes the same counts from a scan of the `key` bucket. */
 import assert from "node:assert/strict";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";

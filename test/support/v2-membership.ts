@@ -1,5 +1,6 @@
 /**
- * Reads what `encodeV2Membership` writes, and any etcd 3.x, as etcd up to 3.6 does. The server itself never reads it.
+ * Decodes the v2 membership that `encodeV2Membership` or any etcd 3.x writes, as etcd up to 3.6 does. Our server never
+ * reads it.
  */
 
 import { utf8Text } from "../../src/base/bytes.ts";

@@ -36,7 +36,7 @@ const FAULTS: Record<string, Fault> = {
       world.setTimer(55_000, () => process.continue());
     },
   },
-  "is killed in a loop": { quietMs: RESTART_MS, strike: restart },
+  "is killed in a loop": { quietMs: RESTART_MS, strike: (world) => world.restartFollower() },
   "loses power": {
     quietMs: 20_000,
     strike(world) {

@@ -1,6 +1,6 @@
 /**
- * A simulated source, and a member that follows it. Each wipe or restore of the source begins a new line of history.
- * Whatever the follower serves must be a state of the source, and all its states must lie on one line.
+ * A simulated source cluster, and a standby member that follows it. Each wipe or restore of the source starts a new
+ * lineage. Every state that the standby serves must be a state of the source, and all must belong to one lineage.
  */
 
 import assert from "node:assert/strict";

@@ -1,7 +1,7 @@
 /**
- * A standby's connection to a simulated member: calls go through that member's gRPC handlers, and bodies come in odd
- * chunks, under flow control. As over TCP, the member learns nothing from a standby that is frozen, cut off or without
- * power, and only the deadline ends its calls.
+ * A standby's connection to a simulated member. Calls go through that member's gRPC handlers, and bodies arrive in
+ * irregular chunks, under flow control. As over TCP, the member does not notice a standby that is frozen, partitioned
+ * or powered off, so only the deadline ends that standby's calls.
  */
 import { concatBytes } from "../../../src/base/bytes.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";

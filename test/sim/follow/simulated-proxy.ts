@@ -1,6 +1,7 @@
 /**
- * A connection that outlasts the members behind it. A `balancer` routes each call by itself, as nginx does. A
- * `grpc-proxy` also answers for watches, as etcd's does, and would resume them on whatever it finds next.
+ * A simulated proxy, whose connection survives the members that it routes to. A `balancer` routes each call separately,
+ * as nginx does. A `grpc-proxy` also serves watches itself, as etcd's does, and would resume them on whichever cluster
+ * it reaches next.
  */
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
 import type { CallOptions } from "../../../src/net/transport/client/grpc-channel.ts";

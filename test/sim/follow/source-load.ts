@@ -1,4 +1,4 @@
-/** Random requests for a source: all that makes a revision, and all that a watch does not carry. */
+/** Random requests for a standby's source: every kind that creates a revision, and every change that a watch misses. */
 import { equalBytes, utf8 } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { base64 } from "../../../src/proto/base64.ts";

@@ -1,4 +1,4 @@
-/** What the simulated source has been asked to do, as seen from its side. */
+/** Measures the load that the simulated source receives. */
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 
 export interface ServedCall {

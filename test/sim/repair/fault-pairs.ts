@@ -1,6 +1,6 @@
 /**
- * Runs the plans of `test/support/fault-plans.ts`. One cluster of each kind lives through the writes, and each plan
- * starts a new one on copies of its files, under a supervisor that restarts whatever exits.
+ * Runs the plans of `test/support/fault-plans.ts`. One cluster of each kind receives the writes. Each plan then starts
+ * a new cluster on copies of those files, under a supervisor that restarts any member that exits.
  */
 
 import { AssertionError } from "../../../src/base/assert.ts";

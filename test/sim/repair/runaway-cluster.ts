@@ -1,4 +1,7 @@
-/** A simulated cluster with a small quota, the clients of a control plane, and the steps of a runaway's cure. */
+/**
+ * A simulated cluster with a small quota and the clients of a Kubernetes control plane. Includes the steps to recover
+ * from a "runaway": a resource that grows without limit.
+ */
 import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
 import type { UnaryMethod } from "../../../src/net/transport/grpc/server-call.ts";

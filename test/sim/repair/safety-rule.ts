@@ -1,4 +1,4 @@
-/** Runs a safety rule in the situation that it is for, and again with the rule defeated, which must fail. */
+/** Runs the scenario that a safety rule protects against, and again with the rule disabled, which must fail. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterOptions } from "../cluster.ts";

@@ -1,6 +1,6 @@
 /**
- * The past of a key, as `key-entry.ts` keeps it: closed generations, and arrays with main and sub of each revision in
- * turn.
+ * The history of a key, as `key-entry.ts` stores it: closed generations, and arrays that alternate the main and sub
+ * part of each revision.
  */
 
 /**

@@ -1,12 +1,12 @@
 /**
- * Neighbouring keys of the index (`ordered-keys.ts`). New ones go to the end, and to their places only when somebody
+ * A block of neighbouring keys in the index (`ordered-keys.ts`). New keys are appended, and sorted only when a caller
  * needs the order:
  *
  *   add(d) add(b)   [a c e | d b]   unordered 2
  *   inOrder()       [a b c d e]     unordered 0
  *
- * A search for one place reads eight entries and their keys from all over the heap, and waits for the memory each time.
- * Sorting reads each once.
+ * A binary search for one position reads eight entries and their keys from all over the heap, with a cache miss for
+ * each. Sorting reads each entry once.
  */
 import type { KeyEntry } from "./key-entry.ts";
 

@@ -1,8 +1,9 @@
 /**
- * The twin of `src/core/mvcc/key-index.ts`: an index with one object per key and etcd's generations, on V8's heap.
+ * A reference implementation of `src/core/mvcc/key-index.ts`, with one object per key and etcd's generations, on V8's
+ * heap.
  *
- * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k <
- * end.
+ * Ranges are given as on the wire. An empty `end` means the single key, and `"\0"` means everything from the key on.
+ * Otherwise the range is key <= k < end.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
