@@ -20,7 +20,7 @@ import { hostUrl } from "../../src/base/go/go-url.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { FrameType, Http2ErrorCode } from "../../src/codec/http2/frame.ts";
 import { AccessChecks } from "../../src/core/auth/access-checks.ts";
-import type { LogFields, Logger } from "../../src/io/logger.ts";
+import type { LogFields } from "../../src/io/logger.ts";
 import { PermissionType } from "../../src/proto/generated/auth.ts";
 import { LockRequest, LockResponse, UnlockRequest } from "../../src/proto/generated/lock.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
@@ -28,6 +28,7 @@ import type { ServerConfig } from "../../src/server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
+import { recordingLogger } from "../support/collected-log.ts";
 import { frame, RawHttp2 } from "../support/raw-http2.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
@@ -311,7 +312,7 @@ test("passwords, their hashes and tokens are in no log line and no refusal, at a
     const printable = (_: string, value: unknown) => (typeof value === "bigint" ? String(value) : value);
     lines.push(`${message} ${JSON.stringify(fields, printable)}`);
   };
-  const logger: Logger = { debug: note, info: note, warn: note, error: note, with: () => logger };
+  const logger = recordingLogger(note);
   const secrets: string[] = ["root secret", "alice secret", "a wrong guess", "another secret", "c2VjcmV0IGhhc2g="];
   const refusals: string[] = [];
   // Everything counts as slow: requests are written out.

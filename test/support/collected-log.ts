@@ -1,6 +1,8 @@
-/** A log sink that collects JSON log lines without their time and caller, as in the golden files. */
+/** Captures log output in tests. */
+import type { LogFields, Logger } from "../../src/io/logger.ts";
 import type { LogSink } from "../../src/io/node/log-sink.ts";
 
+/** A log sink that collects JSON log lines without their time and caller, as in the golden files. */
 export class CollectedLog implements LogSink {
   readonly lines: Record<string, unknown>[] = [];
   write(line: string): void {
@@ -9,4 +11,10 @@ export class CollectedLog implements LogSink {
   }
   flushSync(): void {}
   async close(): Promise<void> {}
+}
+
+/** A logger that passes the messages of all levels to `record`. Fields added by `with()` are dropped. */
+export function recordingLogger(record: (message: string, fields?: LogFields) => void): Logger {
+  const logger: Logger = { debug: record, info: record, warn: record, error: record, with: () => logger };
+  return logger;
 }

@@ -13,6 +13,7 @@ import type { ServerConfig, TlsConfig } from "../../src/server/config/config.ts"
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import type { ServerTls } from "../../src/tls/server-tls.ts";
 import { CertificateAuthority, type TestCertificate } from "./certificate-authority.ts";
+import { recordingLogger } from "./collected-log.ts";
 
 export const folder: string = mkdtempSync(join(tmpdir(), "server-tls-"));
 export const authority: CertificateAuthority = new CertificateAuthority("the CA");
@@ -23,7 +24,7 @@ export const logged: string[] = [];
 const note = (message: string, fields?: LogFields): void => {
   logged.push(`${message} ${JSON.stringify(fields)}`);
 };
-export const logger: Logger = { debug: note, info: note, warn: note, error: note, with: () => logger };
+export const logger: Logger = recordingLogger(note);
 export const outside: { clock: NodeClock; random: NodeRandom; logger: Logger } = {
   clock: new NodeClock(),
   random: new NodeRandom(),

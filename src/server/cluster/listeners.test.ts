@@ -7,16 +7,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../../test/support/free-port.ts";
 import { type GoUrl, hostUrl, parseGoUrl } from "../../base/go/go-url.ts";
-import type { Logger } from "../../io/logger.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { DEFAULT_SERVER_CONFIG } from "../config/default-config.ts";
 import { closePorts, ListenError, listenAll, type ReservedPorts, reservePorts } from "./listeners.ts";
 
-const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => SILENT };
-
 function reserve(listenPeerUrls: GoUrl[], listenClientUrls: GoUrl[] = [], limit = 100): Promise<ReservedPorts> {
-  return reservePorts({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls, listenClientUrls }, limit, SILENT);
+  return reservePorts({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls, listenClientUrls }, limit, SILENT_LOGGER);
 }
 
 test("on a reserved peer port a Raft stream waits, and other requests fail at once", async (t) => {
@@ -26,7 +24,7 @@ test("on a reserved peer port a Raft stream waits, and other requests fail at on
   await assert.rejects(fetch(`${url.text}/members`));
   const transport = new Transport({
     clock: new NodeClock(),
-    logger: SILENT,
+    logger: SILENT_LOGGER,
     http: (call) => call.respond(200, {}, call.path),
   });
   t.after(() => transport.close(0));
@@ -58,7 +56,7 @@ test("reservePorts() names an invalid port number in its error", async () => {
 });
 
 test("a Unix socket path that is too long, or in a missing directory, is rejected with an error that names it", async (t) => {
-  const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
+  const transport = new Transport({ clock: new NodeClock(), logger: SILENT_LOGGER });
   t.after(() => transport.close(0));
   const refusal = (path: string): Promise<string> => {
     const parsed = parseGoUrl(`unix://${path}`);
@@ -75,7 +73,7 @@ test("a Unix socket path that is too long, or in a missing directory, is rejecte
 });
 
 test("a URL with an empty port listens on a free port", async (t) => {
-  const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
+  const transport = new Transport({ clock: new NodeClock(), logger: SILENT_LOGGER });
   t.after(() => transport.close(0));
   const [bound] = await listenAll(transport, [hostUrl("http", "127.0.0.1:")], undefined, { reusePort: false });
   assert.ok(bound!.port > 1023, bound!.address);
@@ -88,7 +86,7 @@ test("0.0.0.0 also listens for IPv6, and IPv4 addresses are reported in IPv4 for
 }, async (t) => {
   const transport = new Transport({
     clock: new NodeClock(),
-    logger: SILENT,
+    logger: SILENT_LOGGER,
     http: (exchange) => exchange.respond(200, {}, exchange.connection.remoteAddress),
   });
   t.after(() => transport.close(0));

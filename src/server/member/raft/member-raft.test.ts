@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Logger } from "../../../io/logger.ts";
+import { recordingLogger } from "../../../../test/support/collected-log.ts";
 import { startEtcd } from "../../index.ts";
 import { SnapshotRetries } from "./member-raft.ts";
 
 test("a new single member campaigns once, when its bootstrap entries are applied (ADR 0003)", async () => {
   const lines: string[] = [];
   const keep = (message: string): void => void lines.push(message);
-  const logger: Logger = { debug: keep, info: keep, warn: keep, error: keep, with: () => logger };
+  const logger = recordingLogger(keep);
   const etcd = await startEtcd({ logger });
   await etcd.close();
   const stands = lines.findIndex((line) => line.includes("standing for election at once"));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../../test/sim/clock.ts";
+import { recordingLogger } from "../../../../test/support/collected-log.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { periodicJob } from "./job.ts";
@@ -9,7 +10,7 @@ import { Upkeep } from "./upkeep.ts";
 function setUp(): { clock: SimulatedClock; logger: Logger; events: string[] } {
   const events: string[] = [];
   const log = (message: string): void => void events.push(message);
-  const logger: Logger = { debug: log, info: log, warn: log, error: log, with: () => logger };
+  const logger = recordingLogger(log);
   return { clock: new SimulatedClock(), logger, events };
 }
 

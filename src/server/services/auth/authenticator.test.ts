@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { recordingLogger } from "../../../../test/support/collected-log.ts";
 import { FakeCall } from "../../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
@@ -80,7 +81,7 @@ function newAuthenticator(clientCertAuth: boolean): Authenticator {
   const note = (message: string, fields?: LogFields) => {
     logged.push(`${message} ${JSON.stringify(fields)}`);
   };
-  const logger: Logger = { debug: note, info: note, warn: note, error: note, with: () => logger };
+  const logger = recordingLogger(note);
   const passwords = new PasswordHasher({ bcrypt, random, logger, cost: 4, active: 1, waiting: 3 });
   store = new AuthStore(new MemoryBackend(), tokenKeeper(tokens, passwords));
   const server: LoginServer = {
@@ -289,8 +290,7 @@ function silent(): Logger {
   const note = (message: string) => {
     logged.push(message);
   };
-  const logger: Logger = { debug: note, info: note, warn: note, error: note, with: () => logger };
-  return logger;
+  return recordingLogger(note);
 }
 
 test("verified credentials are bound to user, hash, password and revision", () => {
