@@ -7,13 +7,13 @@
 export function checkedNumber(name: string, value: number, min: number = Number.NEGATIVE_INFINITY): number {
   if (typeof value === "number" && value >= min) return value;
   const bound = min === Number.NEGATIVE_INFINITY ? "" : ` of at least ${min}`;
-  throw new TypeError(`${name} must be a number${bound}, not ${shown(value)}`);
+  throw new TypeError(`${name} must be a number${bound}, not ${describeValue(value)}`);
 }
 
 /** Requires a bigint: IDs have 64 bits, and a missing ID would be sent as 0. */
 export function checkedId(name: string, id: bigint): bigint {
   if (typeof id === "bigint") return id;
-  throw new TypeError(`${name} must be a bigint, not ${shown(id)}`);
+  throw new TypeError(`${name} must be a bigint, not ${describeValue(id)}`);
 }
 
 /** Requires a string. The error message omits the value, which may be a password. */
@@ -26,12 +26,12 @@ export function checkedText(name: string, value: string): string {
  * Maps an option's string to its protocol value. An unknown string throws, because the server would read the missing
  * field as the enum's first value.
  */
-export function chosen<Word extends string, T>(name: string, word: Word, meanings: Readonly<Record<Word, T>>): T {
+export function lookUpOption<Word extends string, T>(name: string, word: Word, meanings: Readonly<Record<Word, T>>): T {
   if (Object.hasOwn(meanings, word)) return meanings[word];
-  throw new TypeError(`${name} must be one of ${Object.keys(meanings).join(", ")}, not ${shown(word)}`);
+  throw new TypeError(`${name} must be one of ${Object.keys(meanings).join(", ")}, not ${describeValue(word)}`);
 }
 
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   return typeof value === "number" || value === undefined || value === null ? String(value) : `of type ${typeof value}`;
 }

@@ -9,7 +9,7 @@ import type { EventEmitter } from "node:events";
  * Thrown in place, it would interrupt the parsing of the server's data, and other calls on the connection would lose
  * their responses.
  */
-export function tell<Events extends Record<keyof Events, unknown[]>, Name extends keyof Events & string>(
+export function emitSafely<Events extends Record<keyof Events, unknown[]>, Name extends keyof Events & string>(
   emitter: EventEmitter<Events>,
   name: Name,
   ...args: Events[Name]
@@ -24,32 +24,32 @@ export function tell<Events extends Record<keyof Events, unknown[]>, Name extend
 }
 
 /** The callbacks to run when each signal fires. */
-const GIVEN_UP: WeakMap<AbortSignal, Set<() => void>> = new WeakMap();
+const ABORT_CALLBACKS: WeakMap<AbortSignal, Set<() => void>> = new WeakMap();
 
 /**
  * Calls back when the signal fires. Does nothing if it has already fired. All callbacks share one listener, because
  * Node scans a signal's listeners on every add and remove, and a program may have thousands of calls and watches on one
  * signal. Node would also warn of a leak above ten listeners.
  */
-export function whenAborted(signal: AbortSignal | undefined, giveUp: () => void): void {
+export function whenAborted(signal: AbortSignal | undefined, onAbort: () => void): void {
   if (signal === undefined) return;
-  const others = GIVEN_UP.get(signal);
+  const others = ABORT_CALLBACKS.get(signal);
   if (others !== undefined) {
-    others.add(giveUp);
+    others.add(onAbort);
     return;
   }
-  GIVEN_UP.set(signal, new Set([giveUp]));
-  signal.addEventListener("abort", fired, { once: true });
+  ABORT_CALLBACKS.set(signal, new Set([onAbort]));
+  signal.addEventListener("abort", runAbortCallbacks, { once: true });
 }
 
 /** Removes a callback that was registered with {@link whenAborted}. */
-export function forgetAborted(signal: AbortSignal | undefined, giveUp: () => void): void {
+export function forgetAborted(signal: AbortSignal | undefined, onAbort: () => void): void {
   if (signal === undefined) return;
-  const all = GIVEN_UP.get(signal);
-  if (all?.delete(giveUp) !== true || all.size > 0) return;
+  const all = ABORT_CALLBACKS.get(signal);
+  if (all?.delete(onAbort) !== true || all.size > 0) return;
   // A leftover listener would keep a signal from AbortSignal.any() alive for as long as its source signals.
-  GIVEN_UP.delete(signal);
-  signal.removeEventListener("abort", fired);
+  ABORT_CALLBACKS.delete(signal);
+  signal.removeEventListener("abort", runAbortCallbacks);
 }
 
 /**
@@ -63,20 +63,20 @@ export async function withAnyOf<T>(
 ): Promise<T> {
   const any = new AbortController();
   const taken = signals.map((signal) => {
-    const giveUp = (): void => any.abort(signal?.reason);
-    if (signal?.aborted === true) giveUp();
-    else whenAborted(signal, giveUp);
-    return { signal, giveUp };
+    const onAbort = (): void => any.abort(signal?.reason);
+    if (signal?.aborted === true) onAbort();
+    else whenAborted(signal, onAbort);
+    return { signal, onAbort };
   });
   try {
     return await use(any.signal);
   } finally {
-    for (const { signal, giveUp } of taken) forgetAborted(signal, giveUp);
+    for (const { signal, onAbort } of taken) forgetAborted(signal, onAbort);
   }
 }
 
-function fired(this: AbortSignal): void {
-  const all = GIVEN_UP.get(this);
-  GIVEN_UP.delete(this);
-  for (const giveUp of all ?? []) giveUp();
+function runAbortCallbacks(this: AbortSignal): void {
+  const all = ABORT_CALLBACKS.get(this);
+  ABORT_CALLBACKS.delete(this);
+  for (const onAbort of all ?? []) onAbort();
 }

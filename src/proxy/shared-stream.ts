@@ -157,10 +157,10 @@ export class SharedStream {
     this.#call = undefined;
     const { scope, retryMaxMs } = this.#options;
     const error = errorOfStatus(status);
-    const isPassing = status.code === GrpcCode.Unavailable || status.code === GrpcCode.Internal || status.unprocessed;
-    const comesBack = isPassing || this.#upstream.hasOtherFor(error);
+    const isTransient = status.code === GrpcCode.Unavailable || status.code === GrpcCode.Internal || status.unprocessed;
+    const shouldReopen = isTransient || this.#upstream.hasOtherFor(error);
     const isLeaderless = error.kind === "NoLeader" && ++this.#noLeaderRefusals >= this.#upstream.endpoints.length;
-    if (!comesBack || (isLeaderless && scope.requireLeader)) {
+    if (!shouldReopen || (isLeaderless && scope.requireLeader)) {
       this.#closed = true;
       this.#owner.onRefused(status);
       return;

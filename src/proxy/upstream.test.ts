@@ -32,7 +32,7 @@ test("a write goes to the next endpoint only if it certainly had no effect", (t)
   for (const unprocessed of [false, true]) {
     const error = new GrpcError({ code: GrpcCode.Unavailable, message: "gone", trailers: [], unprocessed });
     for (const { path } of [KVService.put, KVService.deleteRange, KVService.txn])
-      assert.equal(upstream.goesToNext(path, error, 1, ownScope()), unprocessed, path);
+      assert.equal(upstream.shouldRetry(path, error, 1, ownScope()), unprocessed, path);
   }
 });
 

@@ -96,13 +96,13 @@ export class Upstream {
       try {
         return await unaryOn(channel, path, request, scope, this.clock);
       } catch (error) {
-        if (!(error instanceof GrpcError) || !this.goesToNext(path, error, attempt, scope)) throw error;
+        if (!(error instanceof GrpcError) || !this.shouldRetry(path, error, attempt, scope)) throw error;
       }
     }
   }
 
   /** True if a call that failed with this error should be retried on the next endpoint. Attempts count from 1. */
-  goesToNext(path: string, error: GrpcError, attempt: number, scope: CallScope): boolean {
+  shouldRetry(path: string, error: GrpcError, attempt: number, scope: CallScope): boolean {
     const { length } = this.#pool.endpoints;
     if (attempt > length || scope.cancelled) return false;
     // DIVERGES from etcd, where a member that is stopping or partitioned fails its share of the reads (ADR 0040).
@@ -141,13 +141,13 @@ export class Upstream {
     const ready = scope.cancelled ? undefined : this.#pool.readyAfter(scope.lastChannel);
     if (ready !== undefined) return Promise.resolve(ready);
     return new Promise((resolve, reject) => {
-      let takeBack: (() => void) | undefined;
+      let cancelWait: (() => void) | undefined;
       const forget = scope.onCancel(() => {
-        takeBack?.();
+        cancelWait?.();
         reject(localError(GrpcCode.Canceled, "context canceled"));
       });
       if (scope.cancelled) return;
-      takeBack = this.#pool.whenReady((channel, error) => {
+      cancelWait = this.#pool.whenReady((channel, error) => {
         forget();
         if (channel !== undefined) resolve(channel);
         else reject(connectionError(error!));

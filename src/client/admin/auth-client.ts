@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { PermissionType, type Permission as WirePermission } from "../../proto/generated/auth.ts";
 import { AuthService, type AuthStatusResponse } from "../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
-import { checkedText, chosen } from "../argument-checks.ts";
+import { checkedText, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import { KeyPrefix, type KeySelector } from "../kv/key-range.ts";
@@ -117,7 +117,7 @@ export class AuthClient {
 
   /** Lets a role read or write a range of keys. */
   async grantPermission(role: string, access: Access, keys: KeySelector, options: CallOptions = {}): Promise<void> {
-    const perm = { permType: chosen("access", access, TYPES), ...ALL_KEYS.range(keys) };
+    const perm = { permType: lookUpOption("access", access, TYPES), ...ALL_KEYS.range(keys) };
     await this.#write(AuthService.roleGrantPermission, { name: role, perm }, options);
   }
 

@@ -28,7 +28,7 @@ import {
   type StatusResponse,
 } from "../../proto/generated/rpc.ts";
 import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
-import { checkedId, chosen } from "../argument-checks.ts";
+import { checkedId, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import { type ReplyOptions, replies } from "../connection/reply-stream.ts";
@@ -126,8 +126,8 @@ export class MaintenanceClient {
   async *snapshot(options: MemberOptions = {}): AsyncGenerator<Uint8Array, void, void> {
     const pin = this.#pin(options);
     const limits = options.timeoutMs === undefined ? await this.#snapshotLimits(options) : undefined;
-    const answers = replies(this.#caller, MaintenanceService.snapshot, {}, { ...options, waits: true, limits }, pin);
-    for await (const { blob } of answers) yield blob;
+    const responses = replies(this.#caller, MaintenanceService.snapshot, {}, { ...options, waits: true, limits }, pin);
+    for await (const { blob } of responses) yield blob;
   }
 
   /**
@@ -199,7 +199,7 @@ export class MaintenanceClient {
     } as const;
     return await this.#caller.unary(
       MaintenanceService.downgrade,
-      { action: chosen("action", action, actions), version },
+      { action: lookUpOption("action", action, actions), version },
       action === "validate" ? "read" : "write",
       options,
     );

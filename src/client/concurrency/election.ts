@@ -5,10 +5,10 @@
 import { equalBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
-import { repeated, settledOrAborted, withTimeout } from "../connection/patience.ts";
+import { settledOrAborted, withRetries, withTimeout } from "../connection/retry.ts";
 import { EtcdError } from "../errors.ts";
 import type { KeyAccess } from "../kv/key-access.ts";
-import { type Bytes, type KeyValue, kept, toBytes } from "../kv/key-value.ts";
+import { type Bytes, copied, type KeyValue, toBytes } from "../kv/key-value.ts";
 import { op } from "../kv/operation.ts";
 import { compare } from "../kv/transaction.ts";
 import type { Lease } from "../lease/lease.ts";
@@ -38,7 +38,7 @@ export class Election {
    * `CallTimeout` or `LeaseLost`.
    */
   campaign(value: Bytes, options: CampaignOptions = {}): Promise<Leadership> {
-    return withTimeout(options, (signal) => this.#campaign(kept(value), { ...options, signal }));
+    return withTimeout(options, (signal) => this.#campaign(copied(value), { ...options, signal }));
   }
 
   async #campaign(value: Bytes, options: CampaignOptions): Promise<Leadership> {
@@ -134,11 +134,11 @@ export class Leadership {
    * this candidate is no longer the leader.
    */
   async proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
-    const said = kept(value);
+    const newValue = copied(value);
     const earlier = this.#proclaimed;
     const writing = withTimeout(options, async (signal) => {
       await settledOrAborted(earlier, signal);
-      await this.#write(said, { ...options, signal });
+      await this.#write(newValue, { ...options, signal });
     });
     this.#proclaimed = Promise.allSettled([writing]).then(() => earlier);
     await writing;
@@ -158,7 +158,7 @@ export class Leadership {
         .if(compare.createRevision(keyBytes, "=", revision), compare.modRevision(keyBytes, "=", this.#modRevision))
         .then(op.put(keyBytes, value, { lease }))
         .else(op.get(keyBytes));
-      const result = await repeated(this.#space, () => transaction.commit(options), options.signal);
+      const result = await withRetries(this.#space, () => transaction.commit(options), options.signal);
       if (result.succeeded) {
         this.#modRevision = result.header.revision;
         return;

@@ -5,7 +5,7 @@
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
-import { withTimeout } from "../connection/patience.ts";
+import { withTimeout } from "../connection/retry.ts";
 import { EtcdError } from "../errors.ts";
 import type { KeyAccess } from "../kv/key-access.ts";
 import type { Bytes } from "../kv/key-value.ts";

@@ -8,11 +8,11 @@
 import { setMaxListeners } from "node:events";
 import { latin1 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { repeated, settledOrAborted } from "../connection/patience.ts";
+import { settledOrAborted, withRetries } from "../connection/retry.ts";
 import { abortedError, EtcdError } from "../errors.ts";
 import type { Bytes } from "../kv/key-value.ts";
 import type { Lease, Place } from "../lease/lease.ts";
-import type { LeftKey, Queue, QueueKey } from "./queue.ts";
+import type { KeyToDelete, Queue, QueueKey } from "./queue.ts";
 
 const TTL_SECONDS = 60;
 const ABANDON_TIMEOUT_MS = 2000;
@@ -66,7 +66,7 @@ export class QueueLease {
     if (lease !== undefined) return new QueueLease(queue, lease, false);
     // Retrying is safe: if the response to a grant is lost, that lease expires by itself.
     const grant = (): Promise<Lease> => queue.space.lease(options.ttlSeconds ?? TTL_SECONDS, { signal });
-    return new QueueLease(queue, await repeated(queue.space, grant, signal), true);
+    return new QueueLease(queue, await withRetries(queue.space, grant, signal), true);
   }
 
   /**
@@ -75,23 +75,23 @@ export class QueueLease {
    */
   async join(value: Bytes, signal: AbortSignal | undefined): Promise<QueueKey> {
     const { lease } = this;
-    const isGivenUp = (): boolean => signal?.aborted === true;
+    const isAborted = (): boolean => signal?.aborted === true;
     // Count this call before sending the request. Otherwise another call on the same lease could give up meanwhile and
     // delete the key that this call finds.
     const place = this.#enter();
     if (lease.leaving !== undefined) await settledOrAborted(lease.leaving, signal);
-    if (isGivenUp()) throw abortedError(signal!);
+    if (isAborted()) throw abortedError(signal!);
     let key: QueueKey | undefined;
     let mayHaveJoined = false;
     try {
       key = await this.#queue.join(lease, value, signal, (error) => {
-        mayHaveJoined ||= isUnanswered(error);
+        mayHaveJoined ||= mayStillTakeEffect(error);
       });
-      if (isGivenUp()) throw abortedError(signal!);
-      this.#stand(place, key);
+      if (isAborted()) throw abortedError(signal!);
+      this.#recordKey(place, key);
       return key;
     } catch (error) {
-      const isInDoubt = mayHaveJoined || isAway(error) || isGivenUp();
+      const isInDoubt = mayHaveJoined || isOutcomeUnknown(error) || isAborted();
       if (isInDoubt && key?.isShared !== true) place.key = {};
       throw error;
     } finally {
@@ -105,7 +105,7 @@ export class QueueLease {
    */
   #removeStray(): void {
     if (this.lease.places.has(this.#placeName)) return;
-    void this.#announced(this.#leaveAtLast({ keyBytes: this.#queue.keyOf(this.lease) }));
+    void this.#blockJoinsUntil(this.#leaveWithRetries({ keyBytes: this.#queue.keyOf(this.lease) }));
   }
 
   /**
@@ -153,7 +153,7 @@ export class QueueLease {
     this.#isRevoking = this.#isOwn;
     // Revoking the lease deletes the key.
     if (this.#isOwn) await this.lease.revoke();
-    else if (last !== undefined) await this.#leaveOrGoOn(last);
+    else if (last !== undefined) await this.#leaveOrRetryInBackground(last);
     this.#hasLeft = true;
   }
 
@@ -162,12 +162,12 @@ export class QueueLease {
    * request may still arrive, so a new join with this lease must wait, or it would hold the lock through the key that
    * is about to be deleted.
    */
-  #leaveOrGoOn(key: LeftKey): Promise<void> {
+  #leaveOrRetryInBackground(key: KeyToDelete): Promise<void> {
     const leaving = this.#queue.leave(key);
-    const goOn = async (error: unknown): Promise<void> => {
-      if (isAway(error) || isBusy(error)) await this.#orRelease(this.#leaveAtLast(key));
+    const retry = async (error: unknown): Promise<void> => {
+      if (isOutcomeUnknown(error) || isBusy(error)) await this.#releaseOnFailure(this.#leaveWithRetries(key));
     };
-    void this.#announced(leaving.catch(goOn));
+    void this.#blockJoinsUntil(leaving.catch(retry));
     return leaving;
   }
 
@@ -180,9 +180,9 @@ export class QueueLease {
     const { lease } = this;
     const key = this.#exit();
     if (this.#isOwn) {
-      await this.#orRelease(lease.revoke({ timeoutMs: ABANDON_TIMEOUT_MS }));
+      await this.#releaseOnFailure(lease.revoke({ timeoutMs: ABANDON_TIMEOUT_MS }));
     } else if (key !== undefined) {
-      const leaving = this.#announced(this.#orRelease(this.#leaveAtLast(key)));
+      const leaving = this.#blockJoinsUntil(this.#releaseOnFailure(this.#leaveWithRetries(key)));
       await settledOrAborted(leaving, AbortSignal.timeout(ABANDON_TIMEOUT_MS));
     }
   }
@@ -191,7 +191,7 @@ export class QueueLease {
    * Adds a key deletion to `lease.leaving`. New joins with this lease wait until it has settled, along with concurrent
    * deletions in other queues.
    */
-  #announced(leaving: Promise<void>): Promise<void> {
+  #blockJoinsUntil(leaving: Promise<void>): Promise<void> {
     const others = this.lease.leaving;
     this.lease.leaving = Promise.allSettled([leaving]).then(() => others);
     return leaving;
@@ -210,14 +210,14 @@ export class QueueLease {
    * Records the key that this call found. Drops calls whose older key was deleted externally: they may never leave, and
    * would keep the new key from being deleted.
    */
-  #stand(place: Place, key: QueueKey): void {
+  #recordKey(place: Place, key: QueueKey): void {
     for (const [call, revision = key.revision] of place.calls) if (revision < key.revision) place.calls.delete(call);
     place.calls.set(this, key.revision);
     place.key = key;
   }
 
   /** Removes this call from the place. If it was the last one, returns the key to delete. */
-  #exit(): LeftKey | undefined {
+  #exit(): KeyToDelete | undefined {
     const place = this.#place;
     this.#place = undefined;
     if (place === undefined || !place.calls.delete(this) || place.calls.size > 0) return undefined;
@@ -230,7 +230,7 @@ export class QueueLease {
    * Deletes the key, retrying beyond the client's timeout, because the caller's lease also survives a longer server
    * outage.
    */
-  async #leaveAtLast(key: LeftKey): Promise<void> {
+  async #leaveWithRetries(key: KeyToDelete): Promise<void> {
     const { lease } = this;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -238,13 +238,13 @@ export class QueueLease {
         await this.#queue.leave(key, lease.isReleased ? undefined : lease.signal);
         return;
       } catch (error) {
-        if (!(isAway(error) || isBusy(error)) || lease.isEnded) throw error;
+        if (!(isOutcomeUnknown(error) || isBusy(error)) || lease.isEnded) throw error;
         await this.#queue.space.pause(attempt);
       }
     }
   }
 
-  async #orRelease(end: Promise<void>): Promise<void> {
+  async #releaseOnFailure(end: Promise<void>): Promise<void> {
     try {
       await end;
     } catch (error) {
@@ -259,15 +259,15 @@ function lostError(message: string): EtcdError {
 }
 
 /** True for Unavailable and DeadlineExceeded, which leave the outcome of the request unknown. */
-function isAway(error: unknown): error is EtcdError {
+function isOutcomeUnknown(error: unknown): error is EtcdError {
   return (
     error instanceof EtcdError && (error.code === GrpcCode.Unavailable || error.code === GrpcCode.DeadlineExceeded)
   );
 }
 
 /** True if the failed request may still take effect. */
-function isUnanswered(error: unknown): boolean {
-  return error instanceof EtcdError && (error.kind === "Aborted" || isAway(error)) && !error.unprocessed;
+function mayStillTakeEffect(error: unknown): boolean {
+  return error instanceof EtcdError && (error.kind === "Aborted" || isOutcomeUnknown(error)) && !error.unprocessed;
 }
 
 /** True if the server did not execute the request, but a retry may succeed soon. */

@@ -9,7 +9,7 @@
 
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { repeated } from "../connection/patience.ts";
+import { withRetries } from "../connection/retry.ts";
 import { abortedError, EtcdError } from "../errors.ts";
 import type { KeyAccess } from "../kv/key-access.ts";
 import type { Bytes, KeyValue } from "../kv/key-value.ts";
@@ -36,7 +36,7 @@ export interface QueueKey {
 }
 
 /** A queue key to delete. Without `revision`, the key is deleted whatever its create revision. */
-export type LeftKey = Pick<QueueKey, "keyBytes"> & { readonly revision?: number };
+export type KeyToDelete = Pick<QueueKey, "keyBytes"> & { readonly revision?: number };
 
 export class Queue {
   readonly space: KeyAccess;
@@ -74,7 +74,7 @@ export class Queue {
       .else(op.get(keyBytes), op.range({ prefix }, first));
     let requests = 0;
     const result = await withGrace(signal, (late) =>
-      repeated(
+      withRetries(
         space,
         () => {
           requests++;
@@ -102,22 +102,22 @@ export class Queue {
    */
   async waitForHead(key: QueueKey, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     try {
-      const isStanding = await withAnyOf([signal, lease.signal], (stop) => this.#moveUp(key, stop));
-      if (!isStanding) throw lost(lease);
+      const keyExists = await withAnyOf([signal, lease.signal], (stop) => this.#waitForPredecessors(key, stop));
+      if (!keyExists) throw leaseLostError(lease);
       // Holders are notified only when a lease becomes uncertain, so a lease that is already uncertain must be renewed
       // first.
       while (!lease.isCertain) {
-        if (lease.isEnded) throw lost(lease);
+        if (lease.isEnded) throw leaseLostError(lease);
         await lease.keepAliveOnce({ signal });
       }
     } catch (error) {
-      if (signal?.aborted !== true && lease.isEnded) throw lost(lease);
+      if (signal?.aborted !== true && lease.isEnded) throw leaseLostError(lease);
       throw error;
     }
   }
 
   /** Waits until no older key is left in the queue. Returns whether our own key still exists. */
-  async #moveUp(key: QueueKey, signal: AbortSignal): Promise<boolean> {
+  async #waitForPredecessors(key: QueueKey, signal: AbortSignal): Promise<boolean> {
     for (;;) {
       const before = await this.space.range(
         { prefix: this.prefix },
@@ -150,7 +150,7 @@ export class Queue {
   }
 
   /** Deletes the key, so that the next waiter moves up. */
-  async leave(key: LeftKey, signal?: AbortSignal): Promise<void> {
+  async leave(key: KeyToDelete, signal?: AbortSignal): Promise<void> {
     const { space } = this;
     const { keyBytes } = key;
     // Always compare the create revision: an unconditional delete could arrive late and remove a later holder's key.
@@ -160,7 +160,7 @@ export class Queue {
       .txn()
       .if(compare.createRevision(keyBytes, "=", revision))
       .then(op.delete(keyBytes));
-    await repeated(space, () => transaction.commit({ signal }), signal);
+    await withRetries(space, () => transaction.commit({ signal }), signal);
   }
 }
 
@@ -185,7 +185,7 @@ async function withGrace<T>(
   }
 }
 
-function lost(lease: Lease): EtcdError {
+function leaseLostError(lease: Lease): EtcdError {
   // Closing the client does not harm the lease, and the code that closed it expects ClientClosed.
   if (lease.error?.kind === "ClientClosed") return lease.error;
   return new EtcdError(

@@ -9,12 +9,12 @@
 import { latin1, utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { chosen } from "../argument-checks.ts";
+import { lookUpOption } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
-import { withTimeout } from "../connection/patience.ts";
+import { withTimeout } from "../connection/retry.ts";
 import { EtcdError } from "../errors.ts";
 import type { KeyAccess } from "../kv/key-access.ts";
-import { type Bytes, type KeyValue, keptBytes } from "../kv/key-value.ts";
+import { type Bytes, copiedBytes, type KeyValue } from "../kv/key-value.ts";
 import { type Operation, op, type PutOptions, type RangeResult } from "../kv/operation.ts";
 import { type Condition, compare } from "../kv/transaction.ts";
 
@@ -69,7 +69,7 @@ export class SoftwareTransaction {
 
   constructor(space: KeyAccess, isolation: Isolation, options: CallOptions) {
     this.#space = space;
-    this.#guarantees = chosen("isolation", isolation, GUARANTEES);
+    this.#guarantees = lookUpOption("isolation", isolation, GUARANTEES);
     this.#options = options;
     this.#reads = new Map();
     this.#writes = new Map();
@@ -84,7 +84,7 @@ export class SoftwareTransaction {
 
   /** Like {@link get}, but returns bytes. */
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
-    const bytes = keptBytes(key);
+    const bytes = copiedBytes(key);
     const written = this.#writes.get(latin1(bytes));
     const isStored = written === undefined || written.options.ignoreValue === true;
     return isStored ? (await this.#read(bytes))?.valueBytes : written.value;
@@ -92,15 +92,15 @@ export class SoftwareTransaction {
 
   /** Buffers a put. It is committed after the function returns, if nothing that the function read has changed. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): void {
-    const bytes = keptBytes(key);
-    const write = { key: bytes, value: keptBytes(value), options: { ...options } };
+    const bytes = copiedBytes(key);
+    const write = { key: bytes, value: copiedBytes(value), options: { ...options } };
     const earlier = this.#writes.get(latin1(bytes));
     this.#writes.set(latin1(bytes), earlier === undefined ? write : merged(earlier, write));
   }
 
   /** Buffers a delete, which is committed in the same way as a {@link put}. */
   delete(key: Bytes): void {
-    const bytes = keptBytes(key);
+    const bytes = copiedBytes(key);
     this.#writes.set(latin1(bytes), { key: bytes, value: undefined, options: {} });
   }
 

@@ -14,7 +14,7 @@ import { forgetAborted, whenAborted } from "../listeners.ts";
 import type { CallOptions, Pin } from "./call-options.ts";
 import type { Caller } from "./caller.ts";
 import { decodedReply } from "./decoded-reply.ts";
-import { repeated, settledOrAborted, withTimeout } from "./patience.ts";
+import { settledOrAborted, withRetries, withTimeout } from "./retry.ts";
 import { isStaleToken, RENEWALS_MAX, reopenAfterLogin } from "./token-keeper.ts";
 
 /** How many responses are buffered before receiving pauses. */
@@ -41,11 +41,11 @@ export function channelFor(
       return;
     }
     const onAbort = (): void => {
-      takeBack();
+      cancelWait();
       reject(abortedError(signal!));
     };
     whenAborted(signal, onAbort);
-    const takeBack = caller.pool.whenReady((channel, error) => {
+    const cancelWait = caller.pool.whenReady((channel, error) => {
       forgetAborted(signal, onAbort);
       if (channel === undefined) reject(error!);
       else resolve(channel);
@@ -96,13 +96,13 @@ export async function* replies<Q extends object, R extends object>(
   };
   const waits = options.waits === true && pin === undefined;
   for (let renewals = 0; ; renewals++) {
-    const connection = await withinTime(caller, options, (signal) =>
-      waits ? repeated(caller, () => connect(signal), signal) : connect(signal),
+    const connection = await prepareWithTimeout(caller, options, (signal) =>
+      waits ? withRetries(caller, () => connect(signal), signal) : connect(signal),
     );
     const token = tokens?.token;
     const stream = new ReplyStream(caller, options.signal);
     stream.open(connection, method.path, method.request.encode(request), options.timeoutMs ?? limits?.timeoutMs);
-    let begun = false;
+    let hasResponse = false;
     let stall: Timer | undefined;
     if (renewals < RENEWALS_MAX)
       void reopenAfterLogin(caller, connection, {
@@ -112,16 +112,17 @@ export async function* replies<Q extends object, R extends object>(
       });
     try {
       for (let reply = await stream.next(); reply !== undefined; reply = await stream.next()) {
-        begun = true;
+        hasResponse = true;
         const response = decodedReply(method.response, ownBytes(reply));
         if (response instanceof EtcdError) throw response;
-        stall = limits && caller.clock.setTimer(limits.stallMs, () => stream.giveUp(limits.stallMs));
+        stall = limits && caller.clock.setTimer(limits.stallMs, () => stream.failStalled(limits.stallMs));
         yield response;
         stall?.cancel();
       }
       return;
     } catch (error) {
-      if (begun || tokens === undefined || renewals === RENEWALS_MAX || !isStaleToken(asEtcdError(error))) throw error;
+      if (hasResponse || tokens === undefined || renewals === RENEWALS_MAX || !isStaleToken(asEtcdError(error)))
+        throw error;
       tokens.forget(token);
     } finally {
       stall?.cancel();
@@ -134,7 +135,7 @@ export async function* replies<Q extends object, R extends object>(
  * Applies the caller's signal and timeout to the preparation of a stream, such as dialing and logging in. The client's
  * default timeout applies here, but not to the stream itself.
  */
-export function withinTime<T extends object>(
+export function prepareWithTimeout<T extends object>(
   caller: Caller,
   { signal: given, timeoutMs = caller.timeoutMs }: CallOptions,
   prepare: (signal: AbortSignal | undefined) => Promise<T>,
@@ -211,7 +212,7 @@ class ReplyStream implements CallListener {
   }
 
   /** Fails the stream because its reader has stalled, unless the server has already sent everything. */
-  giveUp(stallMs: number): void {
+  failStalled(stallMs: number): void {
     const message = `the stream was given up, since nothing was read from it for ${stallMs / 1000} s`;
     if (!this.#ended) this.closeWith(new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, message));
   }

@@ -115,7 +115,7 @@ export async function discoveredClients(
   const problems: string[] = [];
   const valid = new Set<number>();
   for (const [at, endpoint] of found.endpoints.entries()) {
-    const problem = await insecurity(endpoint, options, clock);
+    const problem = await validationFailure(endpoint, options, clock);
     if (problem === undefined) valid.add(at);
     else problems.push(problem);
   }
@@ -129,7 +129,7 @@ export async function discoveredClients(
  * Returns why an endpoint fails TLS validation for the domain, or undefined if it passes.
  * DIVERGES: etcd only opens a TCP connection and does not check the certificate (ADR 0040).
  */
-function insecurity(
+function validationFailure(
   endpoint: string,
   { domain, trustedCaFile }: DiscoveryOptions,
   clock: Clock,

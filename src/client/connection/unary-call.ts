@@ -23,7 +23,7 @@ import { forgetAborted, whenAborted } from "../listeners.ts";
 import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import { decodedReply } from "./decoded-reply.ts";
-import { isWorthAnotherTry } from "./patience.ts";
+import { isRetryable } from "./retry.ts";
 import { isStaleToken, RENEWALS_MAX, reopenAfterLogin, type TokenKeeper } from "./token-keeper.ts";
 
 /** After this many attempts without a connection (about six seconds), a call with no timeout emits a warning. */
@@ -64,7 +64,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   /** True if the server rejected the token since the request was last sent. */
   #isTokenRefused: boolean;
   #call: GrpcClientCall | undefined;
-  #takeBack: (() => void) | undefined;
+  #cancelWait: (() => void) | undefined;
   #timer: Timer | undefined;
   #onAbort: (() => void) | undefined;
   #done: boolean;
@@ -91,7 +91,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#token = undefined;
     this.#isTokenRefused = false;
     this.#call = undefined;
-    this.#takeBack = undefined;
+    this.#cancelWait = undefined;
     this.#timer = undefined;
     this.#onAbort = undefined;
     this.#done = false;
@@ -161,8 +161,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     this.#armTimeout();
-    this.#takeBack = this.#caller.pool.whenReady((found, error) => {
-      this.#takeBack = undefined;
+    this.#cancelWait = this.#caller.pool.whenReady((found, error) => {
+      this.#cancelWait = undefined;
       this.#disarm();
       if (this.#done) return;
       if (found !== undefined) this.#send(found);
@@ -284,7 +284,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         // Each caller gets its own error object, because the caller's stack trace is written into it.
         const error = new EtcdError(shared.kind, shared.code, shared.message, shared);
         // Retry a login that hit an unreachable server or a learner, just as the call itself would be retried.
-        if (isWorthAnotherTry(error, this.#caller.pool)) this.#failed(error);
+        if (isRetryable(error, this.#caller.pool)) this.#failed(error);
         else this.#fail(error);
       },
     );
@@ -317,7 +317,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   #finish(): void {
     this.#done = true;
     if (this.#timer !== undefined) this.#disarm();
-    this.#takeBack?.();
+    this.#cancelWait?.();
     if (this.#onAbort !== undefined) forgetAborted(this.#signal, this.#onAbort);
     const call = this.#call;
     if (call !== undefined) {

@@ -8,7 +8,7 @@ import { type ReplayOptions, replayEvents } from "../watch/watch-replay.ts";
 import type { WatchStreams } from "../watch/watch-streams.ts";
 import type { WatchOptions } from "../watch/watch-types.ts";
 import { Watcher } from "../watch/watcher.ts";
-import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
+import { copiedSelector, type KeyPrefix, type KeySelector } from "./key-range.ts";
 import { type Bytes, type Header, headerOf, type KeyValue } from "./key-value.ts";
 import {
   type DeleteOptions,
@@ -72,7 +72,7 @@ export class KeyAccess {
   /** Iterates over a range of any size, in key order and at a single revision. */
   entries(selector: KeySelector, options: EntriesOptions = {}): AsyncGenerator<KeyValue, void, void> {
     const { caller, streamSupport } = this.#parts;
-    return rangeEntries(caller, this.#prefix, keptSelector(selector), options, streamSupport);
+    return rangeEntries(caller, this.#prefix, copiedSelector(selector), options, streamSupport);
   }
 
   /** Writes one key. If it rejects with kind `ConnectionLost`, the write may or may not have taken effect. */

@@ -8,7 +8,7 @@
  *   { from: "a" }           a <= key
  */
 import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
-import { type Bytes, kept, keptBytes, toBytes } from "./key-value.ts";
+import { type Bytes, copied, copiedBytes, toBytes } from "./key-value.ts";
 
 /**
  * Selects one key, all keys that start with `prefix`, or the keys from `from` up to but not including `to`. If `to` is
@@ -20,11 +20,11 @@ export type KeySelector =
   | { readonly from: Bytes; readonly to?: Bytes | undefined };
 
 /** Copies a selector that will be sent later, because the caller may change the object or reuse its buffers. */
-export function keptSelector(selector: KeySelector): KeySelector {
-  if (isOneKey(selector)) return kept(selector);
-  checkWords(selector);
-  if ("prefix" in selector) return { prefix: kept(selector.prefix) };
-  return { from: kept(selector.from), to: selector.to === undefined ? undefined : kept(selector.to) };
+export function copiedSelector(selector: KeySelector): KeySelector {
+  if (isOneKey(selector)) return copied(selector);
+  checkFields(selector);
+  if ("prefix" in selector) return { prefix: copied(selector.prefix) };
+  return { from: copied(selector.from), to: selector.to === undefined ? undefined : copied(selector.to) };
 }
 
 /** Also true for invalid selectors such as null. `toBytes` then throws for them. */
@@ -36,7 +36,7 @@ function isOneKey(selector: KeySelector): selector is Bytes {
  * Rejects a misspelled bound, or a bound next to `prefix`. If it were ignored, a delete would remove more keys than
  * intended.
  */
-function checkWords(selector: object): void {
+function checkFields(selector: object): void {
   const hasPrefix = "prefix" in selector;
   for (const [word, value] of Object.entries(selector)) {
     const isKnown = hasPrefix ? word === "prefix" : word === "from" || word === "to";
@@ -59,7 +59,7 @@ export class KeyPrefix {
   readonly #end: Uint8Array;
 
   constructor(bytes: Uint8Array) {
-    this.bytes = keptBytes(bytes);
+    this.bytes = copiedBytes(bytes);
     this.#end = bytes.length === 0 ? NO_END : prefixRangeEnd(bytes);
   }
 
@@ -90,7 +90,7 @@ export class KeyPrefix {
 
   range(selector: KeySelector): KeyRange {
     if (isOneKey(selector)) return { key: this.key(selector), rangeEnd: EMPTY_BYTES };
-    checkWords(selector);
+    checkFields(selector);
     if ("prefix" in selector) {
       const prefix = this.key(selector.prefix);
       return prefix.length === 0

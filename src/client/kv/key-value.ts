@@ -22,13 +22,13 @@ export function toBytes(data: Bytes): Uint8Array {
  * Like {@link toBytes}, but copies. Use it for data that is needed after the call returns, when the caller may reuse
  * its buffer.
  */
-export function keptBytes(data: Bytes): Uint8Array {
+export function copiedBytes(data: Bytes): Uint8Array {
   return typeof data === "string" ? utf8(data) : new Uint8Array(toBytes(data));
 }
 
-/** Like {@link keptBytes}, but returns a string unchanged, since strings are immutable. */
-export function kept(data: Bytes): Bytes {
-  return typeof data === "string" ? data : keptBytes(data);
+/** Like {@link copiedBytes}, but returns a string unchanged, since strings are immutable. */
+export function copied(data: Bytes): Bytes {
+  return typeof data === "string" ? data : copiedBytes(data);
 }
 
 /** A key with its value at some revision. */

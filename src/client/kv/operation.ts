@@ -17,9 +17,9 @@ import {
   SortTarget,
 } from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";
-import { chosen } from "../argument-checks.ts";
-import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
-import { type Bytes, type Header, headerOf, KeyValue, kept, toBytes } from "./key-value.ts";
+import { lookUpOption } from "../argument-checks.ts";
+import { copiedSelector, type KeyPrefix, type KeySelector } from "./key-range.ts";
+import { type Bytes, copied, type Header, headerOf, KeyValue, toBytes } from "./key-value.ts";
 
 /** Options for reading a range: revision, filters, order and limit. */
 export interface RangeOptions {
@@ -114,8 +114,8 @@ export function rangeRequest(prefix: KeyPrefix, selector: KeySelector, options: 
     rangeEnd,
     limit: options.limit,
     revision: options.revision,
-    sortOrder: sort === undefined ? SortOrder.NONE : chosen("sort.order", sort.order ?? "ascend", SORT_ORDERS),
-    sortTarget: sort === undefined ? SortTarget.KEY : chosen("sort.by", sort.by ?? "key", SORT_TARGETS),
+    sortOrder: sort === undefined ? SortOrder.NONE : lookUpOption("sort.order", sort.order ?? "ascend", SORT_ORDERS),
+    sortTarget: sort === undefined ? SortTarget.KEY : lookUpOption("sort.by", sort.by ?? "key", SORT_TARGETS),
     serializable: options.serializable,
     keysOnly: options.keysOnly,
     minModRevision: options.minModRevision,
@@ -174,7 +174,7 @@ export function deleteResult(prefix: KeyPrefix, response: DeleteRangeResponse): 
 }
 
 /** Throws if a transaction's response does not match its operations, which only a broken server causes. */
-export function answer<T>(part: T | undefined): T {
+export function requireResponse<T>(part: T | undefined): T {
   if (part === undefined) throw new TypeError("the answer to a transaction does not fit its operations");
   return part;
 }
@@ -186,39 +186,39 @@ export function answer<T>(part: T | undefined): T {
 export const op = {
   /** Reads one key. The result is undefined if the key does not exist. */
   get(key: Bytes, options: RangeOptions = {}): Operation<KeyValue | undefined> {
-    const name = keptSelector(key);
-    const how = { ...options };
+    const name = copiedSelector(key);
+    const optionsCopy = { ...options };
     return {
-      request: (prefix) => ({ requestRange: rangeRequest(prefix, name, how) }),
-      result: (prefix, response) => rangeResult(prefix, answer(response?.responseRange)).kvs[0],
+      request: (prefix) => ({ requestRange: rangeRequest(prefix, name, optionsCopy) }),
+      result: (prefix, response) => rangeResult(prefix, requireResponse(response?.responseRange)).kvs[0],
     };
   },
   /** Reads a range of keys. */
   range(selector: KeySelector, options: RangeOptions = {}): Operation<RangeResult> {
-    const keys = keptSelector(selector);
-    const how = { ...options };
+    const keys = copiedSelector(selector);
+    const optionsCopy = { ...options };
     return {
-      request: (prefix) => ({ requestRange: rangeRequest(prefix, keys, how) }),
-      result: (prefix, response) => rangeResult(prefix, answer(response?.responseRange)),
+      request: (prefix) => ({ requestRange: rangeRequest(prefix, keys, optionsCopy) }),
+      result: (prefix, response) => rangeResult(prefix, requireResponse(response?.responseRange)),
     };
   },
   /** Writes one key. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Operation<PutResult> {
-    const name = kept(key);
-    const data = kept(value);
-    const how = { ...options };
+    const name = copied(key);
+    const data = copied(value);
+    const optionsCopy = { ...options };
     return {
-      request: (prefix) => ({ requestPut: putRequest(prefix, name, data, how) }),
-      result: (prefix, response) => putResult(prefix, answer(response?.responsePut)),
+      request: (prefix) => ({ requestPut: putRequest(prefix, name, data, optionsCopy) }),
+      result: (prefix, response) => putResult(prefix, requireResponse(response?.responsePut)),
     };
   },
   /** Deletes a key or a range. */
   delete(selector: KeySelector, options: DeleteOptions = {}): Operation<DeleteResult> {
-    const keys = keptSelector(selector);
-    const how = { ...options };
+    const keys = copiedSelector(selector);
+    const optionsCopy = { ...options };
     return {
-      request: (prefix) => ({ requestDeleteRange: deleteRequest(prefix, keys, how) }),
-      result: (prefix, response) => deleteResult(prefix, answer(response?.responseDeleteRange)),
+      request: (prefix) => ({ requestDeleteRange: deleteRequest(prefix, keys, optionsCopy) }),
+      result: (prefix, response) => deleteResult(prefix, requireResponse(response?.responseDeleteRange)),
     };
   },
 } as const;

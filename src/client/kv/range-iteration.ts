@@ -11,8 +11,8 @@ import type { Init } from "../../proto/message-codec.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
-import { isWorthAnotherTry } from "../connection/patience.ts";
-import { channelFor, replies, withinTime } from "../connection/reply-stream.ts";
+import { channelFor, prepareWithTimeout, replies } from "../connection/reply-stream.ts";
+import { isRetryable } from "../connection/retry.ts";
 import { isStaleToken } from "../connection/token-keeper.ts";
 import { asEtcdError, EtcdError } from "../errors.ts";
 import type { KeyPrefix, KeySelector } from "./key-range.ts";
@@ -49,28 +49,29 @@ export async function* rangeEntries(
   const limit = options.limit ?? 0;
   const isOneKey = base.rangeEnd!.length === 0;
   const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
-  const beginByMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
+  const startDeadlineMs =
+    timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
   let from = base.key!;
   let revision = options.revision ?? 0;
-  let given = 0;
+  let yieldedCount = 0;
   let attempts = 0;
   let streams = options.by === "stream" || (options.by !== "page" && !support.isMissing && !isOneKey);
   /** The channel of the last stream. */
   let channel: GrpcChannel | undefined;
   for (;;) {
-    const rest = limit === 0 ? 0 : limit - given;
+    const rest = limit === 0 ? 0 : limit - yieldedCount;
     const request: Init<RangeRequest> = { ...base, key: from, revision, limit: rest };
     try {
-      if (streams) channel = await withinTime(caller, options, (signal) => channelFor(caller, signal, channel));
-      const answers = streams
-        ? streamed(caller, channel!, request, options, beginByMs)
+      if (streams) channel = await prepareWithTimeout(caller, options, (signal) => channelFor(caller, signal, channel));
+      const responses = streams
+        ? streamed(caller, channel!, request, options, startDeadlineMs)
         : paged(caller, request, options.pageSize ?? PAGE_SIZE, options);
-      for await (const response of answers) {
+      for await (const response of responses) {
         attempts = 0;
         // Read everything else at the revision of the first response.
         if (revision === 0) revision = response.header?.revision ?? 0;
         for (const kv of response.kvs) {
-          given++;
+          yieldedCount++;
           // Advance before yielding, so that a retry never returns this key twice, however long the reader takes.
           from = keyAfter(kv.key);
           yield new KeyValue(prefix.strip(kv.key), kv);
@@ -88,19 +89,19 @@ export async function* rangeEntries(
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
       // A stream retries new tokens on the same member, and a partitioned member knows none of them. Try another
       // member.
-      const isUnknownThere = streams && caller.tokens !== undefined && isStaleToken(error);
-      const isPassing = isBehind || isUnknownThere || isWorthAnotherTry(error, caller.pool);
-      const again = isPassing && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
+      const isTokenUnknown = streams && caller.tokens !== undefined && isStaleToken(error);
+      const isTransient = isBehind || isTokenUnknown || isRetryable(error, caller.pool);
+      const again = isTransient && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
       if (!again) throw error;
-      if (isOneKey && given > 0) return;
+      if (isOneKey && yieldedCount > 0) return;
       await caller.pause(attempts);
     }
-    if (limit !== 0 && given >= limit) return;
+    if (limit !== 0 && yieldedCount >= limit) return;
   }
 }
 
 /**
- * Reads the range through RangeStream. `beginByMs` is the deadline, on the monotonic clock, for all attempts to
+ * Reads the range through RangeStream. `startDeadlineMs` is the deadline, on the monotonic clock, for all attempts to
  * determine the revision.
  */
 async function* streamed(
@@ -108,14 +109,17 @@ async function* streamed(
   channel: GrpcChannel,
   request: Init<RangeRequest>,
   options: CallOptions,
-  beginByMs: number | undefined,
+  startDeadlineMs: number | undefined,
 ): AsyncGenerator<RangeResponse, void, void> {
   let { revision } = request;
   if (revision === 0) {
     // A stream reports its revision only in its last message, too late to resume on another member, so read the
     // revision first. Use the same connection: with `serializable`, other members may not have that revision yet.
     const { key, serializable } = request;
-    const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
+    const left = {
+      ...options,
+      timeoutMs: startDeadlineMs === undefined ? undefined : startDeadlineMs - caller.clock.now(),
+    };
     // "probe" disables retries on this connection. The member may be partitioned, so the next attempt uses another one.
     const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "probe", left, channel);
     yield now;

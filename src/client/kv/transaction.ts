@@ -18,9 +18,9 @@ import {
 import type { Init } from "../../proto/message-codec.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
-import { type KeyPrefix, type KeySelector, keptSelector } from "./key-range.ts";
-import { type Bytes, type Header, headerOf, keptBytes } from "./key-value.ts";
-import { answer, type Operation } from "./operation.ts";
+import { copiedSelector, type KeyPrefix, type KeySelector } from "./key-range.ts";
+import { type Bytes, copiedBytes, type Header, headerOf } from "./key-value.ts";
+import { type Operation, requireResponse } from "./operation.ts";
 
 /** The comparison operator of a condition. */
 export type Relation = "=" | "!=" | "<" | ">";
@@ -42,7 +42,7 @@ function condition(selector: KeySelector, relation: Relation, target: CompareTar
   const result: CompareResult | undefined = RELATIONS[relation];
   // An untyped caller can pass an unknown operator, which the server would treat as "=".
   if (result === undefined) throw new TypeError(`a condition compares with =, !=, < or >, not with ${relation}`);
-  const keys = keptSelector(selector);
+  const keys = copiedSelector(selector);
   return { request: (prefix) => ({ result, target, ...prefix.range(keys), ...value }) };
 }
 
@@ -62,7 +62,7 @@ export const compare = {
     condition(selector, relation, CompareTarget.MOD, { modRevision }),
   /** Compares the key's value, byte by byte. */
   value: (selector: KeySelector, relation: Relation, value: Bytes): Condition =>
-    condition(selector, relation, CompareTarget.VALUE, { value: keptBytes(value) }),
+    condition(selector, relation, CompareTarget.VALUE, { value: copiedBytes(value) }),
   /** Compares the ID of the key's lease. */
   lease: (selector: KeySelector, relation: Relation, lease: bigint): Condition =>
     condition(selector, relation, CompareTarget.LEASE, { lease }),
@@ -137,7 +137,7 @@ export class Transaction<
     const { prefix } = this.#context;
     return {
       request: () => ({ requestTxn: this.#request(prefix) }),
-      result: (_outer, response) => this.#result(prefix, answer(response?.responseTxn)),
+      result: (_outer, response) => this.#result(prefix, requireResponse(response?.responseTxn)),
     };
   }
 

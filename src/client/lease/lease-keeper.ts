@@ -11,8 +11,8 @@
  * last. So an overdue keep-alive is also sent to another endpoint (a "probe"), and the stream moves there if that
  * endpoint responds first.
  *
- * The proxy's keep-alive-link.ts and etcdctl's lease-keeper.ts are separate because the rules above are all that this
- * class does, and they follow none of them: the proxy schedules no renewals, and etcdctl gives up by its own clock.
+ * The proxy's keep-alive-link.ts and etcdctl's lease-keeper.ts are separate because they follow other rules: the proxy
+ * schedules no renewals, and etcdctl gives a lease up by its own clock.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
@@ -22,9 +22,9 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../
 import { checkedNumber } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
-import { PassingTime } from "../connection/passing-time.ts";
-import { repeated, withTimeout } from "../connection/patience.ts";
 import { channelAfterLogin, channelFor, replies } from "../connection/reply-stream.ts";
+import { withRetries, withTimeout } from "../connection/retry.ts";
+import { SuspendAwareClock } from "../connection/suspend-aware-clock.ts";
 import { isStaleToken, reopenAfterLogin } from "../connection/token-keeper.ts";
 import { asEtcdError, closedError, EtcdError, errorOfStatus } from "../errors.ts";
 import { Lease, type LeaseRenewals } from "./lease.ts";
@@ -33,7 +33,7 @@ const TICK_MS = 500;
 /** A keep-alive is overdue after this fraction of the TTL without a response. Half of the TTL is then left. */
 const OVERDUE_SHARE = 1 / 6;
 /** The maximum number of keep-alives in flight per lease, so that a slow member's queue stays bounded. */
-const ASKS_MAX = 8;
+const IN_FLIGHT_MAX = 8;
 /** How long a probe waits for a response before the next endpoint is probed. */
 const PROBE_TIMEOUT_MS = 2000;
 /**
@@ -44,13 +44,13 @@ const METADATA = { hasleader: "true" };
 
 export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #caller: Caller;
-  readonly #time: PassingTime;
+  readonly #time: SuspendAwareClock;
   readonly #leases: Map<bigint, Lease>;
   /**
    * Per lease ID, the number of responses still due for a lease that is no longer kept. They must be ignored, because
    * the ID may be in use again when they arrive.
    */
-  readonly #unwanted: Map<bigint, number>;
+  readonly #staleResponses: Map<bigint, number>;
   #call: GrpcClientCall | undefined;
   /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
@@ -61,21 +61,21 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   /** The auth token of the most recent stream. */
   #token: string | undefined;
   /** The number of responses received, over all streams. */
-  #answers: number;
+  #responseCount: number;
   #opening: boolean;
   #ticker: Timer | undefined;
 
   constructor(caller: Caller) {
     this.#caller = caller;
-    this.#time = new PassingTime(caller.clock);
+    this.#time = new SuspendAwareClock(caller.clock);
     this.#leases = new Map();
-    this.#unwanted = new Map();
+    this.#staleResponses = new Map();
     this.#call = undefined;
     this.#channel = undefined;
     this.#probe = undefined;
     this.#probed = undefined;
     this.#token = undefined;
-    this.#answers = 0;
+    this.#responseCount = 0;
     this.#opening = false;
     this.#ticker = undefined;
     caller.register(this);
@@ -111,7 +111,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     }
     this.#leases.set(id, lease);
     this.#ticker ??= this.#caller.clock.setRepeating(TICK_MS, () => this.#tick());
-    if (startMs === undefined) this.#look(lease, this.nowMs());
+    if (startMs === undefined) this.#check(lease, this.nowMs());
     return lease;
   }
 
@@ -141,7 +141,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
         channel = await channelFor(this.#caller, stop, channel);
         return channel;
       };
-      return repeated(this.#caller, () => this.#renewOnce(id, { signal: stop }, next), stop);
+      return withRetries(this.#caller, () => this.#renewOnce(id, { signal: stop }, next), stop);
     });
   }
 
@@ -163,16 +163,16 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     if (this.#leases.get(lease.id) !== lease) return;
     const { id, asksMs } = lease;
     this.#leases.delete(id);
-    if (asksMs.length > 0) this.#unwanted.set(id, asksMs.length + (this.#unwanted.get(id) ?? 0));
+    if (asksMs.length > 0) this.#staleResponses.set(id, asksMs.length + (this.#staleResponses.get(id) ?? 0));
     if (this.#leases.size === 0) this.#stop();
   }
 
   #tick(): void {
     const now = this.nowMs();
-    for (const lease of this.#leases.values()) this.#look(lease, now);
+    for (const lease of this.#leases.values()) this.#check(lease, now);
   }
 
-  #look(lease: Lease, now: number): void {
+  #check(lease: Lease, now: number): void {
     lease.checkTime(now);
     if (lease.isEnded || lease.renewAtMs > now) return;
     const leftMs = lease.certainUntilMs - now;
@@ -186,11 +186,11 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   #onOverdue(lease: Lease, now: number): void {
     const { asksMs, ttlSeconds } = lease;
-    if (asksMs.length < ASKS_MAX && now - asksMs.at(-1)! >= (ttlSeconds * 1000) / 2) this.#renew(lease, now);
-    this.#askElsewhere(lease);
+    if (asksMs.length < IN_FLIGHT_MAX && now - asksMs.at(-1)! >= (ttlSeconds * 1000) / 2) this.#renew(lease, now);
+    this.#sendProbe(lease);
   }
 
-  #askElsewhere(lease: Lease): void {
+  #sendProbe(lease: Lease): void {
     if (this.#probe !== undefined) return;
     const { pool, tokens } = this.#caller;
     let other = pool.readyAfter(this.#probed);
@@ -245,10 +245,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     const channel = await channelAfterLogin(this.#caller, this.#channel);
     this.#openOn(channel);
     const call = this.#call;
-    const answers = this.#answers;
+    const responseCount = this.#responseCount;
     // Keep the stream even if the password is rejected: the old token may still work, and leases end only by their TTL.
     void reopenAfterLogin(this.#caller, channel, {
-      isSilent: () => call !== undefined && this.#call === call && this.#answers === answers,
+      isSilent: () => call !== undefined && this.#call === call && this.#responseCount === responseCount,
       reopen: () => this.#openOn(channel),
     });
   }
@@ -261,7 +261,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#channel = channel;
     this.#probed = channel;
     this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
-    this.#unwanted.clear();
+    this.#staleResponses.clear();
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {
       lease.asksMs = [];
@@ -271,8 +271,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
 
   onMessage(message: Uint8Array): void {
     const { id, ttl } = LeaseKeepAliveResponse.decode(message);
-    this.#answers++;
-    if (this.#isUnwanted(id)) return;
+    this.#responseCount++;
+    if (this.#consumeStaleResponse(id)) return;
     const lease = this.#leases.get(id);
     const askedAtMs = lease?.asksMs.shift() ?? this.nowMs();
     if (ttl <= 0) this.#ended(id);
@@ -280,11 +280,11 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   /** Returns true if the response belongs to a lease that is no longer kept, and decrements that lease's count. */
-  #isUnwanted(id: bigint): boolean {
-    const owed = this.#unwanted.get(id);
+  #consumeStaleResponse(id: bigint): boolean {
+    const owed = this.#staleResponses.get(id);
     if (owed === undefined) return false;
-    if (owed > 1) this.#unwanted.set(id, owed - 1);
-    else this.#unwanted.delete(id);
+    if (owed > 1) this.#staleResponses.set(id, owed - 1);
+    else this.#staleResponses.delete(id);
     return true;
   }
 

@@ -6,7 +6,7 @@ import { EventEmitter, setMaxListeners } from "node:events";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import { EtcdError } from "../errors.ts";
-import { tell } from "../listeners.ts";
+import { emitSafely } from "../listeners.ts";
 
 /** Events of a lease. */
 export interface LeaseEventMap {
@@ -55,7 +55,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** The time until which the lease is certainly alive, in milliseconds on the keeper's clock. */
   #certainUntilMs: number;
   #error: EtcdError | undefined;
-  #toldUncertain: boolean;
+  #reportedUncertain: boolean;
   /** @internal When the next renewal is due, on the keeper's clock. */
   renewAtMs: number;
   /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
@@ -76,7 +76,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    */
   readonly holders: Set<() => void>;
   /** Callbacks to run after each renewal, by the name of a queue place, each with the time at which it expires. */
-  readonly #lookouts: Map<string, { readonly look: () => void; readonly untilMs: number }>;
+  readonly #renewalCallbacks: Map<string, { readonly look: () => void; readonly untilMs: number }>;
   /** @internal True if the lease ended only locally. The cluster keeps it and its keys until the TTL passes. */
   isReleased: boolean;
 
@@ -95,13 +95,13 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     // If the start of the TTL is unknown, the lease is uncertain until the first response.
     this.#certainUntilMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + ttlSeconds * 1000;
     this.#error = undefined;
-    this.#toldUncertain = startMs === undefined;
+    this.#reportedUncertain = startMs === undefined;
     this.renewAtMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + (ttlSeconds * 1000) / 3;
     this.asksMs = [];
     this.places = new Map();
     this.leaving = undefined;
     this.holders = new Set();
-    this.#lookouts = new Map();
+    this.#renewalCallbacks = new Map();
     this.isReleased = false;
   }
 
@@ -160,7 +160,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    * `durationMs`.
    */
   lookOut(placeName: string, durationMs: number, look: () => void): void {
-    this.#lookouts.set(placeName, { look, untilMs: this.#keeper.nowMs() + durationMs });
+    this.#renewalCallbacks.set(placeName, { look, untilMs: this.#keeper.nowMs() + durationMs });
   }
 
   /**
@@ -170,13 +170,13 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   onRenewed(ttlSeconds: number, askedAtMs: number): void {
     // Responses on different connections can arrive in any order.
     this.#certainUntilMs = Math.max(this.#certainUntilMs, askedAtMs + ttlSeconds * 1000);
-    this.#toldUncertain = false;
+    this.#reportedUncertain = false;
     this.renewAtMs = askedAtMs + (ttlSeconds * 1000) / 3;
-    for (const [placeName, { look, untilMs }] of this.#lookouts) {
-      if (askedAtMs >= untilMs) this.#lookouts.delete(placeName);
+    for (const [placeName, { look, untilMs }] of this.#renewalCallbacks) {
+      if (askedAtMs >= untilMs) this.#renewalCallbacks.delete(placeName);
       look();
     }
-    tell(this, "renewed", ttlSeconds);
+    emitSafely(this, "renewed", ttlSeconds);
   }
 
   /** @internal The time until which the lease is certainly alive, on the keeper's clock. */
@@ -186,9 +186,9 @@ export class Lease extends EventEmitter<LeaseEventMap> {
 
   /** @internal */
   checkTime(nowMs: number): void {
-    if (this.#toldUncertain || this.isEnded || nowMs < this.#certainUntilMs) return;
-    this.#toldUncertain = true;
-    tell(this, "uncertain");
+    if (this.#reportedUncertain || this.isEnded || nowMs < this.#certainUntilMs) return;
+    this.#reportedUncertain = true;
+    emitSafely(this, "uncertain");
     for (const lose of this.holders) lose();
   }
 
@@ -198,6 +198,6 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.#error = error;
     this.#lost.abort(error);
     for (const lose of this.holders) lose();
-    tell(this, "lost", error);
+    emitSafely(this, "lost", error);
   }
 }

@@ -74,14 +74,14 @@ async function readStretch(
   let { to } = stretch;
   let revisions = 0;
   let lastRevision = 0;
-  let heardAtMs = clock.now();
+  let lastActivityMs = clock.now();
   const endIfComplete = (): void => {
-    heardAtMs = clock.now();
+    lastActivityMs = clock.now();
     if (watcher.nextRevision > to) void watcher.cancel();
   };
   watcher.on("progress", endIfComplete).on("compacted", endIfComplete);
   const timer = clock.setRepeating(PROGRESS_INTERVAL_MS, () => {
-    if (clock.now() - heardAtMs > SILENCE_MAX_MS) watcher.fail(timeoutError());
+    if (clock.now() - lastActivityMs > SILENCE_MAX_MS) watcher.fail(timeoutError());
     else stream.requestProgress();
   });
   try {

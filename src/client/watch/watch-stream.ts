@@ -215,7 +215,7 @@ export class WatchStream implements WatchCarrier, CallListener {
     if (this.#closed || this.#watchers.all.size === 0) return;
     const { tokens, clock, pool } = this.#caller;
     if (tokens !== undefined && isStaleToken(error)) tokens.forget(this.#token);
-    else if (!isPassing(error) && !pool.hasOtherFor(error)) {
+    else if (!isTransient(error) && !pool.hasOtherFor(error)) {
       // Iterate over a copy. Watches that the error listeners start get a new stream and must not fail.
       for (const watcher of [...this.#watchers.all]) watcher.fail(error);
       return;
@@ -252,7 +252,7 @@ export class WatchStream implements WatchCarrier, CallListener {
 }
 
 /** True for errors after which the stream is reopened. clientv3 gives up on all others. */
-function isPassing(error: EtcdError): boolean {
+function isTransient(error: EtcdError): boolean {
   return (
     error.code === GrpcCode.Unavailable ||
     error.code === GrpcCode.Internal ||

@@ -10,12 +10,12 @@ import { queueMicrotask } from "../../io/clock.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";
-import { chosen } from "../argument-checks.ts";
+import { lookUpOption } from "../argument-checks.ts";
 import { isStaleToken } from "../connection/token-keeper.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "../errors.ts";
 import type { KeyPrefix, KeySelector } from "../kv/key-range.ts";
-import { type Header, headerOf, KeyValue, keptBytes, NO_HEADER } from "../kv/key-value.ts";
-import { forgetAborted, tell, whenAborted } from "../listeners.ts";
+import { copiedBytes, type Header, headerOf, KeyValue, NO_HEADER } from "../kv/key-value.ts";
+import { emitSafely, forgetAborted, whenAborted } from "../listeners.ts";
 import { EventQueue } from "./event-queue.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
@@ -167,10 +167,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   #emitBatch(events: readonly WatchEvent[]): void {
     // Events that were queued when the watch ended are still emitted. But stop as soon as a listener cancels the watch.
     const wasEnded = this.isEnded;
-    tell(this, "batch", { header: this.#header, events });
+    emitSafely(this, "batch", { header: this.#header, events });
     for (const event of events) {
-      if (this.isEnded === wasEnded) tell(this, "event", event);
-      if (this.isEnded === wasEnded) tell(this, event.type, event);
+      if (this.isEnded === wasEnded) emitSafely(this, "event", event);
+      if (this.isEnded === wasEnded) emitSafely(this, event.type, event);
     }
   }
 
@@ -192,14 +192,14 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       this.#revision = revision;
     }
     this.#established.resolve(revision);
-    tell(this, "connected", this.#nextRevision);
+    emitSafely(this, "connected", this.#nextRevision);
   }
 
   /** @internal Called when the stream broke and will be reopened. */
   onDisconnected(error: EtcdError): void {
     // Drop a partly received response. The server resends all of it on the new stream.
     this.#fragments = undefined;
-    tell(this, "disconnected", error);
+    emitSafely(this, "disconnected", error);
   }
 
   /** @internal Handles a response with events, or a progress notification. */
@@ -221,12 +221,12 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     }
     const fresh = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= this.#nextRevision);
     if (fresh.length === 0) return;
-    const told = fresh.map((event) => this.#eventOf(event));
+    const converted = fresh.map((event) => this.#eventOf(event));
     this.#revision = fresh.at(-1)!.kv!.modRevision;
     this.#nextRevision = this.#revision + 1;
     this.#header = headerOf(response);
-    if (this.#emits) this.#emitBatch(told);
-    if (!this.#emits || this.#queue.isRead) this.#queue.push(told);
+    if (this.#emits) this.#emitBatch(converted);
+    if (!this.#emits || this.#queue.isRead) this.#queue.push(converted);
   }
 
   /**
@@ -245,7 +245,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     if (this.isEnded || revision + 1 < this.#nextRevision) return;
     this.#revision = revision;
     this.#nextRevision = revision + 1;
-    tell(this, "progress", revision);
+    emitSafely(this, "progress", revision);
   }
 
   /** @internal Called when the server cancels the watch. Returns true if the stream should create it again. */
@@ -253,7 +253,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     if (response.compactRevision !== 0) {
       if (this.#options.onCompaction === "skip") {
         this.#nextRevision = response.compactRevision;
-        tell(this, "compacted", response.compactRevision);
+        emitSafely(this, "compacted", response.compactRevision);
         return !this.isEnded;
       }
       this.fail(new WatchCompactedError(response.compactRevision));
@@ -296,19 +296,19 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   tellEnd(): void {
     const error = this.#error;
     // Emitting "error" without a listener throws. That is intended if the failure would otherwise go unnoticed.
-    if (error !== undefined && (this.listenerCount("error") > 0 || this.#isUnheard(error)))
-      tell(this, "error", asEtcdError(error));
-    tell(this, "end");
+    if (error !== undefined && (this.listenerCount("error") > 0 || this.#wouldGoUnnoticed(error)))
+      emitSafely(this, "error", asEtcdError(error));
+    emitSafely(this, "end");
   }
 
   /**
    * True if the user would not notice this failure, because only event listeners are attached. They would wait forever
    * and treat stale data as current.
    */
-  #isUnheard({ kind }: EtcdError): boolean {
-    const isAsked = kind === "Aborted" || kind === "ClientClosed";
+  #wouldGoUnnoticed({ kind }: EtcdError): boolean {
+    const isIntended = kind === "Aborted" || kind === "ClientClosed";
     const isRejected = this.#isAwaited && this.#createdRevision === 0;
-    return this.#emits && !this.#queue.isRead && !isAsked && !isRejected;
+    return this.#emits && !this.#queue.isRead && !isIntended && !isRejected;
   }
 }
 
@@ -322,10 +322,10 @@ function watchRequest(prefix: KeyPrefix, selector: KeySelector, options: WatchOp
     throw new TypeError(`startRevision is no whole number: ${typeof options.startRevision} ${options.startRevision}`);
   const { key, rangeEnd } = prefix.range(selector);
   return {
-    key: keptBytes(key),
-    rangeEnd: keptBytes(rangeEnd),
+    key: copiedBytes(key),
+    rangeEnd: copiedBytes(rangeEnd),
     progressNotify: options.progressNotify,
     prevKv: options.prevKv,
-    filters: options.ignore === undefined ? [] : [chosen("ignore", options.ignore, FILTERS)],
+    filters: options.ignore === undefined ? [] : [lookUpOption("ignore", options.ignore, FILTERS)],
   };
 }

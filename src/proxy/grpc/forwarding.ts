@@ -56,14 +56,14 @@ function replyStream(upstream: Upstream, path: string): GrpcMethod {
           const request = message.slice();
           chargeRequest(call, request);
           call.onMessage = undefined;
-          void pass(upstream, path, request, call, scope);
+          void forwardStream(upstream, path, request, call, scope);
         },
       });
     },
   };
 }
 
-async function pass(
+async function forwardStream(
   upstream: Upstream,
   path: string,
   request: Uint8Array,
@@ -71,19 +71,19 @@ async function pass(
   scope: CallScope,
   attempt = 1,
 ): Promise<void> {
-  let hasBegun = false;
+  let hasResponse = false;
   let opened: GrpcClientCall | undefined;
   const listener: CallListener = {
     onMessage(message) {
-      hasBegun = true;
+      hasResponse = true;
       if (!call.send(message)) opened?.pauseReceiving();
     },
     onEnd(status) {
       call.onDrain = undefined;
       if (status.code === 0 && path === ElectionService.observe.path) call.fail(OBSERVE_ENDED);
       else if (status.code === 0) call.end();
-      else if (hasBegun || !upstream.goesToNext(path, new GrpcError(status), attempt, scope)) call.fail(status);
-      else void pass(upstream, path, request, call, scope, attempt + 1);
+      else if (hasResponse || !upstream.shouldRetry(path, new GrpcError(status), attempt, scope)) call.fail(status);
+      else void forwardStream(upstream, path, request, call, scope, attempt + 1);
     },
   };
   setCallbacks(call, { onDrain: () => opened?.resumeReceiving() });

@@ -113,18 +113,18 @@ export class RegisteredProxies {
     for (const kv of kvs) {
       const name = utf8Text(kv.keyBytes);
       present.add(name);
-      this.#take(name, kv.value);
+      this.#update(name, kv.value);
     }
     for (const name of this.#proxies.keys()) if (!present.has(name)) this.#proxies.delete(name);
     for await (const event of this.#client.watch(selector, { startRevision: header.revision + 1 })) {
       const name = utf8Text(event.kv.keyBytes);
-      if (event.type === "put") this.#take(name, event.kv.value);
+      if (event.type === "put") this.#update(name, event.kv.value);
       else this.#proxies.delete(name);
     }
     this.#logger.info("endpoints watch channel closed");
   }
 
-  #take(name: string, value: string): void {
+  #update(name: string, value: string): void {
     let entry: { readonly Addr?: unknown; readonly Metadata?: unknown } | null;
     try {
       entry = JSON.parse(value) as typeof entry;

@@ -52,7 +52,7 @@ const FIRST_KEY = new Uint8Array(1);
  * without nesting. Each operation may scan all cached and pending reads: 190,000 deletes, which any client can send,
  * took 12 s.
  */
-const FOLLOWED_OPERATIONS_MAX = 3 * 128;
+const TRACKED_OPERATIONS_MAX = 3 * 128;
 
 export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
   const proxy = new KvProxy(options);
@@ -84,12 +84,12 @@ export function kvProxy(options: KvProxyOptions): Map<string, GrpcMethod> {
 }
 
 /** Like {@link unaryMethod}, but charges more memory, because layers copy the request and create their own promises. */
-const layeredMethod: typeof unaryMethod = (codec, answer, decodedBytes) =>
-  unaryMethod(codec, answer, (request) => UPSTREAM_CALL_BYTES + 2 * (decodedBytes?.(request) ?? 0));
+const layeredMethod: typeof unaryMethod = (codec, respond, decodedBytes) =>
+  unaryMethod(codec, respond, (request) => UPSTREAM_CALL_BYTES + 2 * (decodedBytes?.(request) ?? 0));
 
 function unaryMethod<Q extends object>(
   codec: MessageCodec<Q>,
-  answer: (request: Q, bytes: Uint8Array, scope: CallScope) => Promise<Uint8Array>,
+  respond: (request: Q, bytes: Uint8Array, scope: CallScope) => Promise<Uint8Array>,
   decodedBytes?: (request: Q) => number,
 ): GrpcMethod {
   return {
@@ -104,14 +104,14 @@ function unaryMethod<Q extends object>(
         return;
       }
       chargeRequest(call, bytes, decodedBytes?.(request));
-      void reply(call, answer(request, bytes, CallScope.of(call)));
+      void reply(call, respond(request, bytes, CallScope.of(call)));
     },
   };
 }
 
-async function reply(call: ServerCall, answer: Promise<Uint8Array>): Promise<void> {
+async function reply(call: ServerCall, response: Promise<Uint8Array>): Promise<void> {
   try {
-    call.reply(await answer);
+    call.reply(await response);
   } catch (error) {
     call.fail(statusOf(error));
   }
@@ -124,7 +124,7 @@ class KvProxy {
   readonly #counters: ProxyCounters;
   readonly #cache: RangeCache;
   /** The highest revision returned to any client. It stays 0 unless `keepsOrder` is set. */
-  #toldRevision: number;
+  #highestRevision: number;
 
   constructor({ clock, upstream, layers, keepsOrder, counters, cacheBytesMax }: KvProxyOptions) {
     this.#upstream = upstream;
@@ -132,45 +132,45 @@ class KvProxy {
     this.#keepsOrder = keepsOrder;
     this.#counters = counters;
     this.#cache = new RangeCache(clock, undefined, cacheBytesMax);
-    this.#toldRevision = 0;
+    this.#highestRevision = 0;
   }
 
   async range(request: RangeRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
     const { token } = scope;
     if (request.serializable) {
       const kept = this.#cache.get(request, token);
-      const cached = typeof kept === "object" && revisionOf(kept) < this.#toldRevision ? undefined : kept;
+      const cached = typeof kept === "object" && revisionOf(kept) < this.#highestRevision ? undefined : kept;
       if (cached !== undefined) this.#counters.cacheHits++;
       else this.#counters.cacheMisses++;
       if (cached === "compacted") throw etcdError("Compacted");
       if (cached !== undefined) return cached;
     }
     return this.#cache.reading(request.key, request.rangeEnd, async (read) => {
-      const answer = await this.#ask(KVService.range, bytes, scope, (layers) => layers.range(request, scope));
-      if (!read.isOld) this.#cache.add(request, token, answer, revisionOf(answer));
-      this.#count();
-      return answer;
+      const response = await this.#forward(KVService.range, bytes, scope, (layers) => layers.range(request, scope));
+      if (!read.isOld) this.#cache.add(request, token, response, revisionOf(response));
+      this.#updateKeyCount();
+      return response;
     });
   }
 
   put(request: PutRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
     return this.#write(RequestOp.create({ requestPut: request }), () =>
-      this.#ask(KVService.put, bytes, scope, (layers) => layers.put(request, scope)),
+      this.#forward(KVService.put, bytes, scope, (layers) => layers.put(request, scope)),
     );
   }
 
   deleteRange(request: DeleteRangeRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
     return this.#write(RequestOp.create({ requestDeleteRange: request }), () =>
-      this.#ask(KVService.deleteRange, bytes, scope, (layers) => layers.deleteRange(request, scope)),
+      this.#forward(KVService.deleteRange, bytes, scope, (layers) => layers.deleteRange(request, scope)),
     );
   }
 
-  async #write(write: RequestOp, ask: () => Promise<Uint8Array>): Promise<Uint8Array> {
+  async #write(write: RequestOp, send: () => Promise<Uint8Array>): Promise<Uint8Array> {
     let revision = 0;
     try {
-      const answer = await ask();
-      revision = revisionOf(answer);
-      return answer;
+      const response = await send();
+      revision = revisionOf(response);
+      return response;
     } finally {
       // Invalidate after a failure too, because the write may have taken effect.
       this.#drop([write], revision);
@@ -178,47 +178,47 @@ class KvProxy {
   }
 
   txn(request: TxnRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
-    if (operationCount(request) > FOLLOWED_OPERATIONS_MAX) {
+    if (operationCount(request) > TRACKED_OPERATIONS_MAX) {
       const everything = DeleteRangeRequest.create({ key: FIRST_KEY, rangeEnd: FIRST_KEY });
       return this.#write(RequestOp.create({ requestDeleteRange: everything }), () =>
-        this.#ask(KVService.txn, bytes, scope, (layers) => layers.txn(request, scope)),
+        this.#forward(KVService.txn, bytes, scope, (layers) => layers.txn(request, scope)),
       );
     }
     return this.#cache.reading(FIRST_KEY, FIRST_KEY, async (read) => {
-      let answer: Uint8Array;
+      let response: Uint8Array;
       try {
-        answer = await this.#ask(KVService.txn, bytes, scope, (layers) => layers.txn(request, scope));
+        response = await this.#forward(KVService.txn, bytes, scope, (layers) => layers.txn(request, scope));
       } catch (error) {
         this.#drop(writesOf([...request.success, ...request.failure]), 0);
         throw error;
       }
-      const isKept = !read.isOld;
-      const { header, succeeded, responses } = TxnResponse.decode(answer);
+      const isCacheable = !read.isOld;
+      const { header, succeeded, responses } = TxnResponse.decode(response);
       // The result of a comparison may reveal that a cached key has changed.
       for (const { key, rangeEnd } of request.compare) this.#cache.invalidate(key, rangeEnd);
       const done = succeeded ? request.success : request.failure;
-      this.#takeOver(done, responses, isKept ? scope.token : undefined, header?.revision ?? 0);
-      this.#count();
-      return answer;
+      this.#applyTxnResults(done, responses, isCacheable ? scope.token : undefined, header?.revision ?? 0);
+      this.#updateKeyCount();
+      return response;
     });
   }
 
   async compact(request: CompactionRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
-    const answer = await this.#ask(KVService.compact, bytes, scope, (layers) => layers.compact(request, scope));
+    const response = await this.#forward(KVService.compact, bytes, scope, (layers) => layers.compact(request, scope));
     this.#cache.compact(request.revision);
-    return answer;
+    return response;
   }
 
-  async #ask<Q extends object, R extends object>(
+  async #forward<Q extends object, R extends object>(
     info: MethodInfo<Q, R>,
     bytes: Uint8Array,
     scope: CallScope,
     throughLayers: (layers: KvLayer) => Promise<R>,
   ): Promise<Uint8Array> {
     if (this.#layers === undefined) return this.#upstream.unary(info.path, bytes, scope);
-    const answer = info.response.encode(await throughLayers(this.#layers));
-    if (this.#keepsOrder) this.#toldRevision = Math.max(this.#toldRevision, revisionOf(answer));
-    return answer;
+    const response = info.response.encode(await throughLayers(this.#layers));
+    if (this.#keepsOrder) this.#highestRevision = Math.max(this.#highestRevision, revisionOf(response));
+    return response;
   }
 
   /** Invalidates the cached reads that overlap these writes. `revision` is the writes' revision, or 0 if unknown. */
@@ -228,14 +228,14 @@ class KvProxy {
       if (requestDeleteRange !== undefined)
         this.#cache.invalidate(requestDeleteRange.key, requestDeleteRange.rangeEnd, revision);
     }
-    this.#count();
+    this.#updateKeyCount();
   }
 
   /**
    * Applies a transaction's results to the cache. Writes invalidate what they overlap. Reads are cached for `token`,
    * unless it is undefined.
    */
-  #takeOver(
+  #applyTxnResults(
     requests: readonly RequestOp[],
     responses: readonly ResponseOp[],
     token: string | undefined,
@@ -250,18 +250,18 @@ class KvProxy {
         this.#cache.add(requestRange, token, RangeResponse.encode(response.responseRange), revision);
       if (requestTxn !== undefined && response.responseTxn !== undefined) {
         const { succeeded, responses: inner } = response.responseTxn;
-        this.#takeOver(succeeded ? requestTxn.success : requestTxn.failure, inner, token, revision);
+        this.#applyTxnResults(succeeded ? requestTxn.success : requestTxn.failure, inner, token, revision);
       }
     }
   }
 
-  #count(): void {
+  #updateKeyCount(): void {
     this.#counters.cacheKeys = this.#cache.size;
   }
 }
 
 /** Returns the revision in an encoded response's header, which is the first field of every response. */
-function revisionOf(answer: Uint8Array): number {
-  if (answer.length === 0) return 0;
-  return PutResponse.decode(answer, 0, fieldEnd(answer, 0, answer.length)).header?.revision ?? 0;
+function revisionOf(response: Uint8Array): number {
+  if (response.length === 0) return 0;
+  return PutResponse.decode(response, 0, fieldEnd(response, 0, response.length)).header?.revision ?? 0;
 }

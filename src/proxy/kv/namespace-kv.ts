@@ -55,7 +55,7 @@ export class NamespaceKv implements KvLayer {
   }
 
   #range(request: RangeRequest): RangeRequest {
-    return RangeRequest.create({ ...request, ...this.#moved(request) });
+    return RangeRequest.create({ ...request, ...this.#prefixedRange(request) });
   }
 
   #put(request: PutRequest): PutRequest {
@@ -63,12 +63,12 @@ export class NamespaceKv implements KvLayer {
   }
 
   #delete(request: DeleteRangeRequest): DeleteRangeRequest {
-    return DeleteRangeRequest.create({ ...request, ...this.#moved(request) });
+    return DeleteRangeRequest.create({ ...request, ...this.#prefixedRange(request) });
   }
 
   #txn({ compare, success, failure }: TxnRequest): TxnRequest {
     return TxnRequest.create({
-      compare: compare.map((each) => Compare.create({ ...each, ...this.#moved(each) })),
+      compare: compare.map((each) => Compare.create({ ...each, ...this.#prefixedRange(each) })),
       success: success.map((each) => this.#operation(each)),
       failure: failure.map((each) => this.#operation(each)),
     });
@@ -83,7 +83,7 @@ export class NamespaceKv implements KvLayer {
     return RequestOp.create(requestTxn === undefined ? {} : { requestTxn: this.#txn(requestTxn) });
   }
 
-  #moved(request: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }): {
+  #prefixedRange(request: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }): {
     readonly key: Uint8Array;
     readonly rangeEnd: Uint8Array;
   } {

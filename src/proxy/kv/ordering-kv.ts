@@ -41,11 +41,11 @@ export class OrderingKv implements KvLayer {
   }
 
   async put(request: PutRequest, scope: CallScope): Promise<PutResponse> {
-    return this.#noted(await this.#below.put(request, scope));
+    return this.#recordRevision(await this.#below.put(request, scope));
   }
 
   async deleteRange(request: DeleteRangeRequest, scope: CallScope): Promise<DeleteRangeResponse> {
-    return this.#noted(await this.#below.deleteRange(request, scope));
+    return this.#recordRevision(await this.#below.deleteRange(request, scope));
   }
 
   /**
@@ -54,7 +54,7 @@ export class OrderingKv implements KvLayer {
    */
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
     const operations = [...request.success, ...request.failure];
-    if (writesOf(operations).length > 0) return this.#noted(await this.#below.txn(request, scope));
+    if (writesOf(operations).length > 0) return this.#recordRevision(await this.#below.txn(request, scope));
     const key = request.compare[0]?.key ?? operations[0]?.requestRange?.key;
     return await this.#inOrder(() => this.#below.txn(request, scope), key, scope);
   }
@@ -68,14 +68,14 @@ export class OrderingKv implements KvLayer {
    * cluster's revision.
    */
   async #inOrder<R extends { readonly header: ResponseHeader | undefined }>(
-    ask: () => Promise<R>,
+    read: () => Promise<R>,
     key: Uint8Array | undefined,
     scope: CallScope,
   ): Promise<R> {
     const least = this.#revision;
     for (let left = ROUNDS_MAX * this.#endpointCount(); ; left--) {
-      const reply = await ask();
-      if ((reply.header?.revision ?? 0) >= least) return this.#noted(reply);
+      const reply = await read();
+      if ((reply.header?.revision ?? 0) >= least) return this.#recordRevision(reply);
       if (left <= 0 || scope.cancelled) break;
     }
     const revision = key === undefined || scope.cancelled ? undefined : await this.#clusterRevision(key, scope);
@@ -87,7 +87,7 @@ export class OrderingKv implements KvLayer {
     // Reset the revision only once. Another read may have detected the restore first, and newer responses may have been
     // returned since.
     if (this.#revision >= least) this.#revision = revision;
-    return await this.#inOrder(ask, key, scope);
+    return await this.#inOrder(read, key, scope);
   }
 
   /**
@@ -100,7 +100,7 @@ export class OrderingKv implements KvLayer {
     return reply?.header?.revision;
   }
 
-  #noted<R extends { readonly header: ResponseHeader | undefined }>(reply: R): R {
+  #recordRevision<R extends { readonly header: ResponseHeader | undefined }>(reply: R): R {
     this.#revision = Math.max(this.#revision, reply.header?.revision ?? 0);
     return reply;
   }

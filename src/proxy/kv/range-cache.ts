@@ -33,7 +33,7 @@ export interface PendingRead {
   isOld: boolean;
 }
 
-export type CacheAnswer = Uint8Array | "compacted" | undefined;
+export type CacheResult = Uint8Array | "compacted" | undefined;
 
 const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -126,7 +126,7 @@ export class RangeCache {
    * Returns the cached response, "compacted" if the requested revision is known to be compacted, or undefined on a
    * miss.
    */
-  get(request: RangeRequest, token: string): CacheAnswer {
+  get(request: RangeRequest, token: string): CacheResult {
     const id = entryId(request, token);
     const entry = this.#entries.get(id);
     if (request.revision > 0 && request.revision < this.#compactRevision) {

@@ -36,7 +36,7 @@ export interface Renewer {
 interface Renewal {
   /** The sequence number of the request, counted across all leases. */
   readonly number: number;
-  readonly askedAtMs: number;
+  readonly sentAtMs: number;
   readonly renewers: readonly Renewer[];
 }
 
@@ -46,7 +46,7 @@ interface Renewal {
  */
 interface Waiting {
   /** The requests in flight, oldest first. Never empty. */
-  readonly underWay: Renewal[];
+  readonly inFlight: Renewal[];
   /** The clients that wait for the next request to be sent. */
   readonly next: Renewer[];
 }
@@ -61,8 +61,8 @@ const LATE_MS = 750;
  * How long to wait for any response before moving the stream. The wait doubles while none arrives, since the cluster
  * may only be slow.
  */
-const PATIENCE_MIN_MS = 1000;
-const PATIENCE_MAX_MS = 8000;
+const RESPONSE_TIMEOUT_MIN_MS = 1000;
+const RESPONSE_TIMEOUT_MAX_MS = 8000;
 /** How many keep-alives of disconnected clients may accumulate before they are dropped. This is about 8 MB. */
 const ABANDONED_MAX = 16_384;
 
@@ -80,9 +80,9 @@ export class KeepAliveLink implements StreamOwner {
    */
   #abandoned: number;
   #stream: SharedStream;
-  #patience: Timer | undefined;
-  #asks: number;
-  #answers: number;
+  #responseTimer: Timer | undefined;
+  #requestCount: number;
+  #responseCount: number;
 
   /** `onUnused` is called when the last client has left. The link is not used after that. */
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
@@ -93,9 +93,9 @@ export class KeepAliveLink implements StreamOwner {
     this.#renewers = new Map();
     this.#abandoned = 0;
     this.#stream = this.#newStream();
-    this.#patience = undefined;
-    this.#asks = 0;
-    this.#answers = 0;
+    this.#responseTimer = undefined;
+    this.#requestCount = 0;
+    this.#responseCount = 0;
   }
 
   #newStream(): SharedStream {
@@ -119,7 +119,7 @@ export class KeepAliveLink implements StreamOwner {
       if (this.#abandoned > Math.max(ABANDONED_MAX, this.#waiting.size / 2)) this.#dropAbandoned();
       return;
     }
-    this.#patience?.cancel();
+    this.#responseTimer?.cancel();
     this.#stream.close();
     this.#onUnused();
   }
@@ -131,24 +131,24 @@ export class KeepAliveLink implements StreamOwner {
   #dropAbandoned(): void {
     this.#abandoned = 0;
     for (const [id, waiting] of this.#waiting) {
-      const renewers = this.#staying(allOf(waiting));
+      const renewers = this.#connected(allOf(waiting));
       if (renewers.length === 0) this.#waiting.delete(id);
-      else this.#waiting.set(id, { underWay: [{ ...waiting.underWay[0]!, renewers }], next: [] });
+      else this.#waiting.set(id, { inFlight: [{ ...waiting.inFlight[0]!, renewers }], next: [] });
     }
     this.#stream.move();
   }
 
   renew(id: bigint, renewer: Renewer): void {
     this.#count(renewer, 1);
-    if (this.#patience === undefined) this.#expectAnswer(PATIENCE_MIN_MS);
+    if (this.#responseTimer === undefined) this.#expectResponse(RESPONSE_TIMEOUT_MIN_MS);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) {
-      this.#askFor(id, [renewer]);
+      this.#renewFor(id, [renewer]);
       return;
     }
     waiting.next.push(renewer);
-    const isLate = this.#upstream.clock.now() - waiting.underWay.at(-1)!.askedAtMs >= LATE_MS;
-    if (isLate) waiting.underWay.push(this.#ask(id, waiting.next.splice(0)));
+    const isLate = this.#upstream.clock.now() - waiting.inFlight.at(-1)!.sentAtMs >= LATE_MS;
+    if (isLate) waiting.inFlight.push(this.#sendRequest(id, waiting.next.splice(0)));
     // Reopen the stream in case it broke while no client needed it.
     this.#stream.wake();
   }
@@ -158,49 +158,49 @@ export class KeepAliveLink implements StreamOwner {
     if (count !== undefined) this.#renewers.set(renewer, count + more);
   }
 
-  #expectAnswer(patienceMs: number): void {
-    const answers = this.#answers;
-    this.#patience = this.#upstream.clock.setTimer(patienceMs, () => {
-      this.#patience = undefined;
+  #expectResponse(timeoutMs: number): void {
+    const responseCount = this.#responseCount;
+    this.#responseTimer = this.#upstream.clock.setTimer(timeoutMs, () => {
+      this.#responseTimer = undefined;
       if (!this.needsStream()) return;
-      const isSilent = this.#answers === answers;
+      const isSilent = this.#responseCount === responseCount;
       if (isSilent && this.#upstream.endpoints.length > 1) this.#stream.move();
-      this.#expectAnswer(isSilent ? Math.min(2 * patienceMs, PATIENCE_MAX_MS) : PATIENCE_MIN_MS);
+      this.#expectResponse(isSilent ? Math.min(2 * timeoutMs, RESPONSE_TIMEOUT_MAX_MS) : RESPONSE_TIMEOUT_MIN_MS);
     });
   }
 
-  #ask(id: bigint, renewers: readonly Renewer[]): Renewal {
+  #sendRequest(id: bigint, renewers: readonly Renewer[]): Renewal {
     this.#stream.send(LeaseKeepAliveRequest.encode({ id }));
-    return { number: this.#asks++, askedAtMs: this.#upstream.clock.now(), renewers };
+    return { number: this.#requestCount++, sentAtMs: this.#upstream.clock.now(), renewers };
   }
 
   needsStream(): boolean {
-    return [...this.#waiting.values()].some((waiting) => this.#staying(allOf(waiting)).length > 0);
+    return [...this.#waiting.values()].some((waiting) => this.#connected(allOf(waiting)).length > 0);
   }
 
   onOpen(): void {
-    for (const [id, waiting] of this.#waiting) this.#askFor(id, allOf(waiting));
+    for (const [id, waiting] of this.#waiting) this.#renewFor(id, allOf(waiting));
   }
 
-  #staying(renewers: readonly Renewer[]): Renewer[] {
+  #connected(renewers: readonly Renewer[]): Renewer[] {
     return renewers.filter((renewer) => this.#renewers.has(renewer));
   }
 
   /** Sends one keep-alive on behalf of all these clients. */
-  #askFor(id: bigint, renewers: readonly Renewer[]): void {
-    const staying = this.#staying(renewers);
-    if (staying.length === 0) this.#waiting.delete(id);
-    else this.#waiting.set(id, { underWay: [this.#ask(id, staying)], next: [] });
+  #renewFor(id: bigint, renewers: readonly Renewer[]): void {
+    const connected = this.#connected(renewers);
+    if (connected.length === 0) this.#waiting.delete(id);
+    else this.#waiting.set(id, { inFlight: [this.#sendRequest(id, connected)], next: [] });
   }
 
   onMessage(message: Uint8Array): void {
-    this.#answers++;
+    this.#responseCount++;
     const { id } = LeaseKeepAliveResponse.decode(message);
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
-    const { renewers } = waiting.underWay.shift()!;
-    if (waiting.underWay.length === 0) this.#askFor(id, waiting.next);
-    for (const renewer of this.#staying(renewers)) {
+    const { renewers } = waiting.inFlight.shift()!;
+    if (waiting.inFlight.length === 0) this.#renewFor(id, waiting.next);
+    for (const renewer of this.#connected(renewers)) {
       this.#count(renewer, -1);
       renewer.onRenewed(message);
     }
@@ -208,10 +208,10 @@ export class KeepAliveLink implements StreamOwner {
 
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
     const [oldest] = [...this.#waiting.values()]
-      .map(({ underWay }) => underWay[0]!)
+      .map(({ inFlight: underWay }) => underWay[0]!)
       .sort((a, b) => a.number - b.number);
     const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
-    const refused = new Set(isOfOneLease ? this.#staying(oldest.renewers) : this.#renewers.keys());
+    const refused = new Set(isOfOneLease ? this.#connected(oldest.renewers) : this.#renewers.keys());
     this.#stream = this.#newStream();
     // If the last client leaves here, the new stream is closed without ever being opened.
     for (const renewer of refused) this.leave(renewer);
@@ -220,6 +220,6 @@ export class KeepAliveLink implements StreamOwner {
   }
 }
 
-function allOf({ underWay, next }: Waiting): Renewer[] {
+function allOf({ inFlight: underWay, next }: Waiting): Renewer[] {
   return [...underWay.flatMap(({ renewers }) => renewers), ...next];
 }

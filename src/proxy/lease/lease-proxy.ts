@@ -91,7 +91,7 @@ function keepAlive(call: ServerCall, links: SharedLinks<KeepAliveLink>): void {
 }
 
 function timeToLive(upstream: Upstream, space: KeyNamespace): GrpcMethod {
-  const answer = async (bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> => {
+  const respond = async (bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> => {
     const reply = await upstream.unary(LeaseService.leaseTimeToLive.path, bytes, scope);
     if (!LeaseTimeToLiveRequest.decode(bytes).keys) return reply;
     const decoded = LeaseTimeToLiveResponse.decode(reply);
@@ -102,7 +102,7 @@ function timeToLive(upstream: Upstream, space: KeyNamespace): GrpcMethod {
     kind: "unary",
     handle(call, message) {
       chargeRequest(call, message);
-      answer(message.slice(), CallScope.of(call)).then(
+      respond(message.slice(), CallScope.of(call)).then(
         (reply) => call.reply(reply),
         (error: unknown) => call.fail(statusOf(error)),
       );

@@ -86,7 +86,7 @@ function detached(kv: KeyValue): KeyValue {
 }
 
 /** Builds the response to a single-key read from the cached value. */
-export function answerFrom({ header, kv }: Pick<OwnedKey, "header" | "kv">, request: RangeRequest): RangeResponse {
+export function responseFrom({ header, kv }: Pick<OwnedKey, "header" | "kv">, request: RangeRequest): RangeResponse {
   const count = kv === undefined ? 0 : 1;
   if (kv === undefined || request.countOnly || !passesFilters(request, kv.modRevision, kv.createRevision))
     return RangeResponse.create({ header, count });

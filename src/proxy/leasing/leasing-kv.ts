@@ -35,7 +35,7 @@ import { KeyNamespace } from "../kv/key-namespace.ts";
 import type { KvLayer } from "../kv/kv-layer.ts";
 import { writesOf } from "../kv/txn-writes.ts";
 import { GivenUpKeys } from "./given-up-keys.ts";
-import { answerFrom, LeaseCache, lock, noteWrite, type OwnedKey, unlock } from "./lease-cache.ts";
+import { LeaseCache, lock, noteWrite, type OwnedKey, responseFrom, unlock } from "./lease-cache.ts";
 import { createdAt, createdBefore, type KeyRange, noLease, rangeOf } from "./leasing-requests.ts";
 import { LeasingSession, type LeasingSessionOptions, REVOKE } from "./leasing-session.ts";
 import { NewestHeader } from "./newest-header.ts";
@@ -91,7 +91,7 @@ export class LeasingKv implements KvLayer {
       {
         onRevoked: (key, revision) => void this.#giveUp(key, revision),
         onReleased: (key, revision) => {
-          this.#spoilAttempts(key, revision);
+          this.#invalidateAttempts(key, revision);
           if ((this.#cache.get(key)?.revision ?? revision) < revision) this.#cache.evict(key);
         },
         onRenewed: () =>
@@ -116,7 +116,7 @@ export class LeasingKv implements KvLayer {
     const key = latin1(request.key);
     const owned = this.#cache.get(key);
     if (owned?.token === scope.token && owned.writers === 0)
-      return answerFrom({ kv: owned.kv, header: this.#below.atLeast(owned.header) }, request);
+      return responseFrom({ kv: owned.kv, header: this.#below.atLeast(owned.header) }, request);
     if (owned !== undefined || request.serializable || !this.#givenUp.mayAcquire(key))
       return this.#below.range(request, scope);
     return (await this.#acquire(key, leaseId, request, scope)) ?? this.#below.range(request, scope);
@@ -201,13 +201,13 @@ export class LeasingKv implements KvLayer {
     const [kv] = reply.responses[0]!.responseRange!.kvs;
     const isOurs = reply.succeeded && attempt.revokedRevision < header.revision;
     if (isOurs && this.#session.leaseId === leaseId)
-      return answerFrom(this.#cache.add(key, scope.token, header, kv), request);
+      return responseFrom(this.#cache.add(key, scope.token, header, kv), request);
     // A leasing key on our own lease is a leftover, unless a concurrent read has just acquired it. Delete it instead of
     // reusing it, because an earlier delete of it may still be in flight.
     const isLeftOver = reply.responses[1]!.responseRange?.kvs[0]?.lease === leaseId;
     if (isLeftOver && this.#cache.get(key) === undefined && !this.#attempts.has(key))
       void this.#giveUp(key, header.revision);
-    return answerFrom({ header, kv }, request);
+    return responseFrom({ header, kv }, request);
   }
 
   /**
@@ -242,17 +242,18 @@ export class LeasingKv implements KvLayer {
       }
       if (reply.succeeded) return { reply, owned };
       owned.forEach(unlock);
-      for (const { responseRange } of reply.responses) await this.#takeAllAway(responseRange?.kvs ?? [], scope);
+      for (const { responseRange } of reply.responses)
+        await this.#revokeAllUnlessOwned(responseRange?.kvs ?? [], scope);
     }
   }
 
-  async #takeAllAway(kvs: readonly KeyValue[], scope: CallScope): Promise<void> {
+  async #revokeAllUnlessOwned(kvs: readonly KeyValue[], scope: CallScope): Promise<void> {
     for (let i = 0; i < kvs.length; i += REVOKED_AT_ONCE)
-      await Promise.all(kvs.slice(i, i + REVOKED_AT_ONCE).map((kv) => this.#takeAway(kv, scope)));
+      await Promise.all(kvs.slice(i, i + REVOKED_AT_ONCE).map((kv) => this.#revokeUnlessOwned(kv, scope)));
   }
 
   /** Revokes a leasing key that blocks a write, unless this proxy currently owns it. */
-  async #takeAway(kv: KeyValue, scope: CallScope): Promise<void> {
+  async #revokeUnlessOwned(kv: KeyValue, scope: CallScope): Promise<void> {
     const key = latin1(this.#leasing.strip(kv.key));
     const owned = this.#cache.get(key);
     const isOurs = kv.lease === this.#session.leaseId;
@@ -267,7 +268,7 @@ export class LeasingKv implements KvLayer {
    */
   async #revokeWithin({ leasing }: KeyRange, scope: CallScope): Promise<number> {
     const { kvs } = await this.#below.range(RangeRequest.create(leasing), scope);
-    await this.#takeAllAway(kvs, scope);
+    await this.#revokeAllUnlessOwned(kvs, scope);
     return kvs.reduce((newest, { createRevision }) => Math.max(newest, createRevision), 0);
   }
 
@@ -280,10 +281,10 @@ export class LeasingKv implements KvLayer {
     }
     // Write REVOKE even if it is already there, to get a fresh revision to watch from. The earlier one may be
     // compacted.
-    const ask = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
+    const putRevoke = PutRequest.create({ key: kv.key, value: utf8(REVOKE), ignoreLease: true });
     const request = TxnRequest.create({
       compare: [createdAt(kv.key, kv.createRevision)],
-      success: [RequestOp.create({ requestPut: ask })],
+      success: [RequestOp.create({ requestPut: putRevoke })],
     });
     for (;;) {
       const { succeeded, header } = await this.#below.txn(request, scope);
@@ -294,7 +295,7 @@ export class LeasingKv implements KvLayer {
 
   /** Drops the cached value, and deletes the leasing key if it was created at or before `revision`. */
   async #giveUp(key: string, revision: number): Promise<void> {
-    this.#spoilAttempts(key, revision);
+    this.#invalidateAttempts(key, revision);
     this.#cache.evict(key);
     this.#givenUp.add(key);
     const leasingKey = this.#leasing.key(latin1Bytes(key));
@@ -302,10 +303,10 @@ export class LeasingKv implements KvLayer {
       compare: [createdBefore({ key: leasingKey, rangeEnd: new Uint8Array(0) }, revision + 1)],
       success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: leasingKey }) })],
     });
-    await this.#session.insist(() => this.#below.txn(request, ownScope()));
+    await this.#session.retryUntilDone(() => this.#below.txn(request, ownScope()));
   }
 
-  #spoilAttempts(key: string, revision: number): void {
+  #invalidateAttempts(key: string, revision: number): void {
     for (const attempt of this.#attempts.get(key) ?? [])
       attempt.revokedRevision = Math.max(attempt.revokedRevision, revision);
   }

@@ -84,7 +84,7 @@ export class LeasingSession {
       this.#lease = undefined;
       this.#events.onLost();
       // Revoke the old lease. A new leader would reset its TTL, and writes to its keys would wait that long.
-      if (lease !== undefined && !lease.isEnded) await this.insist(() => lease.revoke());
+      if (lease !== undefined && !lease.isEnded) await this.retryUntilDone(() => lease.revoke());
       if (client.isClosed) return;
       await sleep(clock, SESSION_RETRY_MS);
     }
@@ -99,7 +99,7 @@ export class LeasingSession {
    * Retries a request that frees leasing keys until it succeeds, permission is denied, or the session ends. Giving up
    * sooner is unsafe, because the lease may outlive an outage. Never rejects.
    */
-  async insist(request: () => Promise<unknown>): Promise<void> {
+  async retryUntilDone(request: () => Promise<unknown>): Promise<void> {
     const { client, clock } = this.#options;
     const lease = this.#lease;
     while (!client.isClosed && this.#lease === lease) {
@@ -129,7 +129,7 @@ export class LeasingSession {
           onResponse: (response) => {
             if (response.canceled) end(new Error(response.cancelReason || "the watch of leasing keys was canceled"));
             else if (response.created) this.#watching = true;
-            else for (const { type, kv } of response.events) if (kv !== undefined) this.#hear(type, kv, lease.id);
+            else for (const { type, kv } of response.events) if (kv !== undefined) this.#onEvent(type, kv, lease.id);
           },
           onResumed: () => end(new Error("the watch of leasing keys was interrupted")),
           onRefused: ({ message }) => end(new Error(message)),
@@ -146,7 +146,7 @@ export class LeasingSession {
     });
   }
 
-  #hear(
+  #onEvent(
     type: EventType,
     kv: { readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: bigint; readonly modRevision: number },
     ownLease: bigint,

@@ -48,18 +48,18 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
   }
 
   async range(request: RangeRequest, scope: CallScope): Promise<RangeResponse> {
-    return this.#noted(await this.#below.range(request, scope));
+    return this.#recordHeader(await this.#below.range(request, scope));
   }
 
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
-    return this.#noted(await this.#below.txn(request, scope));
+    return this.#recordHeader(await this.#below.txn(request, scope));
   }
 
   async compact(request: CompactionRequest, scope: CallScope): Promise<CompactionResponse> {
-    return this.#noted(await this.#below.compact(request, scope));
+    return this.#recordHeader(await this.#below.compact(request, scope));
   }
 
-  #noted<R extends { readonly header: ResponseHeader | undefined }>(reply: R): R {
+  #recordHeader<R extends { readonly header: ResponseHeader | undefined }>(reply: R): R {
     if (reply.header !== undefined) this.#header = this.atLeast(reply.header);
     return reply;
   }

@@ -64,16 +64,17 @@ export class WatchBroadcast {
   /** Adds the watch as a receiver if its revision is compatible. Returns whether it joined. */
   join(watch: ClientWatch): boolean {
     const isTooFar = this.nextRevision > watch.nextRevision;
-    const awaitsNow = this.nextRevision === 0 && watch.nextRevision !== 0;
+    const isStartUnknown = this.nextRevision === 0 && watch.nextRevision !== 0;
     const mayLag = this.#isCatchingUp || !this.hasStarted;
-    if (isTooFar || awaitsNow || (mayLag && watch.nextRevision - this.nextRevision > BATCH_REVISIONS)) return false;
+    if (isTooFar || isStartUnknown || (mayLag && watch.nextRevision - this.nextRevision > BATCH_REVISIONS))
+      return false;
     this.receivers.add(watch);
     return true;
   }
 
   /** Moves all receivers to a broadcast that is not ahead of this one. */
   mergeInto(other: WatchBroadcast): void {
-    this.#bringUp();
+    this.#advanceReceivers();
     for (const watch of this.receivers) other.receivers.add(watch);
     this.receivers.clear();
   }
@@ -82,7 +83,7 @@ export class WatchBroadcast {
    * Advances all receivers to this broadcast's revision, including those that got no events, so that a compaction below
    * that revision does not cancel them.
    */
-  #bringUp(): void {
+  #advanceReceivers(): void {
     for (const watch of this.receivers) watch.nextRevision = Math.max(watch.nextRevision, this.nextRevision);
   }
 
@@ -102,7 +103,7 @@ export class WatchBroadcast {
 
   #onResponse(shared: SharedResponse): void {
     const { response } = shared;
-    if (response.canceled) this.#bringUp();
+    if (response.canceled) this.#advanceReceivers();
     const last = response.events.at(-1)?.kv?.modRevision;
     // The header has the store's revision. In a create response or a batch of past events, that is not the watch's
     // position.

@@ -140,14 +140,14 @@ export class Connection {
       try {
         channel = await (isLogin ? this.#endpoints.readyChannel(deadline) : this.#channelForToken(deadline, "call"));
         const reply = await channel.unary(method.path, bytes, this.#callOptions(method.path, deadline, undefined));
-        if (isLogin) this.#login.answeredOn(channel);
+        if (isLogin) this.#login.setIssuer(channel);
         return method.response.decode(reply);
       } catch (error) {
         if (error instanceof ClientError) throw error;
         if (!(error instanceof GrpcError)) throw error;
         const isLate = hasPassed(deadline, this.clock);
         if (!isLate) this.#endpoints.callFailed(channel, error.details);
-        if (error.code === GrpcCode.DeadlineExceeded && isLate) throw this.#endpoints.outOfTime(channel);
+        if (error.code === GrpcCode.DeadlineExceeded && isLate) throw this.#endpoints.timeoutError(channel);
         const failure = clientError(error, isLate);
         if (attempt + 1 >= RETRIES_MAX) throw failure;
         if (error.unprocessed) continue;
@@ -175,8 +175,8 @@ export class Connection {
   ): Promise<GrpcClientCall> {
     const channel = await this.#channelForToken(deadline, "stream");
     const end = timeoutMs === undefined ? deadline : Math.min(deadline ?? Infinity, this.clock.now() + timeoutMs);
-    const open = (hearing: CallListener): GrpcClientCall =>
-      channel.open(path, hearing, this.#callOptions(path, end, metadata));
+    const open = (callListener: CallListener): GrpcClientCall =>
+      channel.open(path, callListener, this.#callOptions(path, end, metadata));
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return open(listener);
     return openUntilLogin(open, listener, () => this.#login.replaceToken());
   }
@@ -204,7 +204,7 @@ export class Connection {
     const quorum = Math.floor(this.#endpoints.count / 2) + 1;
     if (attempt % quorum !== 0) return;
     await this.#pause(RETRY_WAIT_MS, deadline);
-    if (hasPassed(deadline, this.clock)) throw this.#endpoints.outOfTime();
+    if (hasPassed(deadline, this.clock)) throw this.#endpoints.timeoutError();
   }
 
   async #pause(ms: number, deadline: Deadline): Promise<void> {
@@ -225,7 +225,7 @@ export class Connection {
     const channel = await this.#endpoints.readyChannel(deadline);
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return channel;
     // A stream can be reopened with a newer token, so it waits only briefly. A write cannot be resent.
-    await (use === "stream" ? this.#login.refreshBriefly() : this.#login.insistOnToken());
+    await (use === "stream" ? this.#login.refreshBriefly() : this.#login.loginUntilSuccess());
     return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
   }
 }

@@ -24,16 +24,16 @@ export function openUntilLogin(
   listener: CallListener,
   logIn: () => Promise<boolean>,
 ): GrpcClientCall {
-  let isAnswered = false;
+  let hasResponse = false;
   let isReplaced = false;
   const call = open({
     onMessage: (message) => {
-      isAnswered = true;
+      hasResponse = true;
       listener.onMessage(message);
     },
     onEnd: (status) => listener.onEnd(isReplaced ? TOKEN_REPLACED : status),
   });
-  const isSilent = (): boolean => !isAnswered && !call.finished;
+  const isSilent = (): boolean => !hasResponse && !call.finished;
   const replace = async (): Promise<void> => {
     while (!(await logIn())) if (!isSilent()) return;
     isReplaced = isSilent();

@@ -107,11 +107,11 @@ export class Endpoints {
   }
 
   /**
-   * Returns the error for a call that timed out, and reports the unresponsive endpoints to `onNoAnswer`. `asked` is the
-   * channel on which the call was waiting, if any.
+   * Returns the error for a call that timed out, and reports the unresponsive endpoints to `onNoAnswer`.
+   * `pendingChannel` is the channel on which the call was waiting, if any.
    */
-  outOfTime(asked?: GrpcChannel): ClientError {
-    this.#reportSilent(asked);
+  timeoutError(pendingChannel?: GrpcChannel): ClientError {
+    this.#reportSilent(pendingChannel);
     return deadlineExceeded();
   }
 
@@ -124,12 +124,12 @@ export class Endpoints {
     if (endpoint !== undefined) endpoint.httpError = details.startsWith("unexpected HTTP status") ? details : undefined;
   }
 
-  #reportSilent(asked?: GrpcChannel): void {
+  #reportSilent(pendingChannel?: GrpcChannel): void {
     for (const { channel, text, failure, address, httpError } of this.#endpoints) {
       const usesTls = this.#tlsFor(address) !== undefined;
       if (channel === undefined) this.#config.onNoAnswer(text, failure, usesTls);
       else if (httpError !== undefined) this.#config.onNoAnswer(text, httpError, usesTls);
-      else if (channel === asked) this.#config.onNoAnswer(text, "connected, but no answer in time", usesTls);
+      else if (channel === pendingChannel) this.#config.onNoAnswer(text, "connected, but no answer in time", usesTls);
     }
   }
 
@@ -153,7 +153,7 @@ export class Endpoints {
       }
       if (this.#closed) throw new ClientError("context canceled", GrpcCode.Canceled, undefined);
       await this.#untilChange(deadline);
-      if (hasPassed(deadline, this.#clock)) throw this.outOfTime();
+      if (hasPassed(deadline, this.#clock)) throw this.timeoutError();
       if (this.#firstConnection === "pending" && hasPassed(overdue, this.#clock)) {
         this.#firstConnection = "overdue";
         this.#reportSilent();

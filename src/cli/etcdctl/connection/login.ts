@@ -20,7 +20,7 @@ export interface LoginConfig {
   readonly token: string;
 }
 
-/** Makes the Authenticate call, and passes the channel that responded to {@link Login.answeredOn}. */
+/** Makes the Authenticate call, and passes the channel that responded to {@link Login.setIssuer}. */
 type SendLogin = (
   request: { readonly name: string; readonly password: string },
   deadline: Deadline,
@@ -71,7 +71,7 @@ export class Login {
     await this.#authenticate(dialTimeoutMs > 0 ? this.#clock.now() + dialTimeoutMs : undefined);
   }
 
-  answeredOn(channel: GrpcChannel): void {
+  setIssuer(channel: GrpcChannel): void {
     this.#issuer = channel;
   }
 
@@ -148,7 +148,7 @@ export class Login {
    * Retries the login until it succeeds. Throws {@link ClientError} if the password is rejected or the connection is
    * closed.
    */
-  async insistOnToken(): Promise<void> {
+  async loginUntilSuccess(): Promise<void> {
     while (this.isTokenInDoubt) {
       const failure = await this.#refresh().done;
       // Stop even if the new token is already in doubt, because an intermediate proxy may close its connection after

@@ -98,7 +98,7 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
     receiveBytesMax: flags.number("max-recv-bytes"),
     tls: files?.tlsFromFlags(secure),
     proxyFor: proxyFromEnvironment(process.env),
-    onNoAnswer: tellNoAnswer,
+    onNoAnswer: logNoResponse,
     onLongWait: () => writeError(`Hint: still trying to connect. ${connectionHint(silences.splice(0)[0]!)}\n`),
     ...auth,
   });
@@ -121,7 +121,7 @@ export async function explainFailure(reason: string | undefined): Promise<string
  * Records an unresponsive endpoint, and logs it in the Go client's format, which programs that parse stderr already
  * skip.
  */
-function tellNoAnswer(endpoint: string, error: string, usesTls: boolean): void {
+function logNoResponse(endpoint: string, error: string, usesTls: boolean): void {
   const silence = withProxy({ endpoint, reason: error, usesTls }, proxyFromEnvironment(process.env));
   silences = [...silences.filter((each) => each.endpoint !== endpoint), silence];
   const ts = new Date(clock.wallNow()).toISOString();
@@ -196,7 +196,7 @@ function applyEnvironment(invocation: Invocation): void {
     if (flag.changed) {
       // DIVERGES: etcd's etcdctl rejects a variable and a flag together even if their values are equal.
       if (flag.hasValue(value)) continue;
-      tellOfVariable("fatal", variable, SHADOWED);
+      logVariable("fatal", variable, SHADOWED);
       throw new CommandExit(ExitCode.Error, undefined);
     }
     const isRefused = flags.set(name, value) !== undefined;
@@ -204,7 +204,7 @@ function applyEnvironment(invocation: Invocation): void {
   }
   for (const variable of Object.keys(process.env))
     if (variable.startsWith("ETCDCTL_") && !known.has(variable))
-      tellOfVariable("warn", variable, "unrecognized environment variable");
+      logVariable("warn", variable, "unrecognized environment variable");
 }
 
 /**
@@ -221,7 +221,7 @@ const SHADOWED =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";
 
 /** Logs a message about an environment variable in the format of etcd's etcdctl, which scripts may match. */
-function tellOfVariable(level: string, variable: string, msg: string): void {
+function logVariable(level: string, variable: string, msg: string): void {
   const ts = new Date(clock.wallNow()).toISOString();
   const line = { level, ts, caller: "flags/flag.go", msg, "environment-variable": variable };
   writeError(`${JSON.stringify(line)}\n`);

@@ -20,18 +20,18 @@ interface Pacer {
  * True if the code is Unavailable, or if another endpoint may accept the call. This does not say whether repeating the
  * call is safe.
  */
-export function isWorthAnotherTry(error: EtcdError, pool: Pacer["pool"]): boolean {
+export function isRetryable(error: EtcdError, pool: Pacer["pool"]): boolean {
   return error.code === GrpcCode.Unavailable || pool?.hasOtherFor(error) === true;
 }
 
 /** Runs an idempotent step, and retries it after retryable errors, up to {@link ATTEMPTS_MAX} attempts. */
-export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+export async function withRetries<T>(pacer: Pacer, step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await step();
     } catch (error) {
       if (!(error instanceof EtcdError) || error.kind === "ClientClosed") throw error;
-      if (!isWorthAnotherTry(error, pacer.pool) || attempt >= ATTEMPTS_MAX) throw error;
+      if (!isRetryable(error, pacer.pool) || attempt >= ATTEMPTS_MAX) throw error;
       if (signal?.aborted === true) throw abortedError(signal);
       await pacer.pause(attempt);
     }

@@ -11,7 +11,7 @@ import type { Clock } from "../../io/clock.ts";
  */
 const JITTER_MS = 50;
 
-export class PassingTime {
+export class SuspendAwareClock {
   readonly #clock: Clock;
   /** Wall clock minus monotonic clock, at the last reading. */
   #leadMs: number;
