@@ -25,8 +25,7 @@ export interface MachineSettings {
   /** An auth token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty means none. */
   readonly token?: string | undefined;
   /**
-   * Alternative readings of a password that came from a file or a pipe. They are tried in order if the server rejects
-   * the password.
+   * Variants of a password that came from a file or a pipe. They are tried in order if the server rejects the password.
    */
   readonly otherPasswords?: readonly string[] | undefined;
 }

@@ -29,7 +29,7 @@ import { isStaleToken, RENEWALS_MAX, reopenAfterLogin, type TokenKeeper } from "
 /** After this many attempts without a connection (about six seconds), a call with no timeout emits a warning. */
 const SILENT_ATTEMPTS = 10;
 
-/** What all calls of a client share. */
+/** The parts of the client's shared state (caller.ts) that a unary call uses. */
 export interface CallHost {
   readonly clock: Clock;
   readonly pool: ConnectionPool;
@@ -113,7 +113,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#fail(abortedError(signal));
         return;
       }
-      // A bound method instead of a closure. The comment on `setCallbacks` explains why.
+      // Use a bound method, because a closure would retain this method's other variables. See `setCallbacks`.
       this.#onAbort = this.#abort.bind(this, signal);
       whenAborted(signal, this.#onAbort);
     }

@@ -27,7 +27,7 @@ import {
 import { type EntriesOptions, rangeEntries, type StreamSupport } from "./range-iteration.ts";
 import { Transaction } from "./transaction.ts";
 
-/** What all key spaces of a client share. */
+/** The state that a client and all its namespaces share. */
 export interface SharedParts {
   readonly caller: Caller;
   readonly watches: WatchStreams;

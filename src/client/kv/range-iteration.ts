@@ -87,8 +87,7 @@ export async function* rangeEntries(
       }
       // With `serializable`, a retry may reach a member that has not yet applied the scan's revision.
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
-      // A stream retries new tokens on the same member, and a partitioned member knows none of them. Try another
-      // member.
+      // A stream's token retries all go to one member, and a partitioned member knows no new token. Try another member.
       const isTokenUnknown = streams && caller.tokens !== undefined && isStaleToken(error);
       const isTransient = isBehind || isTokenUnknown || isRetryable(error, caller.pool);
       const again = isTransient && !caller.isClosed && ++attempts < ATTEMPTS_MAX;

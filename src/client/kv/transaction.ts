@@ -115,7 +115,7 @@ export class Transaction<
   }
 
   /** Sets the operations to run if all conditions hold. The name comes from etcd: a transaction is not a promise. */
-  // biome-ignore lint/suspicious/noThenProperty: awaited only by commit(); `then` with operations cannot be taken for a promise's
+  // biome-ignore lint/suspicious/noThenProperty: the name is etcd's, and the method throws if it is awaited
   then<Ops extends readonly Operation<unknown>[]>(...operations: Ops): Transaction<Ops, Else> {
     if (operations.some((operation) => typeof operation === "function"))
       throw new TypeError("a transaction is not a promise: end it with commit()");

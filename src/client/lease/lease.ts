@@ -61,8 +61,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
   asksMs: number[];
   /**
-   * @internal The lease's places in lock and election queues, by full key, because a lease may be used in several
-   * namespaces.
+   * @internal The lease's keys in lock and election queues. They are indexed with their namespace prefix, because a
+   * lease may be used in several namespaces.
    */
   readonly places: Map<string, Place>;
   /**
@@ -75,7 +75,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    * ends.
    */
   readonly holders: Set<() => void>;
-  /** Callbacks to run after each renewal, by the name of a queue place, each with the time at which it expires. */
+  /** Callbacks to run after each renewal, by lock or election key. Each is dropped once its `untilMs` has passed. */
   readonly #renewalCallbacks: Map<string, { readonly look: () => void; readonly untilMs: number }>;
   /** @internal True if the lease ended only locally. The cluster keeps it and its keys until the TTL passes. */
   isReleased: boolean;

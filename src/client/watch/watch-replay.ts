@@ -11,7 +11,7 @@ import { WatchStream } from "./watch-stream.ts";
 import type { WatchEvent } from "./watch-types.ts";
 import { Watcher } from "./watcher.ts";
 
-/** etcd serves lagging watches every 100 ms. */
+/** How often to request progress. etcd serves lagging watches every 100 ms. */
 const PROGRESS_INTERVAL_MS = 150;
 const SILENCE_MAX_MS = 120_000;
 

@@ -48,9 +48,9 @@ const NO_KEYS = new Uint8Array(0);
 /** Used as both key and range end, this selects all keys. */
 const FIRST_KEY = new Uint8Array(1);
 /**
- * A larger transaction invalidates the whole cache instead of key by key. This is the most that etcd allows by default
- * without nesting. Each operation may scan all cached and pending reads: 190,000 deletes, which any client can send,
- * took 12 s.
+ * A transaction with more operations than this invalidates the whole cache instead of key by key. The number is the
+ * most that etcd allows by default without nesting. Each operation may scan all cached and pending reads: 190,000
+ * deletes, which any client can send, took 12 s.
  */
 const TRACKED_OPERATIONS_MAX = 3 * 128;
 

@@ -38,8 +38,8 @@ export type CacheResult = Uint8Array | "compacted" | undefined;
 const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
 /**
- * Long enough for clients that poll in a tight loop, which the cache is meant for. It must be short, because this proxy
- * is not notified of lease expiries or of writes through other proxies.
+ * How long a response stays cached. This is enough for clients that poll in a tight loop, which the cache is meant for.
+ * It must be short, because this proxy is not notified of lease expiries or of writes through other proxies.
  */
 const AGE_MS_MAX = 1000;
 /**

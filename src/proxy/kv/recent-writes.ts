@@ -21,7 +21,7 @@ const WRITES_MIN = 1000;
  * lengths, and 2000 keys of a megabyte would fill the heap.
  */
 const KEY_BYTES_MAX = 8192;
-/** Far longer than the lag of any member that is connected to its peers. */
+/** The length of one period. It is far longer than the lag of any member that is connected to its peers. */
 const PERIOD_MS = 30_000;
 
 export class RecentWrites {

@@ -1,6 +1,6 @@
 /**
- * Backoff for keys that the proxy gave up because of a write. Such a key is not acquired again for a while, and the
- * delay doubles each time this repeats.
+ * Backoff for keys whose ownership the proxy gave up because of a write (see leasing-kv.ts). Such a key is not acquired
+ * again for a while, and the delay doubles each time this repeats.
  */
 import type { Clock } from "../../io/clock.ts";
 

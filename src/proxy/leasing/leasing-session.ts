@@ -96,8 +96,8 @@ export class LeasingSession {
   }
 
   /**
-   * Retries a request that frees leasing keys until it succeeds, permission is denied, or the session ends. Giving up
-   * sooner is unsafe, because the lease may outlive an outage. Never rejects.
+   * Retries a request that frees leasing keys until it succeeds, permission is denied, or the session ends. The lease
+   * may outlive an outage, and its keys would then block writers. Never rejects.
    */
   async retryUntilDone(request: () => Promise<unknown>): Promise<void> {
     const { client, clock } = this.#options;

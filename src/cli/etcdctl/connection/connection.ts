@@ -1,6 +1,7 @@
 /**
- * etcdctl's connection to a cluster. It sends calls to connected endpoints (`endpoints.ts`), waits until the call's
- * deadline if there is none, retries calls that are safe to repeat, and renews the auth token (`login.ts`).
+ * etcdctl's connection to a cluster. It sends calls to connected endpoints (`endpoints.ts`), and while none is
+ * connected it waits up to the call's deadline. It retries calls that are safe to repeat, and renews the auth token
+ * (`login.ts`).
  *
  * It follows clientv3 (client.go, retry_interceptor.go, retry.go) in everything that scripts can observe, including
  * error texts. The library in `src/client` does not have that constraint.

@@ -28,7 +28,8 @@ export interface EndpointsConfig {
    */
   readonly onNoAnswer: (endpoint: string, reason: string, usesTls: boolean) => void;
   /**
-   * Called once, after `onNoAnswer`, when a call without a deadline has waited five seconds for the first connection.
+   * Called once when a call without a deadline has waited five seconds for the first connection. The unresponsive
+   * endpoints are reported first.
    */
   readonly onLongWait?: () => void;
   /** Set if no lease depends on reconnecting quickly. The delay between dials may then grow to seconds. */
@@ -48,7 +49,10 @@ interface Endpoint {
 }
 
 const BACKOFF_MIN_MS = 50;
-/** Kept short, because a session with a 2 s TTL has only a few tenths of a second left after a 1.5 s restart. */
+/**
+ * The longest delay between dials. It is short because a session with a 2 s TTL has only a few tenths of a second left
+ * after a 1.5 s restart.
+ */
 const BACKOFF_MAX_MS = 200;
 const SLOW_BACKOFF_MAX_MS = 3000;
 const LONG_WAIT_MS = 5000;
@@ -107,8 +111,8 @@ export class Endpoints {
   }
 
   /**
-   * Returns the error for a call that timed out, and reports the unresponsive endpoints to `onNoAnswer`.
-   * `pendingChannel` is the channel on which the call was waiting, if any.
+   * Returns the error for a call that timed out, and reports the unresponsive endpoints. `pendingChannel` is the
+   * channel on which the call was waiting, if any.
    */
   timeoutError(pendingChannel?: GrpcChannel): ClientError {
     this.#reportSilent(pendingChannel);

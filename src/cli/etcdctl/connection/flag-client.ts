@@ -19,8 +19,8 @@ export interface FlagClientOptions extends EtcdClientOptions {
 }
 
 /**
- * `--command-timeout` limits each call. Call this once for a command: it may prompt for a password, and it copies the
- * environment into the global flags. Throws {@link CommandExit}.
+ * Builds the client options from the flags. `--command-timeout` limits each call. Call this only once per command,
+ * because it may prompt for a password and it copies the environment into the global flags. Throws {@link CommandExit}.
  */
 export async function clientOptions(invocation: Invocation): Promise<FlagClientOptions> {
   const config = (await clientSettings(invocation)).config();

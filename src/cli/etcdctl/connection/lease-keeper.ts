@@ -22,7 +22,7 @@ const RETRY_MS = 500;
  */
 const FIRST_TTL_MS_MIN = 5000;
 
-/** Keeps the lease alive, and resolves when it has expired or been revoked. */
+/** Keeps the lease alive, and resolves when it is gone or has had no response for a whole TTL. */
 export function keepLease(
   connection: Connection,
   id: bigint,

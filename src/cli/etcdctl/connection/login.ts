@@ -15,7 +15,7 @@ export interface LoginConfig {
   readonly dialTimeoutMs: number;
   readonly username: string;
   readonly password: string;
-  /** Alternative readings of the password, tried in order if the server rejects `password`. */
+  /** Variants of the password, tried in order if the server rejects `password`. */
   readonly otherPasswords?: readonly string[];
   readonly token: string;
 }

@@ -4,7 +4,7 @@ import type { Invocation } from "../../cobra/command.ts";
 import { environmentName } from "../../flags/flag-definition.ts";
 
 const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
-/** These belong to the user's own login. They are cleared when the command is for another user. */
+/** The flags that hold the user's own secrets. They are cleared when the command is for another user. */
 const SECRET_FLAGS = ["password", "auth-jwt-token"];
 
 /**

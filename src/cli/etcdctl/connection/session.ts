@@ -153,7 +153,7 @@ export function commandDeadline(invocation: Invocation): Deadline {
   return clock.now() + invocation.flags.durationMs("command-timeout");
 }
 
-/** Long enough for a member to restart. */
+/** The default time to keep trying to connect. It is long enough for a member to restart. */
 const CONNECT_WAIT_MS = 15_000;
 
 /**

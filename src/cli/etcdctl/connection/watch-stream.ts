@@ -189,7 +189,7 @@ export class WatchStream {
   #refused(watch: Watch, reason: string): void {
     const { kind } = refusal(reason.replace(/^rpc error: code = \w+ desc = /, ""));
     if (kind === "InvalidAuthToken" || kind === "AuthOldRevision" || kind === "UserEmpty") {
-      // All watches begin again, on a stream with a new token.
+      // Cancel the stream, so that all watches are recreated on a new one with a new token.
       this.#staleToken = new ClientError(reason, GrpcCode.Unauthenticated, kind);
       this.#call?.cancel();
       return;
