@@ -113,7 +113,7 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
         this.#fail(abortedError(signal));
         return;
       }
-      // Use a bound method, because a closure would retain this method's other variables. See `setCallbacks`.
+      // Use bind(): V8 allocates a function literal assigned to a property in the old generation (see `setCallbacks`).
       this.#onAbort = this.#abort.bind(this, signal);
       whenAborted(signal, this.#onAbort);
     }
