@@ -3,6 +3,7 @@
  * client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
 
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
 import type { Clock } from "../io/clock.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
@@ -10,7 +11,6 @@ import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/so
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
 import { TlsFileError } from "./followed-files.ts";
 import { permittedGoTrust } from "./go-trust.ts";
-import { keyPairRefusal } from "./key-pair-check.ts";
 import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts";
 import { readKeyFile, readPemFile } from "./pem-file.ts";
 import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
@@ -97,4 +97,25 @@ function read(path: string, readFile = readPemFile): string {
   } catch (error) {
     throw error instanceof TlsFileError ? new TlsSettingsError(error.message) : error;
   }
+}
+
+/** Why the pair cannot be used; undefined when it can. Both are texts of PEM files. */
+export function keyPairRefusal(certificatePem: string, keyPem: string): string | undefined {
+  const missing = missingBlock(certificatePem, "certificate") ?? missingBlock(keyPem, "key");
+  if (missing !== undefined) return missing;
+  let leaf: X509Certificate;
+  try {
+    leaf = new X509Certificate(certificatePem);
+  } catch {
+    return "x509: malformed certificate";
+  }
+  let key: KeyObject;
+  try {
+    key = createPrivateKey(keyPem);
+  } catch {
+    return "tls: failed to parse private key";
+  }
+  if (key.asymmetricKeyType !== leaf.publicKey.asymmetricKeyType)
+    return "tls: private key type does not match public key type";
+  return leaf.checkPrivateKey(key) ? undefined : "tls: private key does not match public key";
 }

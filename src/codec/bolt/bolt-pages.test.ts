@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../base/bytes.ts";
 import { decodeBucketValue } from "./bucket-value.ts";
-import { fnv1a64 } from "./checksum.ts";
 import { decodeFreelist } from "./freelist.ts";
 import { ELEMENT_BYTES, flagsAndCount, PAGE_HEADER_BYTES, PageFlag } from "./layout.ts";
-import { decodeMeta, encodeMeta, META_BYTES } from "./meta.ts";
+import { decodeMeta, encodeMeta, fnv1a64, META_BYTES } from "./meta.ts";
 import { checkNodePage, NodePage, writePageHeader } from "./node-page.ts";
 
 /** Meta page 1 of a file that bbolt 1.5.0 wrote (little-endian machine). */

@@ -4,14 +4,20 @@ import * as fs from "node:fs";
 import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { isWindows } from "../../base/platform.ts";
-import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
+import {
+  DISPLACED_SUFFIX,
+  type File,
+  FileError,
+  type FileStat,
+  type FileSystem,
+  type OpenMode,
+} from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
-import { fileError, isAbsent } from "./file-error.ts";
+import { codeOf, fileError, isAbsent } from "./file-error.ts";
 import { freeBytes } from "./free-space.ts";
-import { replaceOpenFile } from "./replace-open-file.ts";
 import { mkdirForService, openForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -136,5 +142,34 @@ export class NodeFileSystem implements FileSystem {
         });
       });
     });
+  }
+}
+
+/**
+ * Moves `to` aside and `from` into its place. A crash in between leaves the old file under {@link DISPLACED_SUFFIX}.
+ * Throws FileError: with EIO if the old file could not be put back.
+ */
+function replaceOpenFile(from: string, to: string): void {
+  const displaced = to + DISPLACED_SUFFIX;
+  if (fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true) throw new FileError("rename", from, "EPERM");
+  move(to, displaced);
+  try {
+    move(from, to);
+  } catch (error) {
+    move(displaced, to, "EIO");
+    throw error;
+  }
+  try {
+    fs.unlinkSync(displaced);
+  } catch {
+    // The replacement has succeeded, and the next one overwrites this file.
+  }
+}
+
+function move(from: string, to: string, code?: string): void {
+  try {
+    fs.renameSync(from, to);
+  } catch (error) {
+    throw new FileError("rename", from, code ?? codeOf(error), error);
   }
 }

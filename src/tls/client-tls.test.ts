@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
-import { keyPairRefusal } from "./key-pair-check.ts";
+import { keyPairRefusal } from "./client-tls.ts";
 
 const authority = new CertificateAuthority("the CA");
 const { cert, key } = authority.issue();
