@@ -40,7 +40,7 @@ export function kubernetesTables(releases: readonly Release[]): string {
   const versionNames = releases.map(({ api }) => basename(api).replace("api@", ""));
   return [
     `// Generated from k8s.io/api and k8s.io/apimachinery ${versionNames.join(", ")} (Apache-2.0).`,
-    "// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message has one.",
+    "// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message takes one line.",
     table("PACKAGES", versions),
     table("MESSAGES", messages),
   ].join("\n");

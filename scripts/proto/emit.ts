@@ -134,7 +134,7 @@ function emitMessage(out: Source, model: MessageModel): void {
   out.line("");
 
   const unused = fields.length === 0 ? "_" : "";
-  out.line(`/** Writes the message so that it ends before \`at\`; returns where it starts. */`);
+  out.line(`/** Writes the message back to front, ending before \`at\`. Returns its start offset. */`);
   out.line(
     `export function put${name}(${param}: ${name} | Init<${name}>, ${unused}b: Uint8Array, at: number): number {`,
   );
@@ -143,7 +143,7 @@ function emitMessage(out: Source, model: MessageModel): void {
   out.line("}");
   out.line("");
 
-  out.line(`/** Reads up to the reader's end, into the given message if there is one. */`);
+  out.line(`/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */`);
   out.line(`export function read${name}(r: Reader, into?: ${name}): ${name} {`);
   out.line(`  const m = into ?? zero${name}();`);
   out.line("  while (r.at < r.end) {");

@@ -1,8 +1,8 @@
 /**
- * A long sequence of numbers and strings, written and read one chunk at a time. A number is a varint of a safe integer
- * that is not negative. A string is its length, and then one byte per character.
+ * Encodes and decodes a long sequence of numbers and strings, one chunk at a time. A number is a non-negative safe
+ * integer, stored as a varint. A string is its length, followed by one byte per character.
  *
- * The writer ends a chunk only between records, and the reader looks for its end at the same places:
+ * The writer ends a chunk only between records. The reading code must check for the end of a chunk at the same points:
  *
  *     if (out.isFull) yield;        if (input.isEmpty) yield;
  *     out.number(count);            const count = input.number();
@@ -12,7 +12,7 @@ import { EMPTY_BYTES, latin1Between, latin1Bytes } from "../base/bytes.ts";
 
 const NUMBER_BYTES_MAX = 8;
 
-/** Yields when its writer's chunk is to be taken, or its reader needs the next one. */
+/** A generator that yields whenever its writer has a full chunk to take, or its reader needs the next chunk. */
 export type ChunkSteps<Result = void> = Generator<void, Result, void>;
 
 export class RecordWriter {
@@ -33,19 +33,19 @@ export class RecordWriter {
     return this.#length >= this.#chunkBytes;
   }
 
-  /** Of the chunk. Another one after each write. */
+  /** A view of the current chunk. Any write may replace it, so do not keep it. */
   get view(): DataView {
     return this.#view;
   }
 
-  /** Ends the chunk. The result is valid until the next write. */
+  /** Returns the current chunk and starts a new one. The result is valid until the next write. */
   take(): Uint8Array {
     const chunk = this.#bytes.subarray(0, this.#length);
     this.#length = 0;
     return chunk;
   }
 
-  /** Adds bytes that the caller fills through {@link view}, and returns their position. */
+  /** Appends `length` bytes for the caller to fill through {@link view}, and returns their offset. */
   extend(length: number): number {
     const at = this.#length;
     this.#length += length;
@@ -88,12 +88,12 @@ export class RecordReader {
     return this.#at === this.#bytes.length;
   }
 
-  /** Of the chunk. */
+  /** A view of the current chunk. */
   get view(): DataView {
     return this.#view;
   }
 
-  /** Goes on with the next chunk, which is not copied. */
+  /** Continues with the next chunk, which is not copied. */
   feed(chunk: Uint8Array): void {
     assert(this.isEmpty, "a chunk is read to its end");
     this.#bytes = chunk;
@@ -101,7 +101,7 @@ export class RecordReader {
     this.#at = 0;
   }
 
-  /** Passes bytes that the caller reads through {@link view}, and returns their position. */
+  /** Skips `length` bytes for the caller to read through {@link view}, and returns their offset. */
   skip(length: number): number {
     const at = this.#at;
     this.#at += length;
@@ -118,7 +118,7 @@ export class RecordReader {
     }
   }
 
-  /** A view of the chunk. */
+  /** Reads a length-prefixed byte string, and returns it as a view of the chunk. */
   bytes(): Uint8Array {
     const at = this.skip(this.number());
     return this.#bytes.subarray(at, this.#at);

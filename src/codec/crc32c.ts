@@ -1,9 +1,9 @@
 /**
- * CRC32C (Castagnoli, reflected polynomial 0x82f63b78), slicing-by-8: what etcd's WAL records, `.snap` files and
- * backend hashes use (Go hash/crc32 with crc32.Castagnoli). Pure TypeScript; `storage/crc32c.ts` prefers the native
- * one.
+ * CRC32C (Castagnoli, reflected polynomial 0x82f63b78) by slicing-by-8. etcd uses it for WAL records, `.snap` files and
+ * backend hashes (Go hash/crc32 with crc32.Castagnoli). This version is pure TypeScript; `storage/crc32c.ts` prefers a
+ * native one.
  *
- * Running use: `crc32c(b, crc32c(a))` equals `crc32c(a ++ b)`, as Go's `crc32.Update`.
+ * It can be computed incrementally, like Go's `crc32.Update`: `crc32c(b, crc32c(a))` equals `crc32c(a ++ b)`.
  */
 
 const POLYNOMIAL = 0x82f63b78;
@@ -28,12 +28,12 @@ function buildTables(): Uint32Array {
   return tables;
 }
 
-/** {@link crc32c}, or one that is quicker on this machine: pure parts are given it. */
+/** The type of {@link crc32c} and of faster native implementations. The pure layers receive one as a parameter. */
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 
 /**
- * The CRC32C of the bytes as an unsigned 32-bit number, continued from `seed` (the CRC of what came before; 0 at the
- * start).
+ * Returns the CRC32C of `bytes` as an unsigned 32-bit number. `seed` is the CRC of the preceding bytes, or 0 at the
+ * start.
  */
 export function crc32c(bytes: Uint8Array, seed: number = 0): number {
   const t = TABLES;

@@ -1,5 +1,5 @@
 /**
- * The little of ASN.1's DER (X.690) that certificates, revocation lists and TLS sessions need.
+ * The subset of ASN.1 DER (X.690) that certificates, revocation lists and TLS sessions need.
  *
  * ```
  * element = tag (1 byte: class, constructed bit, number < 31) | length | contents
@@ -25,7 +25,7 @@ export const DerTag = {
   Set: 0x31,
 } as const;
 
-/** One element of given bytes: a view, owned by whoever owns the bytes. */
+/** A parsed DER element. `contents` is a view of the input, not a copy. */
 export interface DerElement {
   readonly tag: number;
   readonly contents: Uint8Array;
@@ -33,7 +33,7 @@ export interface DerElement {
 
 const LENGTH_BYTES_MAX = 4;
 
-/** The elements that follow each other in `bytes`; undefined when they are not DER. */
+/** Parses the consecutive elements in `bytes`. Returns undefined if they are not valid DER. */
 export function readDer(bytes: Uint8Array): DerElement[] | undefined {
   const elements: DerElement[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -45,11 +45,11 @@ export function readDer(bytes: Uint8Array): DerElement[] | undefined {
   return elements;
 }
 
-/** The element that begins at `start`, with the offset after it. Undefined if it is malformed or cut off. */
+/** Parses the element at `start`, and also returns the offset after it. Undefined if it is malformed or truncated. */
 export function derElementAt(bytes: Uint8Array, start: number): (DerElement & { readonly end: number }) | undefined {
   let at = start;
   const tag = bytes[at++]!;
-  // Tags of several bytes occur neither in certificates nor in revocation lists.
+  // Multi-byte tags are rejected: they occur neither in certificates nor in revocation lists.
   if ((tag & 0x1f) === 0x1f || at >= bytes.length) return undefined;
   let length = bytes[at++]!;
   if (length >= 0x80) {
@@ -62,7 +62,7 @@ export function derElementAt(bytes: Uint8Array, start: number): (DerElement & { 
   return end > bytes.length ? undefined : { tag, contents: bytes.subarray(at, end), end };
 }
 
-/** An element of these contents. */
+/** Encodes an element from its tag and the concatenation of `contents`. */
 export function der(tag: number, ...contents: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of contents) length += part.length;
@@ -87,18 +87,18 @@ export function derSequence(...contents: readonly Uint8Array[]): Uint8Array {
   return der(DerTag.Sequence, ...contents);
 }
 
-/** A non-negative integer given by its bytes, most significant first. */
+/** Encodes a non-negative integer from its big-endian bytes. */
 export function derInteger(magnitude: Uint8Array): Uint8Array {
   let from = 0;
   while (from < magnitude.length - 1 && magnitude[from] === 0) from++;
   const bytes = magnitude.subarray(from);
-  // A set top bit would make it negative.
+  // DER integers are signed, so prepend a zero byte if the top bit is set.
   return (bytes[0] ?? 0) >= 0x80 || bytes.length === 0
     ? der(DerTag.Integer, Uint8Array.of(0), bytes)
     : der(DerTag.Integer, bytes);
 }
 
-/** An object identifier in dotted form. */
+/** Encodes an object identifier that is given in dotted form. */
 export function derObjectId(dotted: string): Uint8Array {
   const [first = 0, second = 0, ...rest] = dotted.split(".").map(Number);
   const bytes: number[] = [];
@@ -110,7 +110,7 @@ export function derObjectId(dotted: string): Uint8Array {
   return der(DerTag.ObjectId, Uint8Array.from(bytes));
 }
 
-/** Whole bytes as a bit string. */
+/** Encodes bytes as a BIT STRING. */
 export function derBitString(bytes: Uint8Array, unusedBits = 0): Uint8Array {
   return der(DerTag.BitString, Uint8Array.of(unusedBits), bytes);
 }

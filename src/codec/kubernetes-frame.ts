@@ -1,16 +1,16 @@
 /**
- * The frame in which Kubernetes 1.38 and later store a compressed object (KEP-6264). Encryption at rest wraps the
- * frame, and hides it.
+ * The frame in which Kubernetes 1.38 and later store a compressed object (KEP-6264). With encryption at rest, the frame
+ * is inside the ciphertext and cannot be seen.
  *
  *   frame := "\0k8s" algorithm:u8 checksum:u32le body      the CRC32C covers all bytes but its own
  *   body  := object                                        algorithm 0
  *          | length:uvarint deflate(object)                algorithm 1; RFC 1951
  *
- * A frame is accepted only if the API server accepts it, because one that it rejects makes a list of its resource fail.
+ * We validate as strictly as the API server, because one frame that it rejects makes listing that resource fail.
  */
 import { crc32c } from "./crc32c.ts";
 
-/** The API server compresses no larger object, and inflates none. */
+/** The Kubernetes API server neither compresses nor inflates an object larger than this. */
 export const INFLATED_BYTES_MAX: number = 1472 << 10;
 
 const HEADER_BYTES = 9;
@@ -31,7 +31,7 @@ export function isFrame(value: Uint8Array): boolean {
   return value[0] === 0 && value[1] === 0x6b && value[2] === 0x38 && value[3] === 0x73;
 }
 
-/** The object in a value for which {@link isFrame} holds. It may be a view of the value. */
+/** Extracts the object from a value for which {@link isFrame} is true. The result may be a view of the value. */
 export function unframe(frame: Uint8Array, inflate: Inflate): Unframed {
   if (frame.length < HEADER_BYTES) return damaged("its header is incomplete");
   const body = frame.subarray(HEADER_BYTES);
@@ -41,7 +41,7 @@ export function unframe(frame: Uint8Array, inflate: Inflate): Unframed {
   if (algorithm === STORED) return { ok: true, bytes: body };
   if (algorithm !== DEFLATE) return { ok: false, reason: `compressed with the unknown algorithm ${algorithm}` };
   const last = body.subarray(0, LENGTH_BYTES_MAX).findIndex((byte) => byte < 0x80);
-  // A final zero means an empty object or a padded number.
+  // A varint whose last byte is zero is either 0 (an empty object) or not minimally encoded. Both are invalid.
   if (last < 0 || body[last] === 0) return damaged("its declared length is invalid");
   const length = body.subarray(0, last + 1).reduceRight((sum, byte) => sum * 128 + (byte & 0x7f), 0);
   if (length > INFLATED_BYTES_MAX)

@@ -4,14 +4,17 @@
  *
  * ```
  * request  = lease ID (int64, big-endian) ...
- * response = TTL in seconds (the same) ..., one for each ID
+ * response = TTL in seconds (int64, big-endian) ..., one for each ID
  * ```
  */
 
 export const LEASE_BATCH_PATH = "/leases/batch";
-/** In one request. Their clients are answered in one turn of the loop. */
+/** The maximum number of leases in one request. Their clients all get a response in one event-loop iteration. */
 export const BATCH_LEASES_MAX = 512;
-/** In place of a TTL. It says nothing about the lease, which is to be asked for alone. */
+/**
+ * Sent in place of a TTL for a lease that was not renewed. It does not mean that the lease has expired: the caller must
+ * retry that lease in a request of its own.
+ */
 export const NOT_RENEWED = 0;
 
 const NUMBER_BYTES = 8;
@@ -22,7 +25,7 @@ export function encodeLeaseBatch(numbers: readonly bigint[]): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Undefined if the bytes end within a number. */
+/** Decodes a request or response body. Returns undefined if its length is not a multiple of 8 bytes. */
 export function decodeLeaseBatch(bytes: Uint8Array): bigint[] | undefined {
   if (bytes.length % NUMBER_BYTES !== 0) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

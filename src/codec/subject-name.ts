@@ -1,9 +1,10 @@
 /**
- * The common name of a certificate's subject (RFC 5280, 4.1.2.6). Node tells it only with a description of all fields,
- * and some of those end the process (ADR 0048).
+ * Extracts the common name of a certificate's subject (RFC 5280, 4.1.2.6). Node exposes it only by converting all of
+ * the certificate's fields, and some field values crash the process (ADR 0048).
  *
  * ```
- * certificate = SEQ { SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, ... }, ... }
+ * certificate = SEQ { SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, ... },
+ *                     ... }
  * subject     = SEQ OF SET OF SEQ { id, value }
  * ```
  */
@@ -13,15 +14,16 @@ import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
 const COMMON_NAME_ID = latin1(derObjectId("2.5.4.3").subarray(2));
 
 /**
- * Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if the subject
- * is malformed.
+ * Returns the common name of a DER certificate. Like Go, it takes the last one if there are several. Returns "" if
+ * there is none, or if the subject is malformed.
  */
 export function commonName(certificate: Uint8Array): string {
   const fields = partsOf(partsOf(readDer(certificate)?.[0])[0]);
   const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];
   const sets = partsOf(subject).map(({ contents }) => readDer(contents));
   const attributes = sets.flat().map(partsOf);
-  // What cannot be read may be a later name. A set of that kind is here as one attribute without parts.
+  // A malformed attribute might be a later common name, so return none. A malformed SET appears here as one attribute
+  // without parts.
   if (attributes.some(({ length }) => length !== 2)) return "";
   const value = attributes.findLast(([id]) => latin1(id!.contents) === COMMON_NAME_ID)?.[1];
   return value === undefined ? "" : textOf(value);
@@ -31,7 +33,7 @@ function partsOf(element: DerElement | undefined): DerElement[] {
   return (element && readDer(element.contents)) ?? [];
 }
 
-/** Of the kinds of strings that Go takes in names. */
+/** Decodes the ASN.1 string types that Go accepts in names. Returns "" for any other type. */
 function textOf({ tag, contents }: DerElement): string {
   switch (tag) {
     case DerTag.Utf8String:
@@ -48,7 +50,7 @@ function textOf({ tag, contents }: DerElement): string {
   }
 }
 
-/** The high byte comes first. A zero at the end is no part of it. */
+/** Decodes big-endian UTF-16, and strips a terminating zero. */
 function utf16Text(bytes: Uint8Array): string {
   let text = "";
   for (let i = 0; i < bytes.length; i += 2) text += String.fromCharCode((bytes[i]! << 8) | bytes[i + 1]!);

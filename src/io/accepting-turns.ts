@@ -1,25 +1,28 @@
 /**
- * Makes room for many clients that connect to a busy process at once, as after the loss of another member. Node accepts
- * one connection in each turn of its loop, however many wait: with turns of 20 ms, the last of a thousand would be
- * served after 20 s.
+ * Speeds up accepting when many clients connect to a busy process at once, for example after another member fails. Node
+ * accepts only one connection per event-loop iteration, however many are waiting. With 20 ms iterations, the last of a
+ * thousand clients would wait 20 s.
  *
- * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for as
- * long as it took, up to 8 ms. It keeps its order. Timers, and what is done as soon as a socket is read, are not put
- * off.
+ * So after a long iteration, and while every iteration accepts a connection, `nextTurn` callbacks are deferred for as
+ * long as that iteration took, up to 8 ms. This makes the iterations in between short. The callbacks keep their order.
+ * Timers and socket read handlers are not deferred.
  */
 import { type Clock, withTurns } from "./clock.ts";
 
-/** Longer than a slice of long work together with a new connection's first request. */
+/**
+ * An iteration counts as long from this duration on. It exceeds one time slice of a long job (`slices.ts`) plus a new
+ * connection's first request.
+ */
 const LONG_TURN_MS = 3;
 const PAUSE_MS_MAX = 8;
 
 export class AcceptingTurns {
-  /** For all work that is to make room. */
+  /** A clock whose `nextTurn` callbacks may be deferred. All work that should yield to new connections uses it. */
   readonly clock: Clock;
   readonly #loop: Clock;
   #isWatching: boolean;
   #hasAccepted: boolean;
-  /** Undefined: nothing is put off. */
+  /** The deferred callbacks. Undefined while callbacks are not being deferred. */
   #putOff: (() => void)[] | undefined;
 
   constructor(loop: Clock) {
@@ -33,12 +36,12 @@ export class AcceptingTurns {
     });
   }
 
-  /** This turn has brought a connection. */
+  /** Reports that a connection was accepted in this event-loop iteration. */
   accepted(): void {
     this.#hasAccepted = true;
     if (this.#isWatching) return;
     this.#isWatching = true;
-    // A single connection delays nothing.
+    // Wait for a second connection: a single one defers nothing.
     this.#afterAcceptingTurn(() => this.#work());
   }
 
@@ -63,7 +66,10 @@ export class AcceptingTurns {
     else this.#afterAcceptingTurn(() => this.#pauseUntil(endMs));
   }
 
-  /** Goes on at the end of the coming turn, unless no connection has come by then. */
+  /**
+   * Calls the callback at the end of the next iteration if a connection was accepted by then. Otherwise stops
+   * deferring.
+   */
   #afterAcceptingTurn(goOn: () => void): void {
     this.#loop.nextTurn(() => {
       this.#isWatching = this.#hasAccepted;

@@ -1,6 +1,6 @@
 /**
- * As Promise.all, but rejects only when all have ended: whoever cleans up after a failure must not close a file that
- * another step still uses.
+ * Like Promise.all, but rejects only after all promises have settled. Otherwise the cleanup after a failure could close
+ * a file that another step still uses.
  */
 export async function allEnded<const T extends readonly unknown[]>(
   promises: T,

@@ -1,12 +1,12 @@
 /**
- * Time as the server sees it. Real: `io/node`. Simulated: `test/sim`. Nothing else in the server asks for time or sets
- * a timer.
+ * The server's interface to time. `io/node` has the real implementation, and `test/sim` the simulated one. The server
+ * reads the time and sets timers only through this interface. A "turn" is one event-loop iteration.
  */
 import { realGlobal } from "./real-global.ts";
 
 /** The source of time and of timers, which a test may replace. */
 export interface Clock {
-  /** Milliseconds of a monotonic clock, fractions allowed; only differences mean something. */
+  /** Returns monotonic time in milliseconds, possibly fractional. Only differences between readings are meaningful. */
   now(): number;
   /** Milliseconds since the Unix epoch. May jump. */
   wallNow(): number;
@@ -15,24 +15,27 @@ export interface Clock {
   /** Calls back every `periodMs` until cancelled. */
   setRepeating(periodMs: number, callback: () => void): Timer;
   /**
-   * Calls back after the I/O events that are ready now were handled (Node: setImmediate). The unit in which proposals
-   * are batched and slices yield.
+   * Calls back after the currently ready I/O events have been handled (Node: setImmediate). Proposals are batched, and
+   * long jobs yield, once per such event-loop iteration.
    */
   nextTurn(callback: () => void): void;
-  /** How many I/O events the loop has handled since it began; Infinity where nobody counts them. */
+  /**
+   * Returns the number of I/O events that the event loop has handled so far, or Infinity if the runtime does not count
+   * them.
+   */
   ioEvents(): number;
 }
 
-/** What a clock will do later. */
+/** A handle for a scheduled callback. */
 export interface Timer {
-  /** Does nothing when it is done or cancelled already. */
+  /** Cancels the timer. Does nothing if it has already finished or been cancelled. */
   cancel(): void;
 }
 
-/** The platform's own, also when a test of the program that we are part of puts a fake one in its place later. */
+/** The real `queueMicrotask`, even if a test of the embedding program later installs a fake one. */
 export const queueMicrotask: typeof globalThis.queueMicrotask = realGlobal.queueMicrotask;
 
-/** The same time and timers, with turns of somebody's own. */
+/** Returns a clock that delegates to `clock`, except for `nextTurn`. */
 export function withTurns(clock: Clock, nextTurn: Clock["nextTurn"]): Clock {
   return {
     now: () => clock.now(),
@@ -44,12 +47,12 @@ export function withTurns(clock: Clock, nextTurn: Clock["nextTurn"]): Clock {
   };
 }
 
-/** Lets other work of the loop run: a long job awaits this between slices. */
+/** Yields to the event loop. A long job awaits this between its steps. */
 export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));
 }
 
-/** A job that is cut into slices, a turn for each. */
+/** Runs a generator to completion, one step per event-loop iteration. */
 export async function inTurns<T>(clock: Clock, job: Generator<void, T, void>): Promise<T> {
   for (;;) {
     const slice = job.next();

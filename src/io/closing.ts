@@ -1,6 +1,6 @@
 /**
- * Closing may fail too, as on NFS. That must neither keep other files open, with their locks, nor hide what went wrong
- * before.
+ * Closes resources on error paths. A close can fail too, for example on NFS. Such a failure must neither leave other
+ * files open and locked, nor hide the earlier error.
  */
 import type { File } from "./file-system.ts";
 
@@ -8,7 +8,10 @@ interface Closable {
   close(): Promise<void>;
 }
 
-/** Closes when `use` has ended. Rejects with the first failure of the two; a `finally` would tell the last. */
+/**
+ * Runs `use`, then closes the resource. If both fail, it rejects with the error from `use`, which a `finally` would
+ * lose.
+ */
 export async function withClosing<T>(resource: Closable, use: () => Promise<T>): Promise<T> {
   let result: T;
   try {
@@ -21,17 +24,17 @@ export async function withClosing<T>(resource: Closable, use: () => Promise<T>):
   return result;
 }
 
-/** Never rejects: only for a caller that goes on to throw the earlier error. */
+/** Closes the resource and ignores any error. Only for callers that then throw an earlier error. */
 export function closeAfterFailure(resource: Closable): Promise<void> {
   return resource.close().catch(() => undefined);
 }
 
-/** Closes each file, as {@link allTried}. Rejects with FileError. */
+/** Closes every file, even if some closes fail. Rejects with the first FileError. */
 export async function closeAll(holders: readonly { readonly file: Pick<File, "close"> }[]): Promise<void> {
   await allTried(holders.map(({ file }) => file.close.bind(file)));
 }
 
-/** Takes each step, one after the other. Rejects with the first error once all were tried. */
+/** Runs all steps in order, even if some fail. Then rejects with the first error, if there was one. */
 export async function allTried(steps: readonly (() => Promise<void>)[]): Promise<void> {
   const errors: unknown[] = [];
   for (const step of steps) {

@@ -1,24 +1,27 @@
-/** Cleaning up behind a failure, mostly temporary files that could not be finished. */
+/** Cleanup after a failure, mostly of unfinished temporary files. */
 import { type File, FileError, type FileSystem } from "./file-system.ts";
 
 /**
- * Closes and removes the file as far as the disk lets it. What fails here is not told: it mostly follows from the first
- * failure, as EROFS from an EIO, and would hide it. The file is removed also if its close fails, which NFS does on a
- * full disk, where its room is needed most.
+ * Closes and removes a file, as a best effort. FileErrors are ignored, because they usually result from the original
+ * failure (such as EROFS after EIO) and would hide it. The file is removed even if the close fails: on NFS that happens
+ * when the disk is full, which is when the space is needed most.
  */
 export async function discard(fileSystem: FileSystem, file: File, path: string): Promise<void> {
   await file.close().catch(passFileError);
   await fileSystem.remove(path).catch(passFileError);
 }
 
-/** For the `catch` of a cleanup whose FileError would hide what went wrong before. */
+/**
+ * A `catch` handler for cleanup steps. It ignores a FileError, which would hide the original failure, and rethrows any
+ * other error.
+ */
 export function passFileError(error: unknown): void {
   if (!(error instanceof FileError)) throw error;
 }
 
 /**
- * Removes the files of a folder that have such a name. A folder among them is somebody else's, and stays. Rejects with
- * FileError.
+ * Removes the files in `directory` whose names match. Subdirectories are kept, since we did not create them. Rejects
+ * with FileError.
  */
 export async function removeFilesNamed(
   fileSystem: FileSystem,

@@ -1,11 +1,11 @@
 /**
- * A file system that can be closed to its user: for a member whose paths have come to name somebody else's files. Open
- * files are not concerned.
+ * A file system wrapper that can block access by path. A member is fenced off when its paths no longer refer to its own
+ * files. Files that are already open are not affected.
  */
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "./file-system.ts";
 
 export class FencedFileSystem implements FileSystem {
-  /** While set, every path is as if its folder had been removed. */
+  /** While true, every path behaves as if its directory had been removed. */
   isFenced: boolean;
   readonly #inner: FileSystem;
 

@@ -1,67 +1,72 @@
 /**
- * The disk as the server sees it. Real: `io/node/file-system.ts`. Simulated: `test/sim/disk.ts`, which keeps only what
- * was synced, tears the last write, stalls, fills and flips bits.
+ * The server's interface to the disk. `io/node/file-system.ts` is the real implementation. `test/sim/disk.ts` is the
+ * simulated one, which loses unsynced data, tears the last write, stalls, fills up and flips bits.
  *
  * Contract:
- * - Every method rejects (or throws) with {@link FileError}, which names the path and carries the errno text.
- * - `writev` writes all bytes or rejects: short writes are continued inside.
- * - Bytes are durable only after `datasync` (contents and length) of the file, and names only after `syncDirectory` of
- *   the folder.
- * - The caller leaves buffers untouched until the promise of a write settles.
+ * - Every method rejects (or throws) with {@link FileError}, which has the path and the errno text.
+ * - `writev` writes all bytes or rejects. It continues after short writes.
+ * - A file's contents and length are durable only after `datasync`, and its name only after `syncDirectory` of its
+ *   directory.
+ * - The caller must not modify a write's buffers until its promise settles.
  */
 import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 
-/** What disks and file systems write as a unit, or a multiple of it. */
+/** The block size for aligned I/O: the write unit of disks and file systems, or a multiple of it. */
 export const BLOCK_BYTES = 4096;
 
-/** On Windows, an open file that a rename replaces has this suffix for a moment, and keeps it after a crash. */
+/**
+ * On Windows, renaming over an open file first moves that file to a name with this suffix. A crash can leave it there.
+ */
 export const DISPLACED_SUFFIX = ".displaced";
 
 export interface FileSystem {
   open(path: string, mode: OpenMode): Promise<File>;
-  /** Names in a folder, sorted. Rejects when it is not there. */
+  /** Returns the sorted names in a directory. Rejects if the directory does not exist. */
   list(path: string): Promise<string[]>;
   stat(path: string): Promise<FileStat | undefined>;
-  /** Creates the folder and its parents with mode 0700. */
+  /** Creates the directory and its parents with mode 0700. */
   makeDirectory(path: string): Promise<void>;
   /**
-   * Atomic replace within one file system, but see {@link DISPLACED_SUFFIX}. Durable after syncDirectory, of both
-   * folders if they are two.
+   * Atomically replaces `to` within one file system (for Windows, see {@link DISPLACED_SUFFIX}). The rename is durable
+   * after `syncDirectory` of both the source and the target directory.
    */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file; succeeds when it is not there. */
+  /** Removes a file. Succeeds if the file does not exist. */
   remove(path: string): Promise<void>;
   /**
-   * Makes the names in a folder durable. One that may not be read, or whose file system knows no such thing, is passed
-   * over.
+   * Makes a directory's entries durable (fsync). Does nothing if we lack read permission, or if the file system cannot
+   * sync directories.
    */
   syncDirectory(path: string): Promise<void>;
-  /** Free space on the file system of a path. Infinity, or no such method, where that is unknown. */
+  /**
+   * Returns the free space on a path's file system. If that is unknown, it returns Infinity or the method is absent.
+   */
   availableBytes?(path: string): Promise<number>;
 }
 
 /**
- * - `read`: must exist, read-only.
- * - `write`: read and write, created (0600) when absent, never truncated.
- * - `create`: read and write, must not exist.
- * - `truncate`: read and write, created or emptied.
+ * How to open a file.
+ * - `read`: read-only; the file must exist.
+ * - `write`: read and write; created (0600) if absent, never truncated.
+ * - `create`: read and write; the file must not exist.
+ * - `truncate`: read and write; created or emptied.
  */
 export type OpenMode = "read" | "write" | "create" | "truncate";
 
 export interface FileStat {
   readonly size: number;
   readonly isDirectory: boolean;
-  /** The nine permission bits; undefined where a system has none. */
+  /** The nine Unix permission bits. Undefined on systems without them. */
   readonly permissions?: number;
-  /** Stays the same through writes, renames and reboots, and differs in a copy: the inode and its time of creation. */
+  /**
+   * The file's inode number and creation time. It stays the same across writes, renames and reboots, and differs for a
+   * copy.
+   */
   readonly identity?: string;
 }
 
 export interface LockOptions {
-  /**
-   * For a file that is only read: LOCK_SH, which other readers may hold too. NFS refuses LOCK_EX on a file opened for
-   * reading.
-   */
+  /** Takes a shared lock (LOCK_SH), for a file that is only read. NFS rejects LOCK_EX on a file opened read-only. */
   readonly shared?: boolean;
   readonly flockOnly?: boolean;
   readonly mayHoldLoop?: boolean;
@@ -71,50 +76,54 @@ export interface LockOptions {
 export type FileReader = Readonly<Pick<File, "path">> & Pick<File, "read" | "readSync" | "size" | "close">;
 
 export interface File {
-  /** The name that errors give. Whoever renames an open file sets it. */
+  /** The path used in error messages. Code that renames an open file must update it. */
   path: string;
   /** Reads up to `into.length` bytes at `position`; fewer only at the end of the file. Resolves to the number read. */
   read(into: Uint8Array, position: number): Promise<number>;
-  /** As {@link read} but holds the loop: for single cold pages only. */
+  /** Like {@link read}, but blocks the event loop. Use it only for single pages that are not cached. */
   readSync(into: Uint8Array, position: number): number;
   /**
-   * A reader that bypasses the system's cache, for one read at a time. Undefined, or no such method, where there is
-   * none.
+   * Opens a reader that bypasses the OS page cache and serves one read at a time. If that is unsupported, it returns
+   * undefined or the method is absent.
    */
   openUncached?(): FileReader | undefined;
   writev(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * Writes and makes durable in one trip off the main thread (write + fdatasync). Whole blocks ({@link BLOCK_BYTES})
-   * may go past the system's cache. After a rejection the file's durable state is unknown: the caller must treat it as
-   * fatal.
+   * Writes and syncs (write + fdatasync) in one round trip to the thread pool. Whole blocks ({@link BLOCK_BYTES}) may
+   * bypass the OS page cache. After a rejection the file's durable state is unknown, so the caller must treat the error
+   * as fatal.
    */
   writevDurable(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * As {@link writevDurable} but holds the loop. False when it takes more than one step here: nothing is promised then.
-   * Throws FileError.
+   * Like {@link writevDurable}, but blocks the event loop. Returns false if a single durable write is not possible now;
+   * the data must then be treated as unwritten. Throws FileError.
    */
   writevDurableSync(parts: readonly Uint8Array[], position: number): boolean;
   datasync(): Promise<void>;
   size(): Promise<number>;
-  /** Whether {@link path} still names this file, and not another one or none. */
+  /** Whether {@link path} still refers to this open file. False if the file was replaced, moved or removed. */
   isAtPath(): Promise<boolean>;
-  /** Sets the length; growing gives zeros (sparse). */
+  /** Sets the file's length. Growing it appends zeros, as a sparse region. */
   truncate(size: number): Promise<void>;
-  /** Reserves real blocks so that writes below `size` cannot run out of space; length becomes at least `size`. */
+  /**
+   * Allocates disk blocks so that writes below offset `size` cannot run out of space. The length becomes at least
+   * `size`.
+   */
   preallocate(size: number): Promise<void>;
   /**
-   * Takes flock(2) LOCK_EX without waiting, as etcd does on its WAL segments and bbolt on `db`. Resolves to false when
-   * another process (or another open of this one) holds it, or a lock of another kind. Released by close. `flockOnly`:
-   * nobody can hold one of another kind on this file, so that is not looked for (10 ms). `mayHoldLoop`: nobody is
-   * served yet, and the quickest way is the best. `reserveBytes`: where it costs little more, blocks are reserved too,
-   * which {@link preallocate} makes sure of afterwards.
+   * Takes flock(2) LOCK_EX without waiting, as etcd does on its WAL segments and bbolt on `db`. Resolves to false if
+   * another process (or another descriptor of this process) holds an flock or fcntl lock on the file. Closing the file
+   * releases the lock. Options:
+   * - `flockOnly`: no program takes fcntl locks on this file, so skip the check for them (10 ms).
+   * - `mayHoldLoop`: no clients are served yet, so use the fastest method even if it blocks the event loop.
+   * - `reserveBytes`: also allocate this many bytes if that is cheap. Only a later {@link preallocate} guarantees it.
    */
   lock(options?: LockOptions): Promise<boolean>;
-  /** A second call does nothing. */
+  /** Closes the file. A second call does nothing. */
   close(): Promise<void>;
 }
 
-/** An operation of the operating system that failed, with the text that Go has for it: `open db: permission denied`. */
+/** A failed file system operation. Its message has Go's format: `open db: permission denied`. */
 export class FileError extends Error {
   override readonly name = "FileError";
   /** errno name: ENOSPC, EIO, ENOENT, EACCES, ... */
@@ -130,7 +139,7 @@ export class FileError extends Error {
   }
 }
 
-/** The disk, or the quota on it, is full: nothing was damaged. */
+/** Whether the error means a full disk or an exceeded disk quota. Neither implies corruption. */
 export function isOutOfSpace(error: unknown): error is FileError {
   return error instanceof FileError && (error.code === "ENOSPC" || error.code === "EDQUOT");
 }

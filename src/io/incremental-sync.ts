@@ -1,21 +1,21 @@
 /**
- * Syncs of a large file while it is written. Otherwise the system keeps it in memory until the sync at its end, and
- * every other sync on that disk waits behind it: a member's log for seconds (bench/backups.ts). The file is not durable
- * without that last sync. Here the writer waits for a slow disk. A commit of the database goes on instead
- * (storage/bolt/commit/early-sync.ts).
+ * Syncs a large file periodically while it is being written. Otherwise the OS buffers the whole file until the final
+ * sync, which then delays every other sync on that disk, such as a member's WAL, by seconds (bench/backups.ts). The
+ * caller must still do the final sync. If the disk is slow, the writer waits. Database commits use `early-sync.ts`
+ * instead, which does not wait.
  *
- * Invariants: one at a time, and none after a failure. That failure must reach the writer: Linux reports lost pages
- * once, so the next sync would succeed.
+ * Invariants: at most one sync is in flight, and none starts after a failure. The failure must reach the writer,
+ * because Linux reports a writeback error only once and the next sync would succeed.
  */
 
-/** A tenth of a second on a slow disk, and enough that syncs of 20 ms leave 400 MB/s. */
+/** The bytes written between syncs. A slow disk syncs them in 0.1 s, and syncs of 20 ms still allow 400 MB/s. */
 export const SYNC_STEP_BYTES: number = 8 << 20;
 
 export class IncrementalSync {
   readonly #sync: () => Promise<void>;
   readonly #stepBytes: number;
   #last: Promise<void>;
-  /** Written since the last sync began. */
+  /** The bytes written since the last sync started. */
   #newBytes: number;
 
   constructor(sync: () => Promise<void>, stepBytes: number = SYNC_STEP_BYTES) {
@@ -26,8 +26,8 @@ export class IncrementalSync {
   }
 
   /**
-   * To be awaited after each write. One step is written while the one before is synced; then the writer waits. Rejects
-   * as that sync did.
+   * Await this after each write. Every `stepBytes` it waits for the previous sync and starts the next one, so writing
+   * and syncing overlap. Rejects if the previous sync failed.
    */
   async wrote(bytes: number): Promise<void> {
     this.#newBytes += bytes;
@@ -35,11 +35,11 @@ export class IncrementalSync {
     await this.#last;
     this.#newBytes = 0;
     this.#last = this.#sync();
-    // Told at the next step, or by `close`.
+    // The error surfaces when the next sync is due, or in `close`.
     this.#last.catch(() => undefined);
   }
 
-  /** Settles when no sync is under way. Rejects if one has failed. The file stays open. */
+  /** Waits for the sync in flight, and rejects if a sync has failed. It does not close the file. */
   close(): Promise<void> {
     return this.#last;
   }

@@ -1,8 +1,8 @@
-/** Paths as etcd's tools print them. Source of behaviour: Go's filepath.Join. */
+/** Joins paths like Go's filepath.Join, so that we print the same paths as etcd's tools. */
 import { win32 } from "node:path";
 import { isWindows } from "../base/platform.ts";
 
-/** Joins and cleans: no doubled, trailing or `.` parts. */
+/** Joins and normalizes: removes repeated and trailing separators and `.`, and resolves `..`. */
 export function joinPath(...parts: readonly string[]): string {
   if (isWindows()) return win32.join(...parts, ".");
   const text = parts.filter((part) => part !== "").join("/");

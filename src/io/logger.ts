@@ -1,21 +1,24 @@
 /**
- * Structured log in zap's shape. Implementations: `cli/log` (zap JSON or console lines), tests (collect), simulation
- * (trace).
+ * A structured logger modelled on zap. Implementations: `cli/log` writes zap's JSON or console format, tests collect
+ * the lines, and the simulation traces them.
  */
 export interface Logger {
-  /** What only helps to find mistakes. */
+  /** Logs details that are only useful for debugging. */
   debug(message: string, fields?: LogFields): void;
-  /** What happens in normal work. */
+  /** Logs an event of normal operation. */
   info(message: string, fields?: LogFields): void;
-  /** What should be looked at. */
+  /** Logs a condition that may need attention. */
   warn(message: string, fields?: LogFields): void;
-  /** What went wrong. */
+  /** Logs a failure. */
   error(message: string, fields?: LogFields): void;
   /** A logger that adds these fields to each line. */
   with(fields: LogFields): Logger;
 }
 
-/** bigint values print as decimal numbers; durations are given as text in Go's form by the caller. */
+/**
+ * The structured fields of a log line. A bigint prints as a decimal number. The caller formats durations as Go duration
+ * strings.
+ */
 export type LogFields = Readonly<Record<string, LogValue>>;
 /** What a field of a log line can hold. */
 export type LogValue =
@@ -31,14 +34,14 @@ export type LogValue =
 const QUOTED_CHARACTERS_MAX = 1024;
 
 /**
- * For a text whose length a stranger chooses. DIVERGES: etcd logs it whole, and a request of 2 KB in gzip makes a line
- * of 12 MB.
+ * Truncates untrusted text for logging.
+ * DIVERGES: etcd logs such text in full, so a gzipped request of 2 KB can produce a 12 MB log line.
  */
 export function shortened(text: string, charactersMax: number = QUOTED_CHARACTERS_MAX): string {
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
 }
 
-/** Drops everything. */
+/** A logger that discards all messages. */
 export const SILENT_LOGGER: Logger = {
   debug() {},
   info() {},
@@ -47,11 +50,11 @@ export const SILENT_LOGGER: Logger = {
   with: () => SILENT_LOGGER,
 };
 
-/** The flag `--log-rotation-config-json`. */
+/** The settings of the flag `--log-rotation-config-json`. */
 export interface LogRotationConfig {
-  /** 0: 100 MB. */
+  /** The file size that triggers a rotation. 0 means 100 MB. */
   readonly maxSizeMegabytes: number;
-  /** 0: no limit. */
+  /** Rotated files older than this are removed. 0 means no limit. */
   readonly maxAgeDays: number;
   readonly maxBackups: number;
   readonly localTime: boolean;

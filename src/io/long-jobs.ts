@@ -1,6 +1,6 @@
 /**
- * Long jobs that share their slices (`slices.ts`): a hundred lists at once hold the event loop no longer than one.
- * Their pieces are done in order.
+ * Runs long jobs in shared time slices (`slices.ts`), so that a hundred concurrent large range reads block the event
+ * loop no longer than one does. The jobs' tasks run in FIFO order.
  */
 import { Fifo } from "../base/collections/fifo.ts";
 import type { Clock } from "./clock.ts";
@@ -17,7 +17,7 @@ export class LongJobs {
     this.#isScheduled = false;
   }
 
-  /** Does a piece in a later turn. Rejects with what it throws. */
+  /** Runs a task in a later time slice. Rejects with the error that the task throws. */
   run<T>(piece: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
@@ -31,7 +31,9 @@ export class LongJobs {
     });
   }
 
-  /** Does short steps, as many in each slice as fit, until one returns true. Rejects with what a step throws. */
+  /**
+   * Calls `step` until it returns true, as often as fits in each time slice. Rejects with the error that `step` throws.
+   */
   async repeat(step: () => boolean): Promise<void> {
     const piece = (): boolean => {
       while (!step()) if (this.#slices.isOver) return false;

@@ -1,16 +1,19 @@
-/** The package's own files and libraries: on disk after an npm install, or embedded in the single executable. */
+/**
+ * Access to this package's own files and dependencies. They are on disk after an npm install, or embedded in the single
+ * executable.
+ */
 import { readFileSync } from "node:fs";
 import { realGlobal } from "./real-global.ts";
 
 export type Require = (name: string) => unknown;
 
 export interface EmbeddedFiles {
-  /** Throws if the file is not embedded. */
+  /** Reads an embedded file. Throws if the file is not embedded. */
   read(file: URL): Buffer;
   readonly require: Require;
 }
 
-// A global, because each bundle has its own copy of this module.
+// The embedded files are stored in a global, because each bundle has its own copy of this module.
 const EMBEDDED = Symbol.for("etcd-ts.embedded-files");
 const shared = globalThis as { [EMBEDDED]?: EmbeddedFiles };
 
@@ -27,8 +30,8 @@ export function readPackageFile(file: URL): Buffer {
   return shared[EMBEDDED]?.read(file) ?? readFileSync(file);
 }
 
-/** The `require` of the module at `url`. */
+/** Returns a `require` function for the module at `url`. */
 export function packageRequire(url: string | URL): Require {
-  // Not imported, because webpack removes an imported createRequire().
+  // node:module is loaded at run time, because webpack removes calls to an imported createRequire().
   return shared[EMBEDDED]?.require ?? realGlobal.process.getBuiltinModule("node:module").createRequire(url);
 }

@@ -1,4 +1,4 @@
-/** Sleeps that others may end early: because what is waited for has come about, or because everything ends. */
+/** Interruptible sleeps. They can be woken early, for example when the awaited condition is met or on shutdown. */
 import type { Clock } from "./clock.ts";
 
 export class Pauses {
@@ -23,7 +23,7 @@ export class Pauses {
     });
   }
 
-  /** Ends all that are under way. */
+  /** Wakes all current sleepers. */
   end(): void {
     for (const end of this.#ends) end();
   }

@@ -1,4 +1,7 @@
-/** Randomness as the server sees it. Real: node:crypto. Simulated: a seeded generator. */
+/**
+ * The server's source of randomness. The real implementation uses node:crypto, and the simulated one a seeded
+ * generator.
+ */
 export interface Random {
   /** Uniform integer in [0, bound), bound <= 2^48. */
   integer(bound: number): number;

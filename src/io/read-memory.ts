@@ -1,9 +1,9 @@
 /**
- * Memory for whole pages of a file, to be read into again and again.
+ * Allocates a reusable buffer for reading whole pages of a file, at an offset that avoids 4K aliasing.
  *
- * A large array begins 16 bytes behind a multiple of 4096 (glibc), and some processors copy slowly to a place that
- * lies, modulo 4096, right behind the one they copy from: a megabyte of a cached file took an AMD EPYC 390 us there,
- * and 55 us here.
+ * With glibc, a large array starts 16 bytes after a multiple of 4096. Some processors copy slowly when the destination
+ * lies just after the source, modulo 4096. On an AMD EPYC, reading 1 MB of a cached file took 390 us without the
+ * offset, and 55 us with it.
  */
 const OFFSET_BYTES = 64;
 

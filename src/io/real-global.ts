@@ -1,6 +1,6 @@
 /**
- * The globals that Node itself has made. Jest runs a test, and what it requires, in a context with others: their timers
- * may be fake from the beginning, and the modules that their `process` gives are Jest's.
+ * Node's real global object. Jest runs a test and its imports in a VM context with different globals: their timers may
+ * be fake from the start, and their `process` returns Jest's versions of the built-in modules.
  */
 import { runInThisContext } from "node:vm";
 

@@ -1,15 +1,16 @@
 /**
- * Lets a limited number of jobs run at once. The others wait, and leave when their asker goes away. The hosts of the
- * askers take turns, so one that floods the queue delays little but its own jobs, which begin in order.
+ * Limits the number of concurrent jobs. Other jobs wait in a queue, and leave it when their caller cancels. The queue
+ * is served round-robin by client host, so a host that floods it mostly delays its own jobs. The jobs of one host start
+ * in order.
  */
 import { type Asker, whenCancelled } from "../base/cancellation.ts";
 import { FairQueue } from "../base/collections/fair-queue.ts";
 import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 
-/** Ends a wait: the job begins, unless it is refused. */
+/** Wakes a queued job. The job starts, or is rejected if an error is given. */
 type Waiter = (refusal?: EtcdError) => void;
 
-/** Its address without the port. */
+/** Returns the caller's remote address without the port. */
 function hostOf(asker: Asker | undefined): string {
   return asker?.connection?.remoteAddress.replace(/:\d+$/, "") ?? "";
 }
@@ -28,8 +29,9 @@ export class Semaphore {
   }
 
   /**
-   * A job that has begun is done to its end. One that has not is rejected with Canceled, or with RequestTooManyRequests
-   * when the queue is full and its host has most of the places.
+   * Runs `job` once a slot is free. A job that has started always runs to completion. A queued job is rejected with
+   * Canceled if its caller cancels, or with RequestTooManyRequests if the queue is full and its host has the most
+   * queued jobs.
    */
   async run<T>(job: () => Promise<T>, asker?: Asker): Promise<T> {
     if (this.#active < this.#activeMax) this.#active++;
@@ -37,7 +39,7 @@ export class Semaphore {
     try {
       return await job();
     } finally {
-      // Whoever ends hands its place over.
+      // Hand the finished job's slot directly to the next waiter.
       const next = this.#waiting.shift();
       if (next === undefined) this.#active--;
       else next();

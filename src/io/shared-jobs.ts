@@ -1,6 +1,6 @@
 /**
- * Those who ask for the same at the same time share one job (Go's singleflight). It is cancelled when the last of them
- * has gone away.
+ * Concurrent callers with the same key share one job, like Go's singleflight. The job is cancelled once all its callers
+ * have cancelled.
  */
 import { type Asker, whenCancelled } from "../base/cancellation.ts";
 import { etcdError } from "../base/errors/etcd-error.ts";
@@ -14,7 +14,10 @@ interface Job<T> extends Asker {
 export class SharedJobs<T> {
   readonly #jobs: Map<string, Job<T>> = new Map();
 
-  /** `start` is called unless a job of this key runs. Rejects with Canceled as soon as the asker goes away. */
+  /**
+   * Joins the running job for `key`, or calls `start` if there is none. Rejects with Canceled as soon as this caller
+   * cancels.
+   */
   async run(key: string, start: (askers: Asker) => Promise<T>, asker?: Asker): Promise<T> {
     if (asker?.cancelled) throw etcdError("Canceled");
     const job = this.#jobs.get(key) ?? this.#start(key, start, asker);
@@ -50,7 +53,10 @@ export class SharedJobs<T> {
     return job;
   }
 
-  /** A cancelled job may end after the next one of its key has begun. */
+  /**
+   * Unregisters a job. The check is needed because a cancelled job may finish after a new job with the same key has
+   * started.
+   */
   #forget(key: string, job: Job<T>): void {
     if (this.#jobs.get(key) === job) this.#jobs.delete(key);
   }

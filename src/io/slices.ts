@@ -1,20 +1,23 @@
 /**
- * The pace of long work on the event loop: a slice of a millisecond, then the others (ADR 0043).
+ * Time slicing for long jobs on the event loop: a job runs for about a millisecond, and then yields (ADR 0043).
  *
  *     for (const item of millions) {
  *       if (slices.isOver) await slices.next();
  *       ...
  *     }
  *
- * A request that arrives during a slice is read in the next turn and handled at that turn's end, behind whatever was
- * scheduled before. So the next slice lets that turn pass: otherwise a put would wait for one slice on its way to the
- * log, and for another on its way back.
+ * A request that arrives during a slice is read in the next event-loop iteration, and handled at the end of that
+ * iteration, after all callbacks that were scheduled earlier. So the next slice skips that iteration. Otherwise a put
+ * would wait for one slice on its way to the WAL, and for another on its way back.
  */
 import type { Clock } from "./clock.ts";
 
 const SLICE_MS_MIN = 1;
 const SLICE_MS_MAX = 4;
-/** On a busy loop a slice takes this share of what the others took since the last one, so that long work still ends. */
+/**
+ * On a busy event loop, a slice lasts this fraction of the time that other work took since the last slice, so that long
+ * jobs still make progress.
+ */
 const BUSY_SHARE = 1 / 4;
 
 export class Slices {
@@ -22,7 +25,7 @@ export class Slices {
   #lengthMs: number;
   #endMs: number;
 
-  /** The first slice begins now. */
+  /** Starts the first slice immediately. */
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#lengthMs = SLICE_MS_MIN;
@@ -33,17 +36,17 @@ export class Slices {
     return this.#clock.now() >= this.#endMs;
   }
 
-  /** Begins a slice at once: for work that has just waited for something else. */
+  /** Starts a new slice immediately. For a job that has just yielded by waiting for something else. */
   restart(): void {
     this.#endMs = this.#clock.now() + this.#lengthMs;
   }
 
-  /** Resolves at the beginning of the next slice. */
+  /** Resolves when the next slice starts. */
   next(): Promise<void> {
     return new Promise((resolve) => this.onNext(resolve));
   }
 
-  /** Calls back at the beginning of the next slice. */
+  /** Calls back when the next slice starts. */
   onNext(callback: () => void): void {
     const clock = this.#clock;
     const pausedMs = clock.now();
@@ -54,7 +57,7 @@ export class Slices {
       callback();
     };
     clock.nextTurn(() => {
-      // A busy loop has no turn without requests to wait for.
+      // On a busy event loop every iteration has requests, so skipping one more would not help.
       if (clock.now() - pausedMs >= SLICE_MS_MIN) begin();
       else clock.nextTurn(begin);
     });

@@ -1,10 +1,13 @@
-/** Measures a download, and tells the time spent waiting for the link from the time lost on this side. */
+/** Measures a download, and separates the time spent waiting for the network from the time lost in this process. */
 import type { Transfer } from "../base/transfer-speed.ts";
 import type { Clock, Timer } from "./clock.ts";
 
-/** Shorter than the 100 ms in which a container's CPU limit stops and continues a process. */
+/**
+ * The sampling interval. It is shorter than the 100 ms period in which a container's CPU limit throttles and resumes a
+ * process.
+ */
 const TICK_MS = 20;
-/** If a tick takes longer, this process was busy or did not run. */
+/** A longer gap between samples means that this process was busy or not scheduled. */
 const TICK_MS_MAX = 50;
 
 export class TransferMeter {
@@ -15,7 +18,7 @@ export class TransferMeter {
   #silentMs = 0;
   #isBusy = false;
 
-  /** It must be stopped. */
+  /** Starts a repeating timer, so the caller must call `stop`. */
   constructor(clock: Clock, totalBytes: number) {
     this.#clock = clock;
     this.#sofar = { totalBytes, receivedBytes: 0, elapsedMs: 0, linkMs: 0, pauseMsMax: 0, freezeMsMax: 0 };
@@ -40,7 +43,10 @@ export class TransferMeter {
     this.#silentMs = 0;
   }
 
-  /** While the receiver is busy, it takes no data. */
+  /**
+   * Marks the receiver as busy or idle. Busy time does not count as waiting for the network, because a busy receiver
+   * reads no data.
+   */
   setBusy(isBusy: boolean): void {
     this.#count();
     this.#isBusy = isBusy;
@@ -51,7 +57,10 @@ export class TransferMeter {
     return this.transfer;
   }
 
-  /** The only reading of the clock, so that a freeze is seen wherever it strikes. */
+  /**
+   * Accounts for the time since the last call. All measurements read the clock here, so a process freeze is detected
+   * wherever it occurs.
+   */
   #count(): void {
     const sofar = this.#sofar;
     const nowMs = this.#clock.now();

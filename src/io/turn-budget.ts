@@ -1,26 +1,29 @@
 /**
- * What many small pieces of work may take together in one turn of the event loop. Each is short, but Node hands over
- * all that is ready before anything else runs: a hundred sockets with requests for lists, or all reads that one round
- * has released.
+ * A time budget that many small tasks share within one event-loop iteration (a "turn"). Each task is short, but Node
+ * runs all that are ready before anything else: for example, range requests from a hundred sockets, or all the reads
+ * that one ReadIndex round releases.
  */
 import type { Clock } from "./clock.ts";
 
 const TURN_MS_MAX = 4;
-/** Of what all other work took since the last turn's pieces. */
+/**
+ * The budget is this fraction of the time that other work took since the previous iteration's tasks, within fixed
+ * bounds.
+ */
 const BUSY_SHARE = 1 / 2;
 
 export class TurnBudget {
   readonly #clock: Clock;
   readonly #turnMsMin: number;
   #turnMs: number;
-  /** When the last turn's pieces were done. */
+  /** The time at which the previous iteration's tasks finished. */
   #endedMs: number;
   #spentMs: number;
-  /** Pieces for later turns, in order. */
+  /** The tasks deferred to later iterations, in order. */
   #waiting: (() => void)[];
   #isTurnNoted: boolean;
 
-  /** With `turnMsMin`, the pieces get only so much of turns in which little else is done. */
+  /** `turnMsMin` is the lowest budget, which applies in iterations with little other work. */
   constructor(clock: Clock, turnMsMin: number = TURN_MS_MAX) {
     this.#clock = clock;
     this.#turnMsMin = turnMsMin;
@@ -31,24 +34,27 @@ export class TurnBudget {
     this.#isTurnNoted = false;
   }
 
-  /** A piece took so long. */
+  /** Charges a task's duration to the current iteration's budget. */
   spend(ms: number): void {
     this.#spentMs += ms;
     this.#noteTurn();
   }
 
-  /** The next piece is to be given to {@link wait}. */
+  /**
+   * True if the next task must be deferred with {@link wait}: the budget is used up, or other tasks are already
+   * waiting.
+   */
   get isSpent(): boolean {
     return this.#spentMs >= this.#turnMs || this.#waiting.length > 0;
   }
 
-  /** Does a piece in a later turn, behind those that wait already. */
+  /** Queues a task for a later iteration, after those already waiting. */
   wait(piece: () => void): void {
     this.#waiting.push(piece);
     this.#noteTurn();
   }
 
-  /** Does a piece at once or in a later turn, and spends what it takes. */
+  /** Runs a task now if the budget allows, or else in a later iteration, and charges its duration to the budget. */
   run(piece: () => void): void {
     const timed = (): void => {
       const begunMs = this.#clock.now();

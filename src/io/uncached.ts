@@ -1,9 +1,12 @@
-/** Reading what the disk holds, where the system's cache could hide damage. */
+/** Reads directly from the disk, for checks where the OS page cache could hide corruption. */
 import type { ByteRange } from "../base/errors/damage-error.ts";
 import { withClosing } from "./closing.ts";
 import { type File, FileError, type FileReader } from "./file-system.ts";
 
-/** Reads past the system's cache where that is possible, and through it elsewhere. Closing it leaves `file` open. */
+/**
+ * Returns a reader that bypasses the page cache if possible, and otherwise reads normally. Closing it leaves `file`
+ * open.
+ */
 export function uncached(file: File): FileReader {
   return (
     file.openUncached?.() ?? {
@@ -16,12 +19,15 @@ export function uncached(file: File): FileReader {
   );
 }
 
-/** The disk, or a file system with checksums of its own, cannot deliver these bytes. */
+/** Whether the error is EIO on a read, as from a bad sector or a checksum failure in the file system. */
 export function isUnreadable(error: unknown): error is FileError {
   return error instanceof FileError && error.operation === "read" && error.code === "EIO";
 }
 
-/** Whether the disk delivers these bytes now, whatever they are. Rejects with any other FileError. */
+/**
+ * Whether the range can be read from the disk without EIO. Its contents are not checked. Rejects with any other
+ * FileError.
+ */
 export function isReadable(file: File, { position, length }: ByteRange): Promise<boolean> {
   const disk = uncached(file);
   return withClosing(disk, () =>

@@ -1,6 +1,6 @@
 /**
- * Base64 (RFC 4648) both ways, as Go's encoding/base64 does for JSON: writes the standard alphabet with padding, reads
- * either alphabet.
+ * Base64 (RFC 4648) as Go's protobuf JSON uses it. Encoding uses the standard alphabet with padding; decoding also
+ * accepts the URL-safe alphabet.
  */
 import { latin1 } from "../base/bytes.ts";
 import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
@@ -8,9 +8,9 @@ import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const DECODE: Int8Array = new Int8Array(128).fill(-1);
 for (let i = 0; i < 64; i++) DECODE[ALPHABET.charCodeAt(i)] = i;
-const URL_62 = 45; // -
-const URL_63 = 95; // _
-const PAD = 61; // =
+const URL_62 = 45; // "-"
+const URL_63 = 95; // "_"
+const PAD = 61; // "="
 const NATIVE_LENGTH_MIN = 256;
 
 export function base64(bytes: Uint8Array): string {
@@ -18,12 +18,13 @@ export function base64(bytes: Uint8Array): string {
 }
 
 /**
- * The bytes, or undefined when the text is not base64. The alphabet is the URL's if the text has one of its characters;
- * padding must be there in full when the text's length is a multiple of four, else be absent; line breaks are passed
- * over.
+ * Decodes base64, or returns undefined if the text is invalid. The URL-safe alphabet is used if the text contains "-"
+ * or "_". Padding is required if the text's length is a multiple of four, and forbidden otherwise. Line breaks are
+ * ignored.
  */
 export function base64Bytes(text: string): Uint8Array | undefined {
-  // A text that encoding gives back is valid. Both ways in native code are quicker than one way here.
+  // Fast path for long input: decode leniently, and accept the result if it encodes back to the same text. Two native
+  // passes are faster than one in JavaScript.
   const bytes = text.length < NATIVE_LENGTH_MIN ? undefined : lenientBase64Bytes(text);
   return bytes !== undefined && base64(bytes) === text ? bytes : checkedBytes(text);
 }

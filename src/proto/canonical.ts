@@ -1,13 +1,14 @@
 /**
- * Recognizes the encodings of a proto3 message that every protobuf runtime reads alike. An encoding is canonical if,
- * at every depth, it has:
+ * Recognizes the canonical encodings of a proto3 message, which every protobuf runtime decodes identically. An encoding
+ * is canonical if, at every depth, it has:
  *
  * - only known fields, with their declared wire types;
  * - no singular field or oneof twice;
  * - no explicit default outside a oneof;
  * - no padded varint, no bool other than 1, and no enum above 127.
  *
- * Field order is free: it has no meaning without duplicates, and Go's runtimes order oneofs differently.
+ * Fields may be in any order: order has no meaning without duplicates, and Go's runtimes differ in where they write
+ * oneofs.
  */
 import { assert } from "../base/assert.ts";
 import type { FieldKind, MessageCodec } from "./message-codec.ts";
@@ -15,13 +16,16 @@ import { Reader } from "./reader.ts";
 
 interface FieldRule {
   readonly kind: FieldKind;
-  /** Marks the field as seen. The members of a oneof share a bit, and a repeated field has none. */
+  /**
+   * The field's bit in the mask of fields seen so far. The members of a oneof share a bit, and a repeated field has
+   * none.
+   */
   readonly bit: number;
   readonly allowsDefault: boolean;
   readonly nested: MessageRules | undefined;
 }
 
-/** Indexed by tag. */
+/** The rules for a message's fields, indexed by tag. */
 type MessageRules = readonly (FieldRule | undefined)[];
 
 /**

@@ -1,12 +1,12 @@
 /**
- * Single fields and tags, forward, for code that shapes messages by hand: splicing encoded bytes into a message without
- * decoding them.
+ * Reads and writes single protobuf fields, front to back (unlike `writer.ts`). It serves code that builds messages by
+ * hand, for example to splice encoded bytes into a message without decoding them:
  *
  *   const kv = ...encoded KeyValue...;
  *   size  = sizeOfBytesField(2, kv.length);                       // RangeResponse.kvs = 2
  *   at    = writeBytesField(2, kv, into, at);
  *
- * Reading walks a message without making it:
+ * The read functions iterate over a message's fields without decoding the message:
  *
  *   for (let at = 0; at < bytes.length; at = fieldEnd(bytes, at, bytes.length)) if (tagAt(bytes, at) === ...) ...
  */
@@ -17,38 +17,41 @@ import { sizeOfBig, sizeOfInt64, sizeOfUint32 } from "./writer.ts";
 
 const WireType = { Varint: 0, Fixed64: 1, Delimited: 2, StartGroup: 3, Fixed32: 5 } as const;
 
-/** Bytes of tag, length and `length` bytes. */
+/** Returns the size of a length-delimited field with `length` bytes of content, including its tag and length prefix. */
 export function sizeOfBytesField(fieldNumber: number, length: number): number {
   return sizeOfUint32(fieldNumber << 3) + sizeOfUint32(length) + length;
 }
 
 /**
- * Writes tag and length of a delimited field (bytes, string, message); the caller writes the bytes behind. Returns the
- * offset after.
+ * Writes the tag and length of a length-delimited field (bytes, string or message). Returns the offset at which the
+ * caller must write the content.
  */
 export function writeBytesFieldHeader(fieldNumber: number, length: number, into: Uint8Array, at: number): number {
   return writeUint32(length, into, writeUint32(((fieldNumber << 3) | WireType.Delimited) >>> 0, into, at));
 }
 
-/** Writes a whole delimited field from encoded bytes. Returns the offset after. */
+/** Writes a complete length-delimited field from encoded bytes. Returns the offset after it. */
 export function writeBytesField(fieldNumber: number, bytes: Uint8Array, into: Uint8Array, at: number): number {
   const start = writeBytesFieldHeader(fieldNumber, bytes.length, into, at);
   into.set(bytes, start);
   return start + bytes.length;
 }
 
-/** Bytes of tag and varint of an integer field. Zero counts: leave zero fields out yourself. */
+/**
+ * Returns the size of an integer field, including its tag. A zero value is counted too: the caller must omit zero
+ * fields.
+ */
 export function sizeOfVarintField(fieldNumber: number, value: number | bigint): number {
   return sizeOfUint32(fieldNumber << 3) + (typeof value === "bigint" ? sizeOfBig(value) : sizeOfInt64(value));
 }
 
-/** Writes tag and varint of an integer field. Returns the offset after. */
+/** Writes an integer field's tag and varint. Returns the offset after it. */
 export function writeVarintField(fieldNumber: number, value: number | bigint, into: Uint8Array, at: number): number {
   const start = writeUint32((fieldNumber << 3) >>> 0, into, at);
   return typeof value === "bigint" ? writeBig(value, into, start) : writeInt64(value, into, start);
 }
 
-/** Writes a varint of 0 <= value < 2^32. Returns the offset after. */
+/** Writes a varint for 0 <= value < 2^32. Returns the offset after it. */
 export function writeUint32(value: number, into: Uint8Array, at: number): number {
   while (value > 127) {
     into[at++] = (value & 127) | 128;
@@ -58,15 +61,15 @@ export function writeUint32(value: number, into: Uint8Array, at: number): number
   return at;
 }
 
-/** Writes a varint of an integer, negative ones in ten bytes. Returns the offset after. */
+/** Writes an integer as a varint; a negative one takes ten bytes. Returns the offset after it. */
 function writeInt64(value: number, into: Uint8Array, at: number): number {
   if (value >= 0 && value < 4294967296) return writeUint32(value, into, at);
-  // The greatest int64, rounded: as putInt64 does.
+  // The maximum int64 rounds up to 2^63 as a double. Clamp it, as putInt64 does.
   if (value >= 2 ** 63) return writeHalves(0xffffffff, 0x7fffffff, into, at);
   return writeHalves(value >>> 0, Math.floor(value / 4294967296) >>> 0, into, at);
 }
 
-/** Writes a varint of a bigint modulo 2^64. Returns the offset after. */
+/** Writes a bigint modulo 2^64 as a varint. Returns the offset after it. */
 function writeBig(value: bigint, into: Uint8Array, at: number): number {
   setWord(value);
   return writeHalves(wordLow(), wordHigh(), into, at);
@@ -82,7 +85,9 @@ function writeHalves(low: number, high: number, into: Uint8Array, at: number): n
   return at;
 }
 
-/** How many bytes the varint at `at` takes: 1..10. Throws ProtoError when it does not end before `end` or is longer. */
+/**
+ * Returns the length of the varint at `at`, 1 to 10 bytes. Throws ProtoError if it runs past `end` or exceeds 64 bits.
+ */
 export function varintLengthAt(bytes: Uint8Array, at: number, end: number): number {
   const most = Math.min(end - at, 10);
   for (let length = 1; length <= most; length++) {
@@ -99,8 +104,8 @@ export function varintAt(bytes: Uint8Array, at: number): number {
   let byte = bytes[at]!;
   if (byte < 128) return byte;
   let value = byte & 127;
-  // Sums of up to 53 bits are exact; above, the order from low to high rounds at each step, so longer varints go by
-  // halves.
+  // Sums of up to 53 bits are exact. Beyond that each addition would round, so the high bits are summed separately and
+  // added once.
   let scale = 128;
   for (let i = 1; i < 7; i++) {
     byte = bytes[at + i]!;
@@ -125,8 +130,8 @@ export function tagAt(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * The offset after the field (tag and value) that starts at `at`. Throws ProtoError when it is malformed or does not
- * end by `end`.
+ * Returns the offset after the field (tag and value) that starts at `at`. Throws ProtoError if the field is malformed
+ * or runs past `end`.
  */
 export function fieldEnd(bytes: Uint8Array, at: number, end: number): number {
   const tagLength = varintLengthAt(bytes, at, end);

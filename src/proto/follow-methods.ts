@@ -1,55 +1,66 @@
-/** The RPCs of a member with --follow, which etcd lacks. Requests and responses are JSON in `blob`. */
+/**
+ * The RPCs of a member that runs with --follow, which etcd lacks. Such a "follower" (or standby) is not a Raft
+ * follower: it keeps a read-only copy of another cluster, its "source". Requests and responses are JSON in the `blob`
+ * field of a SnapshotResponse.
+ */
 import { SnapshotResponse } from "./generated/rpc.ts";
 import type { MethodInfo } from "./message-codec.ts";
 
-/** Starts a follower's response to a write. The URLs of its source come after it. */
+/** The prefix of the error with which a follower rejects a write. The source's URLs come after it. */
 export const READ_ONLY_PREFIX = "etcdserver: this member is a read-only follower of ";
-/** Starts the error in the Status response of a follower that has stopped. The reason comes after it. */
+/** The prefix of the error in the Status response of a follower that has stopped copying. The reason comes after it. */
 export const STOPPED_PREFIX = "etcdserver: this follower has stopped: ";
-/** What a standby responds to clients, and has in its Status response, until it serves its first copy. */
+/** The error that a standby returns to clients, and lists in its Status response, until it serves its first copy. */
 export const NO_COPY = "etcdserver: this standby has no copy to serve yet";
 
 export interface FollowStatus {
   /**
+   * The follower's state.
    * - `copying`: it has no copy yet, and serves only its status and metrics.
-   * - `connecting`: it is not connected, and will continue by itself.
+   * - `connecting`: it is disconnected from the source, and retries automatically.
    * - `stopped`: it keeps its copy, and waits for the operator.
    */
   readonly state: "copying" | "following" | "connecting" | "stopped";
-  /** Why it does not follow; empty if nothing has failed. */
+  /** Why the member is not following its source. Empty if nothing has failed. */
   readonly problem: string;
-  /** The URLs of --follow, and the one in use, or else an empty string. */
+  /** `source` lists the URLs of --follow. `endpoint` is the URL in use, or an empty string. */
   readonly source: readonly string[];
   readonly endpoint: string;
-  /** The URLs of --follow that lead to no current member of the source. Absent if there are none. */
+  /** The URLs of --follow that reach no current member of the source cluster. Absent if there are none. */
   readonly staleUrls?: readonly string[];
-  /** Hexadecimal. */
+  /** The source's cluster ID in hexadecimal. */
   readonly sourceClusterId: string;
   readonly revision: number;
-  /** As last seen. */
+  /** The source's revision when it was last observed. */
   readonly sourceRevision: number;
-  /** The copy has all that the source had so long ago. */
+  /** The replication lag: the copy contains everything that the source had this many seconds ago. */
   readonly lagSeconds: number;
-  /** Both since the member started. */
+  /** The numbers of revisions and snapshots copied since the member started. */
   readonly revisionsCopied: number;
   readonly snapshotsCopied: number;
-  /** While a snapshot is received and installed. The total is the size that the source has reported before. */
+  /**
+   * The progress of a snapshot transfer, present while one is being received and installed. `totalBytes` is the size
+   * that the source reported beforehand.
+   */
   readonly snapshot?: { readonly receivedBytes: number; readonly totalBytes: number };
-  /** The last comparison that found no difference. It has no hash if keys and values were compared instead. */
+  /**
+   * The last comparison with the source that found no difference. `hash` is absent if keys and values were compared
+   * directly.
+   */
   readonly lastEqual?: { readonly revision: number; readonly timeMs: number; readonly hash?: number | undefined };
 }
 
 export interface Promotion {
-  /** The copy equals the source, and keeps its revision. */
+  /** True if the copy was verified to equal the source. Its revision is then unchanged. */
   readonly isVerified: boolean;
-  /** The last revision that was copied, and the revision now. */
+  /** The last revision copied from the source, and the revision after the promotion. */
   readonly copiedRevision: number;
   readonly revision: number;
-  /** Unless verified: why not, and what may be lost. */
+  /** If the copy was not verified: the reason, and what data may be lost. */
   readonly loss: string;
 }
 
-/** A promotion that changed nothing. `force` would overrule it. */
+/** The response to a refused promotion, which changed nothing. `force` overrides the refusal. */
 export interface PromotionRefusal {
   readonly refusal: string;
 }
@@ -65,5 +76,5 @@ export const FOLLOW_STATUS: MethodInfo<SnapshotResponse, SnapshotResponse> = met
  * Takes `{"force":true}` or `{}`, and returns a {@link Promotion} or a {@link PromotionRefusal}. Needs the root role.
  */
 export const FOLLOW_PROMOTE: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Promote");
-/** Makes a stopped follower set its copy aside and restart. Returns `{}`. Needs the root role. */
+/** Makes a stopped follower move its copy aside and restart. Returns `{}`. Needs the root role. */
 export const FOLLOW_RESET: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Reset");

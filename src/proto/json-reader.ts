@@ -1,11 +1,11 @@
 /**
- * Reads protobuf's JSON mapping as Go's protojson does, with unknown fields passed over: what etcd's gateway takes for
- * a message. Either name of a field, integers as numbers or text, either alphabet of base64, enums by name or number.
- * Refusals have protojson's words and positions, since clients of the gateway see them: `proto: (line 1:8): invalid
+ * Parses protobuf's JSON mapping like Go's protojson with unknown fields ignored, so it accepts what etcd's gateway
+ * accepts: proto or JSON field names, integers as numbers or strings, either base64 alphabet, and enums by name or
+ * number. Errors have protojson's wording and positions, because gateway clients see them: `proto: (line 1:8): invalid
  * value for bytes field key: "!!"`.
  *
- * Fields are read in the order of the text, so that of several faults the first is told. The text is held as one
- * character per byte: columns count characters of UTF-8, and what is not UTF-8 is noticed where it stands.
+ * Fields are parsed in input order, so the first of several errors is reported. The input is held as a string with one
+ * character per byte, so that invalid UTF-8 is reported at its position. Columns count UTF-8 characters.
  */
 import { latin1, latin1Bytes, utf8Text, utf8TextStrict } from "../base/bytes.ts";
 import { goQuote } from "../base/go/go-quote.ts";
@@ -14,16 +14,20 @@ import { base64Bytes } from "./base64.ts";
 import type { FieldInfo, MessageCodec } from "./message-codec.ts";
 import { ProtoError } from "./proto-error.ts";
 
-/** Deepest nesting of messages. Go's is 10,000; a stack of calls bears less, and no message of etcd comes near. */
+/**
+ * The maximum nesting depth of messages. Go allows 10,000, which our call stack cannot hold. No etcd message comes
+ * close.
+ */
 const NESTING_MAX = 1000;
 
-/** What is read between two stops, bytes: at most some milliseconds. */
+/** The bytes parsed between two yields, which take a few milliseconds at most. */
 const SLICE_BYTES = 16_384;
 
 /**
- * Reads the message that one JSON value stands for, and stops now and then for others to get their turn: a request of
- * megabytes may hold a million messages. Throws ProtoError.
- * Precondition: `json` has the grammar of JSON (api/http/json-scanner.ts), though strings may hold anything.
+ * Parses a JSON value into a message. The generator yields periodically so that other work can run, because a request
+ * of several megabytes may hold a million messages. Throws ProtoError.
+ * Precondition: `json` is syntactically valid (`json-scanner.ts`), except that the contents of its strings are
+ * unchecked.
  */
 export function readJsonMessage<M extends object>(codec: MessageCodec<M>, json: Uint8Array): Generator<void, M, void> {
   return new JsonReader(latin1(json)).message(codec, 0);
@@ -31,7 +35,7 @@ export function readJsonMessage<M extends object>(codec: MessageCodec<M>, json: 
 
 type Properties = Record<string, unknown>;
 
-/** A token that is a whole value, or the bracket that opens one. */
+/** The range of one token: a complete scalar value, or a bracket. */
 interface Token {
   readonly start: number;
   readonly end: number;
@@ -50,7 +54,7 @@ class JsonReader {
     this.#sliceEnd = SLICE_BYTES;
   }
 
-  /** Whether it is time to stop. */
+  /** Whether it is time to yield. If so, the next slice starts here. */
   #endsSlice(): boolean {
     if (this.#at < this.#sliceEnd) return false;
     this.#sliceEnd = this.#at + SLICE_BYTES;
@@ -107,7 +111,7 @@ class JsonReader {
     return list;
   }
 
-  /** Undefined for an enum's name that nobody knows. */
+  /** Parses a scalar value. Returns undefined for an unknown enum name. */
   #scalar(field: FieldInfo): unknown {
     const token = this.#token();
     const first = this.#text[token.start]!;
@@ -118,7 +122,7 @@ class JsonReader {
     throw this.#fault(token, `invalid value for ${field.kind} field ${field.jsonName}: ${this.#raw(token)}`);
   }
 
-  /** A value of an unknown field: its strings must be strings all the same. */
+  /** Skips the value of an unknown field. Its strings are still validated. */
   *#skip(): Generator<void, void, void> {
     let depth = 0;
     do {
@@ -132,7 +136,8 @@ class JsonReader {
   }
 
   /**
-   * The next character that is not white space or punctuation between values: where those belong was checked before.
+   * Skips white space, commas and colons, whose placement the scanner has already validated, and returns the next
+   * character.
    */
   #peek(): string {
     while (" \n\r\t,:".includes(this.#text[this.#at]!)) this.#at++;
@@ -147,7 +152,9 @@ class JsonReader {
     return { start, end: this.#at };
   }
 
-  /** Values of megabytes are no work for a regular expression. */
+  /**
+   * Finds the end of a string with indexOf, because a regular expression copes badly with values of several megabytes.
+   */
   #endOfString(start: number): number {
     for (let quote = start; ; ) {
       quote = this.#text.indexOf('"', quote + 1);
@@ -161,7 +168,7 @@ class JsonReader {
     const token = this.#token();
     const first = this.#text[token.start];
     if (first === bracket) return;
-    // A string must be one before it can be unexpected.
+    // An invalid string is reported as such, in preference to "unexpected token".
     if (first === '"') this.#string(token);
     throw this.#syntaxError(token, `unexpected token ${this.#raw(token)}`);
   }
@@ -172,7 +179,7 @@ class JsonReader {
     return true;
   }
 
-  /** The characters that a string token stands for. */
+  /** Validates and unescapes a string token. */
   #string(token: Token): string {
     const raw = this.#text.slice(token.start + 1, token.end - 1);
     if (/^[ -[\]-~]*$/.test(raw)) return raw;
@@ -183,7 +190,10 @@ class JsonReader {
     return JSON.parse(`"${text}"`) as string;
   }
 
-  /** Half of a surrogate pair has no UTF-8. protojson wants six bytes behind each first half, wherever they belong. */
+  /**
+   * Rejects unpaired surrogate escapes, which have no UTF-8 encoding. Like protojson, it reads the six bytes after a
+   * surrogate escape even if they lie beyond the closing quote.
+   */
   #checkSurrogates(token: Token, raw: string): void {
     for (let at = 0; at < raw.length; at++) {
       if (raw[at] !== "\\" || raw[++at] !== "u" || (raw[at + 1] !== "d" && raw[at + 1] !== "D")) continue;
@@ -210,7 +220,7 @@ class JsonReader {
     return new ProtoError(`proto: syntax error ${this.#position(token)}: ${reason}`);
   }
 
-  /** Lines and columns count from 1. */
+  /** Formats a token's position for an error message. Lines and columns count from 1. */
   #position({ start }: Token): string {
     let line = 1;
     let column = 1;
@@ -262,13 +272,13 @@ function integer(field: FieldInfo, text: string): number | bigint | undefined {
 }
 
 /**
- * A JSON number and the end of its token. Text may go on behind it: protojson reads one token of it (`"7, or so"` is
- * 7).
+ * Matches a JSON number up to the end of its token. More text may follow, because protojson reads only the first token
+ * of a quoted number (`"7, or so"` is 7).
  */
 const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE](?=.)([+-](?=.))?(\d*))?(?![-+.\w])/s;
 const DIGITS_MAX = 20;
 
-/** The integer that a JSON number stands for (`12`, `1.2e1`), or undefined. */
+/** Parses a JSON number (`12`, `1.2e1`) as an integer. Returns undefined if it is not one. */
 function wholeNumber(text: string): bigint | undefined {
   const match = NUMBER.exec(text);
   if (match === null) return undefined;
@@ -281,7 +291,7 @@ function wholeNumber(text: string): bigint | undefined {
   let digits = whole + fraction + "0".repeat(Math.max(exponent - fraction.length, 0));
   if (exponent < 0) {
     const cut = whole.length + exponent;
-    // Nothing is left of 10e-2 but an empty number, which is none.
+    // Reject a fractional value. For 10e-2, no digits remain before the decimal point.
     if (cut <= 0 || /[^0]/.test(digits.slice(cut))) return undefined;
     digits = digits.slice(0, cut);
   }

@@ -1,7 +1,7 @@
 /**
- * protobuf's JSON mapping over the tables of generated code, in the dialect of etcd's gateway (grpc-gateway JSONPb with
- * UseProtoNames and DiscardUnknown): proto field names, unpopulated fields left out, 64-bit integers as text, bytes as
- * base64, enums by name. The way back is json-reader.ts.
+ * Writes protobuf's JSON mapping from the generated field tables, in the dialect of etcd's gateway (grpc-gateway JSONPb
+ * with UseProtoNames and DiscardUnknown): proto field names, unpopulated fields omitted, 64-bit integers as strings,
+ * bytes as base64, and enums by name. json-reader.ts is the parser.
  */
 import { unreachable } from "../base/assert.ts";
 import { base64 } from "./base64.ts";
@@ -11,8 +11,8 @@ import { exactInt64 } from "./writer.ts";
 type Properties = Record<string, unknown>;
 
 /**
- * The text, without white space. Not by `JSON.stringify`: its search for characters to escape in base64 took almost
- * half of a list's time.
+ * Returns a message as JSON without white space. It avoids `JSON.stringify`, whose scan of base64 strings for
+ * characters to escape took almost half the time of a large range request.
  */
 export function messageJsonText(fields: readonly FieldInfo[], message: object): string {
   let members = "";
@@ -25,7 +25,7 @@ export function messageJsonText(fields: readonly FieldInfo[], message: object): 
   return `{${members}}`;
 }
 
-/** What stands between the brackets of a repeated field. */
+/** Returns the elements of a repeated field as comma-separated JSON, without the brackets. */
 export function elementsJsonText(field: FieldInfo, message: object): string {
   let text = "";
   for (const element of (message as Properties)[field.property] as readonly unknown[])

@@ -1,11 +1,11 @@
 /**
- * What generated code offers: the codec of a message, and tables that describe messages, enums and services to code
- * that walks them.
+ * The interfaces that generated code implements: a message's codec, and reflection tables for messages, enums and
+ * services.
  */
 
 /**
- * Any subset of a message's fields, at every level: what encode takes. Fields that are absent or undefined count as
- * zero.
+ * The input of `encode`: a message in which all fields are optional, at every depth. Absent or undefined fields count
+ * as zero.
  */
 export type Init<M> = { readonly [K in keyof M]?: InitValue<M[K]> | undefined };
 type InitValue<V> = V extends Uint8Array
@@ -16,31 +16,32 @@ type InitValue<V> = V extends Uint8Array
       ? Init<V>
       : V;
 
-/** Any subset of a message's fields at the first level: what create takes. */
+/** The input of `create`: a message in which the top-level fields are optional. */
 export type Fields<M> = { readonly [K in keyof M]?: M[K] | undefined };
 
 export interface MessageCodec<M extends object> {
   /** Full name: `etcdserverpb.PutRequest`. */
   readonly typeName: string;
-  /** In the order of declaration, which is the order in which Go prints them. */
+  /** The message's fields in declaration order, which is the order in which Go prints them. */
   readonly fields: readonly FieldInfo[];
   /**
-   * A message with every field set: to the given value, else to its zero. All messages of a kind have one object shape.
+   * Creates a message with every field set, to the given value or else to its zero value. All messages of one type have
+   * the same object shape.
    */
   create(init?: Fields<M>): M;
-  /** Exactly the message's bytes, yours alone; possibly a view into a larger buffer (slab.ts). */
+  /** Encodes a message. The caller owns the result, which may be a view into a larger buffer (slab.ts). */
   encode(message: M | Init<M>): Uint8Array;
   sizeOf(message: M | Init<M>): number;
-  /** Writes the message at `at` and returns the offset after it. There must be room for {@link sizeOf} bytes. */
+  /** Writes the message at `at` and returns the offset after it. There must be space for {@link sizeOf} bytes. */
   write(message: M | Init<M>, into: Uint8Array, at: number): number;
   /**
-   * Reads bytes[start, end). Fields of type bytes are views into the input. Unknown fields are passed over. Throws
+   * Decodes `bytes[start, end)`. Fields of type bytes are views into the input. Unknown fields are skipped. Throws
    * ProtoError.
    */
   decode(bytes: Uint8Array, start?: number, end?: number): M;
   /**
-   * protobuf's JSON mapping with proto field names, zero fields omitted, 64-bit numbers as text, bytes as base64, enums
-   * by name.
+   * Converts a message to protobuf's JSON mapping: proto field names, zero fields omitted, 64-bit integers as strings,
+   * bytes as base64, and enums by name.
    */
   toJson(message: M): JsonObject;
 }
@@ -54,20 +55,20 @@ export type FieldKind = "bytes" | "string" | "bool" | "int32" | "uint32" | "int6
 
 export interface FieldInfo {
   readonly number: number;
-  /** As in the proto file: `range_end`. */
+  /** The field's name in the proto file: `range_end`. */
   readonly name: string;
-  /** The other name that JSON input may use: `rangeEnd`. */
+  /** The camel-case name, which JSON input may use instead: `rangeEnd`. */
   readonly jsonName: string;
   /** The property of the TypeScript message: `rangeEnd`. */
   readonly property: string;
   readonly kind: FieldKind;
   readonly repeated: boolean;
-  /** Only for 64-bit kinds: the property is a bigint, else a number. */
+  /** For 64-bit kinds: true if the property is a bigint, false if it is a number. */
   readonly big: boolean;
   /** Name of the oneof that the field is a member of: `target_union`. */
   readonly oneof: string | undefined;
   readonly enum: EnumInfo | undefined;
-  /** The field's own message. A function since messages may contain themselves. */
+  /** The codec of a message-typed field. It is a function because message types may be recursive. */
   readonly message: (() => MessageCodec<object>) | undefined;
 }
 
@@ -86,7 +87,7 @@ export interface MethodInfo<I extends object = object, O extends object = object
   readonly serverStreaming: boolean;
 }
 
-/** The table of an enum from its values object. */
+/** Builds an enum's lookup tables from its object of values. */
 export function enumInfo(values: Readonly<Record<string, number>>): EnumInfo {
   const nameByValue = new Map<number, string>();
   const valueByName = new Map<string, number>();

@@ -1,7 +1,7 @@
 /**
- * Reads protobuf's wire format from a byte array. Source: "Encoding" (protobuf.dev); strictness as
- * google.golang.org/protobuf: varints of at most ten bytes, field numbers 1..2^29-1, valid UTF-8 in strings, matched
- * groups.
+ * Reads protobuf's wire format from a byte array. Source: "Encoding" (protobuf.dev). It is as strict as
+ * google.golang.org/protobuf: varints have at most ten bytes, field numbers are 1..2^29-1, strings are valid UTF-8, and
+ * groups are balanced.
  *
  *   message  := (tag value)*          tag := varint(field number << 3 | wire type)
  *   value    := varint                wire type 0
@@ -10,18 +10,18 @@
  *            |  (tag value)* end tag  wire types 3 and 4
  *            |  4 bytes               wire type 5
  *
- * Invariant: start <= at <= end <= bytes.length; `end` is the end of the innermost message, so nothing reads beyond its
+ * Invariant: start <= at <= end <= bytes.length. `end` is the end of the innermost message, so no read goes beyond that
  * message.
  */
 import { EMPTY_BYTES, utf8TextStrict } from "../base/bytes.ts";
 import { ProtoError } from "./proto-error.ts";
 import { signedWord, unsignedWord } from "./word.ts";
 
-/** How deeply messages may nest: bounds the stack against hostile input. */
+/** The maximum nesting depth of messages. It protects the stack from hostile input. */
 export const NESTING_MAX = 1000;
 /**
- * Limits of Go's protowire within an unknown group. They must be the same here: etcd keeps such fields in the requests
- * that it proposes.
+ * The limits of Go's protowire inside an unknown group. Ours must match, because etcd preserves unknown fields in the
+ * requests that it proposes.
  */
 const GROUP_NESTING_MAX = 10_001;
 const GROUP_FIELD_NUMBER_MAX = 2 ** 31 - 1;
@@ -31,7 +31,7 @@ export class Reader {
   at: number;
   end: number;
   #depth: number;
-  /** Halves of the last varint that took the slow path, unsigned. */
+  /** The unsigned 32-bit halves of the last varint that `#varint` read. */
   #low: number;
   #high: number;
 
@@ -133,14 +133,14 @@ export class Reader {
     return signedWord(this.#low, this.#high);
   }
 
-  /** The length of a delimited value, checked to lie inside of the message. */
+  /** Reads the length of a length-delimited value, and checks that the value fits in the current message. */
   length(): number {
     const length = this.uint64();
     if (length > this.end - this.at) throw new ProtoError("value is truncated");
     return length;
   }
 
-  /** A view into the input. */
+  /** Reads a bytes field, and returns it as a view into the input. */
   bytesView(): Uint8Array {
     const length = this.length();
     if (length === 0) return EMPTY_BYTES;
@@ -167,7 +167,10 @@ export class Reader {
     return text;
   }
 
-  /** Steps into a message or a packed list: `end` becomes its end. Returns what {@link leave} wants back. */
+  /**
+   * Enters a nested message or a packed list, and sets `end` to its end. Returns the previous `end`, to be passed to
+   * {@link leave}.
+   */
   enter(): number {
     const length = this.length();
     if (++this.#depth > NESTING_MAX) throw new ProtoError("message is nested too deeply");
@@ -181,7 +184,7 @@ export class Reader {
     this.end = outer;
   }
 
-  /** Passes over a field that nobody knows. */
+  /** Skips the value of an unknown field. */
   skip(tag: number): void {
     if (tag >>> 3 === 0) throw new ProtoError("field number is zero");
     if ((tag & 7) === 3) this.#skipGroup(tag >>> 3);

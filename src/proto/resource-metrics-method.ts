@@ -1,6 +1,6 @@
 /**
- * An RPC of etcd-ts alone. `/metrics` needs no login, so under authentication it hides most key prefixes. This call
- * gives root the same families with all their names, as Prometheus' text in `blob`.
+ * An RPC that etcd lacks. `/metrics` needs no login, so it hides most key prefixes when authentication is enabled. This
+ * RPC returns the same metric families to root with all prefixes shown, in Prometheus text format in the `blob` field.
  */
 import { SnapshotResponse, StatusRequest } from "./generated/rpc.ts";
 import type { MethodInfo } from "./message-codec.ts";

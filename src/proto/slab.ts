@@ -1,8 +1,8 @@
 /**
- * Room for encoded messages. V8 keeps the memory of typed arrays above 64 bytes outside of its heap and such an array
- * costs 0.6 us to make; a view into a larger array costs 0.05 us (bench/proto.ts), so middling messages are carved from
- * a shared slab, like Node's Buffer pool. Each view's bytes are its own: nothing hands them out twice. A view that
- * lives on keeps its slab of 64 KiB alive, so what is kept for long and alone should be copied.
+ * Allocates buffers for encoded messages. V8 stores typed arrays above 64 bytes outside its heap, and creating one
+ * costs 0.6 us. A view into a larger array costs 0.05 us (bench/proto.ts), so medium-sized messages are carved from a
+ * shared slab, as in Node's Buffer pool. Slab bytes are never handed out twice. A live view keeps its whole 64 KiB slab
+ * alive, so copy a single message that is kept for long.
  */
 import { ByteSlab } from "../base/memory/byte-slab.ts";
 
@@ -12,23 +12,23 @@ const slab = new ByteSlab();
 const entrySlab = new ByteSlab();
 const requestSlab = new ByteSlab({ slabBytes: 2048, sharedBytesMax: 512 });
 
-/** An array of that many bytes, possibly a view into a larger buffer, which the caller writes in full. */
+/** Returns an array of `size` bytes, possibly a view into a larger buffer. The caller must overwrite all of it. */
 export function allocate(size: number): Uint8Array {
   return size <= IN_HEAP_BYTES_MAX ? new Uint8Array(size) : slab.take(size);
 }
 
 /**
- * As {@link allocate}, for a request, of which there will be views: the first view of an array in V8's heap moves its
- * memory out, which costs 0.7 us. The slabs are small: a request may wait for as long as its client likes, and be the
- * last of its slab (ADR 0053).
+ * Like {@link allocate}, for a request. It uses a slab even for small sizes, because decoding creates views, and the
+ * first view of an on-heap array moves it off the heap, which costs 0.7 us. These slabs are small, because a request
+ * can stay pending for as long as its client likes, and keeps its slab alive (ADR 0053).
  */
 export function allocateForRequest(size: number): Uint8Array {
   return requestSlab.take(size);
 }
 
 /**
- * As {@link allocateForRequest}, for the log: thousands of entries stay in memory, and among reads each would keep a
- * slab of its own.
+ * Like {@link allocateForRequest}, for a Raft log entry. Entries have their own slabs: thousands stay in memory, and if
+ * they were interleaved with read requests, each would keep a whole slab alive.
  */
 export function allocateForEntry(size: number): Uint8Array {
   return entrySlab.take(size);

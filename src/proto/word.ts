@@ -1,6 +1,6 @@
 /**
- * One 64-bit word seen as two 32-bit halves or as a bigint, without bigint arithmetic. Scratch memory only: every use
- * writes before it reads, and nothing is kept between two calls.
+ * Converts between a 64-bit bigint and its two 32-bit halves without bigint arithmetic. The shared word is scratch
+ * memory: every use writes it before reading it, and no state is kept between uses.
  */
 
 const word = new ArrayBuffer(8);
@@ -8,7 +8,7 @@ const halves = new Uint32Array(word);
 const unsigned = new BigUint64Array(word);
 const signed = new BigInt64Array(word);
 
-// The order of halves in memory is the platform's.
+// Detect the platform's byte order, which decides where each half is.
 unsigned[0] = 1n;
 const LOW = halves[0] === 1 ? 0 : 1;
 const HIGH = 1 - LOW;
@@ -29,14 +29,14 @@ export function wordHigh(): number {
   return halves[HIGH]!;
 }
 
-/** The bigint 0 <= x < 2^64 of two unsigned halves. */
+/** Combines two unsigned halves into a bigint with 0 <= x < 2^64. */
 export function unsignedWord(low: number, high: number): bigint {
   halves[LOW] = low;
   halves[HIGH] = high;
   return unsigned[0]!;
 }
 
-/** The bigint -2^63 <= x < 2^63 of two unsigned halves. */
+/** Combines two unsigned halves into a bigint with -2^63 <= x < 2^63. */
 export function signedWord(low: number, high: number): bigint {
   halves[LOW] = low;
   halves[HIGH] = high;

@@ -1,20 +1,23 @@
 /**
- * Writes protobuf's wire format from the back to the front: each function writes the bytes that end just before `at`
- * and returns where they start. A message is then written in one pass over an array of exactly its size, since the
- * length of a nested message is known when its front is reached. With forward writing every level would size its
- * children again (quadratic for nested transactions).
+ * Writes protobuf's wire format back to front: each function writes bytes that end just before `at`, and returns their
+ * start offset. A message is thus written in one pass into an array of exactly its size, because a nested message's
+ * length is known by the time its prefix is written. Writing forwards would recompute the children's sizes at every
+ * level, which is quadratic for nested transactions.
  */
 import { setWord, wordHigh, wordLow } from "./word.ts";
 
 /**
- * Bytes of a varint for 0 <= value < 2^32: one for every seven bits begun. Without branches, as V8 throws the code of
- * all callers away when a branch is taken for the first time, such as by the first index of three bytes.
+ * Returns the varint size for 0 <= value < 2^32: one byte per seven bits, rounded up. It is branch-free, because V8
+ * deoptimizes all callers when a branch is first taken, for example when a Raft index first needs three bytes.
  */
 export function sizeOfUint32(value: number): number {
   return (352 - 9 * Math.clz32(value)) >>> 6;
 }
 
-/** Bytes of a varint for an integer; negative ones take ten, 2^63 what {@link putInt64} makes of it. */
+/**
+ * Returns the varint size of an integer. A negative one takes ten bytes, and 2^63 takes nine, as {@link putInt64}
+ * clamps it.
+ */
 export function sizeOfInt64(value: number): number {
   if (value < 0) return 10;
   if (value < 4294967296) return sizeOfUint32(value);
@@ -29,7 +32,7 @@ export function sizeOfInt64(value: number): number {
           : 9;
 }
 
-/** Bytes of a varint for a 64-bit bigint (modulo 2^64). */
+/** Returns the varint size of a bigint modulo 2^64. */
 export function sizeOfBig(value: bigint): number {
   setWord(value);
   const high = wordHigh();
@@ -37,12 +40,12 @@ export function sizeOfBig(value: bigint): number {
   return high < 8 ? 5 : high < 1024 ? 6 : high < 131072 ? 7 : high < 16777216 ? 8 : high < 2147483648 ? 9 : 10;
 }
 
-/** Bytes of a length and that many bytes. */
+/** Returns the size of `length` bytes plus their length prefix. */
 export function sizeOfDelimited(length: number): number {
   return sizeOfUint32(length) + length;
 }
 
-/** Bytes of a length and the text in UTF-8. */
+/** Returns the size of a string in UTF-8 plus its length prefix. */
 export function sizeOfText(text: string): number {
   return sizeOfDelimited(utf8Length(text));
 }
@@ -54,7 +57,7 @@ function utf8Length(text: string): number {
     if (unit < 0x80) continue;
     if (unit < 0x800) size++;
     else if (unit >= 0xd800 && unit < 0xdc00 && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
-      // Two units, four bytes.
+      // A surrogate pair: two UTF-16 code units become four bytes.
       size += 2;
       i++;
     } else size += 2;
@@ -62,7 +65,7 @@ function utf8Length(text: string): number {
   return size;
 }
 
-/** A varint of 0 <= value < 2^32 before `at`. */
+/** Writes a varint for 0 <= value < 2^32, ending before `at`. */
 export function putUint32(into: Uint8Array, at: number, value: number): number {
   if (value < 128) {
     into[--at] = value;
@@ -79,8 +82,8 @@ export function putUint32(into: Uint8Array, at: number, value: number): number {
 }
 
 /**
- * A varint of an integer before `at`; negative ones as two's complement of 64 bits. The greatest int64, 2^63-1, is 2^63
- * as a double, which would come out as the least one: it is written as what it was.
+ * Writes an integer as a varint, ending before `at`. A negative one is written in 64-bit two's complement. The maximum
+ * int64, 2^63-1, rounds to 2^63 as a double and would wrap to the minimum, so it is clamped back to 2^63-1.
  */
 export function putInt64(into: Uint8Array, at: number, value: number): number {
   if (value >= 0 && value < 4294967296) return putUint32(into, at, value);
@@ -88,13 +91,16 @@ export function putInt64(into: Uint8Array, at: number, value: number): number {
   return putWord(into, at, sizeOfInt64(value), value >>> 0, Math.floor(value / 4294967296) >>> 0);
 }
 
-/** The integer that {@link putInt64} writes, for printing: `String` rounds the digits of a number beyond 2^53. */
+/**
+ * Returns the exact integer that {@link putInt64} writes, for printing. `String` would round the digits of a number
+ * beyond 2^53.
+ */
 export function exactInt64(value: number | bigint): number | bigint {
   if (typeof value === "bigint" || Number.isSafeInteger(value)) return value;
   return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(value);
 }
 
-/** A varint of a bigint modulo 2^64 before `at`. */
+/** Writes a bigint modulo 2^64 as a varint, ending before `at`. */
 export function putBig(into: Uint8Array, at: number, value: bigint): number {
   const size = sizeOfBig(value);
   return putWord(into, at, size, wordLow(), wordHigh());
@@ -113,7 +119,7 @@ function putWord(into: Uint8Array, at: number, size: number, low: number, high: 
   return start;
 }
 
-/** The length of the bytes and the bytes before `at`. */
+/** Writes length-prefixed bytes, ending before `at`. */
 export function putBytes(into: Uint8Array, at: number, value: Uint8Array): number {
   const length = value.length;
   const start = at - length;
@@ -125,7 +131,7 @@ export function putBytes(into: Uint8Array, at: number, value: Uint8Array): numbe
   return putUint32(into, start, length);
 }
 
-/** The length of the text in UTF-8 and the text before `at`. A lone surrogate becomes U+FFFD. */
+/** Writes a length-prefixed UTF-8 string, ending before `at`. A lone surrogate becomes U+FFFD. */
 export function putText(into: Uint8Array, at: number, text: string): number {
   const end = at;
   for (let i = text.length - 1; i >= 0; i--) {

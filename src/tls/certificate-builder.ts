@@ -1,10 +1,10 @@
 /**
- * Makes X.509 v3 certificates (RFC 5280, 4.1) with node:crypto's signatures: what --auto-tls presents, and what tests
- * need.
+ * Builds X.509 v3 certificates (RFC 5280, 4.1) and signs them with node:crypto, for --auto-tls and for tests.
  *
  * ```
  * Certificate = SEQ { tbs, algorithm, BIT STRING signature }
- * tbs         = SEQ { [0] version 2, serial, algorithm, issuer, SEQ { notBefore, notAfter }, subject, public key, [3] extensions }
+ * tbs         = SEQ { [0] version 2, serial, algorithm, issuer, SEQ { notBefore, notAfter },
+ *                     subject, public key, [3] extensions }
  * ```
  */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
@@ -18,18 +18,18 @@ export interface CertificateName {
 }
 
 export interface CertificateRequest {
-  /** 16 random bytes. */
+  /** The serial number: 16 random bytes. */
   readonly serial: Uint8Array;
   readonly subject: CertificateName;
   readonly issuer: CertificateName;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
-  /** Host names and IP addresses that it stands for. */
+  /** The host names and IP addresses for the subject alternative names. */
   readonly hosts: readonly string[];
   readonly isAuthority: boolean;
   readonly serverAuth: boolean;
   readonly clientAuth: boolean;
-  /** Its own key pair's public (or private) half. */
+  /** The subject's public key, or the private key from which to derive it. */
   readonly key: KeyObject;
   /** Private EC key of the issuer. */
   readonly issuerKey: KeyObject;
@@ -38,7 +38,7 @@ export interface CertificateRequest {
 const ECDSA_WITH_SHA256 = derSequence(derObjectId("1.2.840.10045.4.3.2"));
 const ECDSA_WITH_SHA512 = derSequence(derObjectId("1.2.840.10045.4.3.4"));
 
-/** The certificate in DER. */
+/** Builds and signs a certificate, and returns it in DER. */
 export function buildCertificate(request: CertificateRequest): Uint8Array {
   const publicKey = request.key.type === "private" ? createPublicKey(request.key) : request.key;
   return signed(request.issuerKey, (algorithm) =>
@@ -55,7 +55,7 @@ export function buildCertificate(request: CertificateRequest): Uint8Array {
   );
 }
 
-/** Wraps what is to be signed with algorithm and signature. */
+/** Signs the "to be signed" structure that `tbsOf` builds, and returns SEQ { tbs, algorithm, signature }. */
 export function signed(key: KeyObject, tbsOf: (algorithm: Uint8Array) => Uint8Array): Uint8Array {
   const isLarge = key.asymmetricKeyDetails?.namedCurve === "secp521r1";
   const algorithm = isLarge ? ECDSA_WITH_SHA512 : ECDSA_WITH_SHA256;
@@ -63,7 +63,7 @@ export function signed(key: KeyObject, tbsOf: (algorithm: Uint8Array) => Uint8Ar
   return derSequence(tbs, algorithm, derBitString(sign(isLarge ? "sha512" : "sha256", tbs, key)));
 }
 
-/** A distinguished name of organization and common name. */
+/** Encodes a distinguished name from an organization and a common name. */
 export function derName(name: CertificateName): Uint8Array {
   const parts: Uint8Array[] = [];
   const add = (id: string, value: string | undefined): void => {
@@ -82,7 +82,7 @@ function extensionsOf(request: CertificateRequest): Uint8Array[] {
     const flag = critical ? [der(DerTag.Boolean, Uint8Array.of(0xff))] : [];
     extensions.push(derSequence(derObjectId(id), ...flag, der(DerTag.OctetString, value)));
   };
-  // digitalSignature, keyEncipherment and, for authorities, keyCertSign and cRLSign.
+  // The key usage bits: digitalSignature and keyEncipherment, plus keyCertSign and cRLSign for a CA.
   const usage = request.isAuthority ? Uint8Array.of(0xa6) : Uint8Array.of(0xa0);
   add("2.5.29.15", true, derBitString(usage, request.isAuthority ? 1 : 5));
   const purposes: Uint8Array[] = [];
@@ -101,7 +101,7 @@ function generalName(host: string): Uint8Array {
   return der(0x87, version === 4 ? Uint8Array.from(host.split("."), Number) : ipv6Bytes(host));
 }
 
-/** The 16 bytes of an address that node:net calls valid. */
+/** Converts an IPv6 address, which node:net must have validated, to its 16 bytes. */
 function ipv6Bytes(text: string): Uint8Array {
   const address = text.replace(/%.*$/, "");
   const lastColon = address.lastIndexOf(":");
@@ -122,7 +122,7 @@ function quadGroups([a = 0, b = 0, c = 0, d = 0]: readonly number[]): string {
   return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`;
 }
 
-/** Seconds precision; UTCTime until 2049 as RFC 5280 (4.1.2.5) asks. */
+/** Encodes a time to the second. RFC 5280 (4.1.2.5) requires UTCTime through 2049, and GeneralizedTime after that. */
 export function derTime(epochMs: number): Uint8Array {
   const digits = new Date(epochMs)
     .toISOString()

@@ -1,9 +1,10 @@
 /**
- * What a certificate allows (RFC 5280, 4.1 and 4.2), for `go-trust.ts`. node:crypto parses it too, and checks its
- * signature, but tells only a part of this.
+ * Extracts a certificate's "terms" for `go-trust.ts`: its names, key, constraints and usages (RFC 5280, 4.1 and 4.2).
+ * node:crypto also parses the certificate and verifies its signature, but exposes only some of these fields.
  *
  * ```
- * tbs       = SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, public key, [3] SEQ OF extension }
+ * tbs       = SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject,
+ *                   public key, [3] SEQ OF extension }
  * extension = SEQ { id, [critical], OCTET STRING value }
  * ```
  */
@@ -13,19 +14,21 @@ import { type DerElement, DerTag, derObjectId, readDer } from "../codec/der.ts";
 export interface CertificateTerms {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
-  /** These three in hex, as they are encoded. */
+  /** The public key info, the issuer and the subject, each as its DER contents in hex. */
   readonly keyInfo: string;
   readonly issuer: string;
   readonly subject: string;
-  /** The digest of its signature is SHA-256 or better. */
+  /** True if the certificate's signature uses SHA-256 or stronger. */
   readonly hasStrongSignature: boolean;
-  /** Version 1, which has no extensions. */
+  /** True for an X.509 version 1 certificate, which has no extensions. */
   readonly isVersion1: boolean;
-  /** Its basic constraints say so, and its key usage, if it has one, includes signing certificates. */
+  /**
+   * True if the basic constraints mark the certificate as a CA, and its key usage, if present, includes keyCertSign.
+   */
   readonly isAuthority: boolean;
-  /** How many more authorities may follow it in a chain. */
+  /** The path length constraint: how many intermediate CAs may be below this certificate in a chain. */
   readonly pathLength: number;
-  /** The IDs of its extended key usage, as {@link idOf} gives them; undefined without one. */
+  /** The extended key usage OIDs, in the format of {@link idOf}. Undefined if the extension is absent. */
   readonly purposes: readonly string[] | undefined;
 }
 
@@ -33,7 +36,7 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** The contents of an object identifier, in hex. */
+/** Converts a dotted object identifier (OID) to its DER contents in hex. */
 export function idOf(dotted: string): string {
   return hex(derObjectId(dotted).subarray(2));
 }
@@ -41,9 +44,12 @@ export function idOf(dotted: string): string {
 const KEY_USAGE = idOf("2.5.29.15");
 const BASIC_CONSTRAINTS = idOf("2.5.29.19");
 const EXTENDED_KEY_USAGE = idOf("2.5.29.37");
-/** Beside those: alternative names and policies. */
+/** The extensions that may be critical: the three above, subject alternative names, and certificate policies. */
 const MAY_BE_CRITICAL = [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE, idOf("2.5.29.17"), idOf("2.5.29.32")];
-/** Name constraints, policy mappings, policy constraints, inhibit anyPolicy. */
+/**
+ * The extensions that we do not evaluate, and so reject: name constraints, policy mappings, policy constraints and
+ * inhibit anyPolicy.
+ */
 const CONSTRAINTS = ["2.5.29.30", "2.5.29.33", "2.5.29.36", "2.5.29.54"].map(idOf);
 /** RSA and ECDSA with SHA-256, SHA-384 and SHA-512; Ed25519. */
 const STRONG_SIGNATURES = [
@@ -53,17 +59,17 @@ const STRONG_SIGNATURES = [
 ].map(idOf);
 
 const EC_KEY = idOf("1.2.840.10045.2.1");
-/** The first byte of a point with both coordinates (RFC 5480, 2.2). */
+/** The first byte of an uncompressed elliptic curve point (RFC 5480, 2.2). */
 const UNCOMPRESSED = 0x04;
 
 const VERSION_TAG = 0xa0;
 const EXTENSIONS_TAG = 0xa3;
-/** In the first byte of a key usage. */
+/** The keyCertSign bit in the first byte of the key usage extension. */
 const KEY_CERT_SIGN = 0x04;
 
 /**
- * Of a certificate in DER or PEM. Undefined when it is malformed, or has terms that are not read here: constraints, an
- * unknown critical extension.
+ * Parses a certificate in DER or PEM. Returns undefined if it is malformed, or has an extension that we do not
+ * evaluate: name or policy constraints, or an unknown critical extension.
  */
 export function certificateTerms(encoded: Uint8Array | string): CertificateTerms | undefined {
   try {
@@ -83,9 +89,9 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
   const basic = extensions.has(BASIC_CONSTRAINTS) ? sequenceIn(extensions.get(BASIC_CONSTRAINTS)!) : [];
   const isMarked = basic[0]?.tag === DerTag.Boolean && hex(basic[0].contents) === "ff";
   const usage = extensions.get(KEY_USAGE);
-  // Behind the count of unused bits.
+  // Byte 0 of a BIT STRING is the count of unused bits, so the flags are in byte 1.
   const maySign = usage === undefined || (contentsOf(readDer(usage)?.[0], DerTag.BitString)[1]! & KEY_CERT_SIGN) !== 0;
-  // Not `certificate.keyUsage`: a long ID there ends the process.
+  // Avoid `certificate.keyUsage`: a long OID in this extension crashes Node.
   const purposes = extensions.get(EXTENDED_KEY_USAGE);
   return {
     certificate,
@@ -101,14 +107,17 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
   };
 }
 
-/** Go reads no other form of an EC key, and Node aborts at the details of the point at infinity. */
+/**
+ * Throws if an EC key is not an uncompressed point. Go accepts no other form, and Node aborts when asked for the key
+ * details of the point at infinity.
+ */
 function requireWholePoint(keyInfo: DerElement | undefined): void {
   const [algorithm, key] = partsOf(keyInfo);
   const isPoint = hex(contentsOf(partsOf(algorithm)[0], DerTag.ObjectId)) === EC_KEY;
   if (isPoint && contentsOf(key, DerTag.BitString)[1] !== UNCOMPRESSED) throw new Error("no uncompressed point");
 }
 
-/** Their values by ID. */
+/** Returns the extensions' values by OID. Throws on a duplicate or unsupported extension. */
 function extensionsIn(field: DerElement | undefined): Map<string, Uint8Array> {
   const values = new Map<string, Uint8Array>();
   for (const extension of field === undefined ? [] : sequenceIn(field.contents)) {
@@ -139,7 +148,7 @@ function partsOf(sequence: DerElement | undefined): DerElement[] {
   return parts;
 }
 
-/** The parts of the sequence that these bytes are. */
+/** Parses `bytes` as a SEQUENCE and returns its elements. */
 function sequenceIn(bytes: Uint8Array): DerElement[] {
   return partsOf(readDer(bytes)?.[0]);
 }

@@ -1,6 +1,6 @@
 /**
- * Go's names of TLS cipher suites (crypto/tls) and what OpenSSL calls them. Go does not let TLS 1.3 suites be chosen:
- * they are accepted and change nothing. Suites that this OpenSSL does not have cannot be offered.
+ * Maps Go's cipher suite names (crypto/tls) to OpenSSL's. Go does not allow configuring TLS 1.3 suites, so their names
+ * are accepted but have no effect. Suites that this OpenSSL build lacks cannot be offered.
  */
 import { getCiphers } from "node:tls";
 
@@ -31,9 +31,7 @@ const TLS12: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: "ECDHE-ECDSA-RC4-SHA",
 };
 
-/**
- * Offered when nothing is chosen, as by Go: the platform's own list also has suites that a stolen key opens afterwards.
- */
+/** The default suites, the same as Go's. Node's default list also has suites without forward secrecy. */
 const DEFAULT = [
   "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
   "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
@@ -52,14 +50,14 @@ const TLS13: readonly string[] = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA
 export type CipherChoice =
   | {
       readonly ok: true;
-      /** For SecureContextOptions.ciphers. */
+      /** The value for SecureContextOptions.ciphers. */
       readonly ciphers: string;
-      /** Go's names of suites that OpenSSL lacks. */
+      /** The Go names of the requested suites that OpenSSL lacks. */
       readonly missing: readonly string[];
     }
   | { readonly ok: false; readonly reason: string };
 
-/** Refuses unknown names, and lists of which nothing can be offered. */
+/** Translates a list of Go suite names. Fails on an unknown name, or if none of the requested suites is available. */
 export function chooseCiphers(goNames: readonly string[]): CipherChoice {
   const isDefault = goNames.length === 0;
   const available = new Set(getCiphers());
@@ -75,6 +73,6 @@ export function chooseCiphers(goNames: readonly string[]): CipherChoice {
   if (chosen.size === 0 && missing.length > 0) {
     return { ok: false, reason: `none of the cipher suites ${goNames.join(",")} is available on this platform` };
   }
-  // Without TLS 1.3 names Node would switch that version off.
+  // Always include the TLS 1.3 suites. Without them, Node would disable TLS 1.3.
   return { ok: true, ciphers: [...chosen, ...TLS13].join(":"), missing };
 }

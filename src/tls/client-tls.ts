@@ -1,6 +1,6 @@
 /**
- * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour:
- * client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
+ * Builds client TLS options from etcdctl's --cert, --key and --cacert flags, or from the equivalent discovery flags.
+ * Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
@@ -26,14 +26,18 @@ export interface ClientTlsFlags {
   readonly insecureSkipVerify: boolean;
 }
 
-/** Throws {@link TlsSettingsError} when files are missing or do not fit. */
+/**
+ * Returns the TLS options for dialing. Throws {@link TlsSettingsError} if a file is missing or invalid, or if the key
+ * does not match the certificate.
+ */
 export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, policy?: SecondOpinionPolicy): DialTls {
   const { cert, key, cacert, serverName } = flags;
   if ((cert === "") !== (key === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
   const { ca, secondOpinion } =
     cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock, policy);
-  // Go reads these two at each handshake: a watch or a mirror outlives the certificate that it began with.
+  // Go reloads the certificate and the key at each handshake. So do we, because a watch or a mirror can outlive its
+  // first certificate.
   const pair = new FollowedValue(
     [cert, key],
     () => (cert === "" ? {} : keyPair(cert, key)),
@@ -46,16 +50,16 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
     checkServerIdentity: refuseName,
     secondOpinion,
     ...(serverName === "" ? {} : { servername: serverName }),
-    // For callers that need the user's name. Connections use the context below.
+    // For callers that derive the user name from the certificate. Connections use `secureContext` below.
     get cert() {
       const own: Pick<DialTls, "cert"> = pair.current();
       return own.cert;
     },
-    // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a
-    // thousand clients.
+    // All connections share one context: parsing the system's CAs takes tens of milliseconds, and `etcdctl check` runs
+    // up to a thousand clients.
     get secureContext() {
       const own = pair.current();
-      // Go trusts whatever is in the file, roots or not.
+      // `allowPartialTrustChain`: Go trusts every certificate in the CA file, whether or not it is a root.
       if (parsed?.own !== own)
         parsed = {
           own,
@@ -68,16 +72,16 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
 
 function authorities(path: string, clock: Pick<Clock, "wallNow">, policy?: SecondOpinionPolicy): DialTls {
   const pem = plainAuthorities(read(path));
-  // As for Go, a text without any block is a list of no authorities.
+  // As in Go, a file without any PEM block is an empty list of CAs.
   if (pem !== "" && missingBlock(pem, "certificate") !== undefined)
     throw new TlsSettingsError(`${path} holds no PEM certificate`);
-  // In a list: for an empty text Node would take its own authorities.
+  // Wrap the text in an array: given an empty string, Node would fall back to its built-in CAs.
   return { ca: [pem], secondOpinion: permittedGoTrust(policy, pemCertificates(pem), "server", clock) };
 }
 
 /**
- * Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it
- * signed.
+ * Verifies the server's host name against the subject alternative names only, as Go does. Node would fall back to the
+ * common name if there are none, but a CA may have signed that name for anyone.
  */
 function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
   const listed = alternativeNames(subjectaltname);
@@ -99,7 +103,10 @@ function read(path: string, readFile = readPemFile): string {
   }
 }
 
-/** Why the pair cannot be used; undefined when it can. Both are texts of PEM files. */
+/**
+ * Checks that a PEM certificate and a PEM key belong together. Returns the error message of Go's crypto/tls
+ * (X509KeyPair), or undefined if they do.
+ */
 export function keyPairRefusal(certificatePem: string, keyPem: string): string | undefined {
   const missing = missingBlock(certificatePem, "certificate") ?? missingBlock(keyPem, "key");
   if (missing !== undefined) return missing;

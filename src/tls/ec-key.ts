@@ -1,8 +1,8 @@
 /**
- * New EC keys. Node keeps what generated a KeyObject together with the key, and both share a lock: when the garbage
- * collector drops the one while the other is being read (`asymmetricKeyDetails`, `export`, `sign`), the thread waits
- * for itself for ever. Seen in Node 20 in one of a hundred starts with --auto-tls. A key that went through its encoding
- * shares nothing.
+ * Generates EC keys, and avoids a deadlock in Node. A generated KeyObject shares a lock with the job that generated it.
+ * If the garbage collector frees that job while the key is being read (`asymmetricKeyDetails`, `export`, `sign`), the
+ * thread deadlocks. In Node 20 this hit one in a hundred starts with --auto-tls. A key that is exported and imported
+ * again shares no lock.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from "node:crypto";
 

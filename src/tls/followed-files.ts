@@ -1,7 +1,7 @@
 /**
- * Files that are read again when they change. They are asked about before each TLS handshake, synchronously: a few
- * stat(2) calls, some ten microseconds beside a handshake's millisecond; no watcher that could miss a rename or a
- * mounted secret's swapped link.
+ * Detects changes to TLS files, so that they can be reloaded. The files are checked synchronously before each
+ * handshake: a few stat(2) calls take about ten microseconds, against a millisecond for the handshake. A file watcher
+ * could miss a rename, or the symlink swap of a mounted Kubernetes Secret.
  */
 import { readFileSync, statSync } from "node:fs";
 import { readErrorText } from "../io/node/file-error.ts";
@@ -15,7 +15,7 @@ export class FollowedFiles {
     this.#seen = undefined;
   }
 
-  /** True when a file was changed, replaced, removed or made since last asked; true the first time. */
+  /** True on the first call, and if any file was modified, replaced, removed or created since the previous call. */
   changed(): boolean {
     const now = this.#paths.map(fingerprint).join("\n");
     if (now === this.#seen) return false;
@@ -29,17 +29,17 @@ function fingerprint(path: string): string {
     const stat = statSync(path, { bigint: true });
     return `${stat.dev}:${stat.ino}:${stat.size}:${stat.mtimeNs}:${stat.ctimeNs}`;
   } catch (error) {
-    // Absent, or behind a directory that may not be entered: reading the file tells why.
+    // The file is missing or inaccessible. The attempt to read it will report the reason.
     return (error as NodeJS.ErrnoException).code ?? String(error);
   }
 }
 
-/** A file that TLS needs could not be read or holds something else. */
+/** A TLS file could not be read, or has invalid contents. */
 export class TlsFileError extends Error {
   override readonly name = "TlsFileError";
 }
 
-/** The file's content. Throws TlsFileError with Go's words, as etcd logs them. */
+/** Reads a file. Throws TlsFileError with the Go error message that etcd would log. */
 export function readTlsFile(path: string): Buffer {
   try {
     return readFileSync(path);

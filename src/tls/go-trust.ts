@@ -1,9 +1,10 @@
 /**
- * Chains of certificates that Go's crypto/x509 trusts, asked about those that OpenSSL has refused (ADR 0048). Go finds
- * an issuer by its name and signature alone, and does not look at the key usage of the last certificate.
+ * The "second opinion": re-verifies a certificate chain that OpenSSL has rejected, by the rules of Go's crypto/x509
+ * (ADR 0048). Go finds an issuer by its name and signature alone, and ignores the leaf certificate's key usage.
  *
- * Invariant: nothing is trusted that Go refuses (`test/real/go-trust.test.ts`), but for a valid path that it misses
- * within its limit of signature checks. Less is: no constraints on names or policies, no RSA below 2048 bits.
+ * Invariant: we trust no chain that Go rejects (`test/real/go-trust.test.ts`), except a valid path that Go misses
+ * because of its limit on signature checks. We are stricter than Go in that we reject name or policy constraints, and
+ * RSA keys below 2048 bits.
  */
 import type { Clock } from "../io/clock.ts";
 import { type SecondOpinion, secondOpinionOf } from "../net/transport/socket/second-opinion.ts";
@@ -15,18 +16,21 @@ const ANY_PURPOSE = idOf("2.5.29.37.0");
 const RSA_BITS_MIN = 2048;
 const CURVES: readonly string[] = ["prime256v1", "secp384r1", "secp521r1"];
 
-/** What the other side of a connection is. */
+/** The TLS role of the remote side, whose certificate is being verified. */
 export type Purpose = "server" | "client";
 
-/** An authority that is trusted, and how many more may follow it. */
+/** A trusted CA, and how many more intermediate CAs may be below it. */
 interface Issuer {
   readonly terms: CertificateTerms;
   readonly pathLength: number;
-  /** Who vouches for it. */
+  /** The CA that signed this one. Undefined for a CA from the trusted list. */
   readonly above: Issuer | undefined;
 }
 
-/** `authorities`: the trusted certificates, one PEM block each. They are parsed when the first chain is refused. */
+/**
+ * Returns a verifier that applies Go's rules. `authorities` are the trusted certificates, one PEM block each. They are
+ * parsed lazily, when OpenSSL first rejects a chain.
+ */
 export function goTrust(
   authorities: readonly string[],
   purpose: Purpose,
@@ -44,7 +48,7 @@ export function goTrust(
   });
 }
 
-/** {@link goTrust} under a policy, which may turn it off. */
+/** Returns {@link goTrust} wrapped by the policy, or undefined if the policy disables second opinions. */
 export function permittedGoTrust(
   policy: SecondOpinionPolicy | undefined,
   ...args: Parameters<typeof goTrust>
@@ -52,14 +56,17 @@ export function permittedGoTrust(
   return policy === undefined ? goTrust(...args) : policy.apply(goTrust(...args));
 }
 
-/** From the trusted ones downwards, so that no key is used before somebody vouches for it. */
+/**
+ * Whether a chain leads from a trusted root to `leaf`. The search goes downwards from the roots, so that a key is used
+ * only after its own certificate has been verified.
+ */
 function descendsFrom(leaf: CertificateTerms, roots: CertificateTerms[], offered: CertificateTerms[]): boolean {
   if (roots.some(({ certificate }) => certificate.raw.equals(leaf.certificate.raw))) return true;
   const issuers: Issuer[] = roots
     .filter(({ isAuthority, isVersion1 }) => isAuthority || isVersion1)
     .map((terms) => ({ terms, pathLength: terms.pathLength, above: undefined }));
   const unproved = new Set(offered.filter(({ isAuthority }) => isAuthority));
-  // The list grows while it is read.
+  // Breadth-first search: `issuers` grows during the iteration.
   for (const issuer of issuers) {
     if (vouchesFor(issuer, leaf)) return true;
     if (issuer.pathLength === 0) continue;
@@ -74,7 +81,7 @@ function descendsFrom(leaf: CertificateTerms, roots: CertificateTerms[], offered
 
 function vouchesFor(issuer: Issuer, signed: CertificateTerms): boolean {
   if (signed.issuer !== issuer.terms.subject || !signed.hasStrongSignature) return false;
-  // Go takes a name that comes again with its key for a loop.
+  // Go treats a repeated subject and key in a chain as a loop, and rejects it.
   for (let next: Issuer | undefined = issuer; next !== undefined; next = next.above)
     if (next.terms.subject === signed.subject && next.terms.keyInfo === signed.keyInfo) return false;
   return signed.certificate.verify(issuer.terms.key) && hasStrongKey(signed);
@@ -84,12 +91,17 @@ function isValid({ certificate }: CertificateTerms, nowMs: number): boolean {
   return Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo);
 }
 
-/** An authority's extended key usage bounds those below it. */
+/**
+ * Whether the extended key usage allows the purpose. CAs are checked too, as their usage restricts the certificates
+ * below them.
+ */
 function serves({ purposes }: CertificateTerms, purpose: Purpose): boolean {
   return purposes === undefined || purposes.includes(PURPOSE_IDS[purpose]) || purposes.includes(ANY_PURPOSE);
 }
 
-/** Only of a key that somebody vouches for: Node aborts at the details of some malformed ones. */
+/**
+ * Call this only for a trusted or verified certificate: Node aborts when asked for the details of some malformed keys.
+ */
 function hasStrongKey({ key }: CertificateTerms): boolean {
   if (key.asymmetricKeyType === "rsa") return (key.asymmetricKeyDetails?.modulusLength ?? 0) >= RSA_BITS_MIN;
   if (key.asymmetricKeyType === "ec") return CURVES.includes(key.asymmetricKeyDetails?.namedCurve ?? "");

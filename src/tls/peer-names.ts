@@ -1,4 +1,4 @@
-/** Which names a certificate must carry (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
+/** Checks the names in a peer's certificate (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { commonName } from "../codec/subject-name.ts";
@@ -10,11 +10,11 @@ import {
 } from "../net/transport/socket/certificate-names.ts";
 import { hostAddresses, hostNames } from "../net/transport/socket/host-lookup.ts";
 
-/** What is asked of DNS; tests answer themselves. */
+/** The DNS lookups that the checks need. Tests supply a fake. */
 export interface Dns {
-  /** Names of an address. Rejects when there are none. */
+  /** Returns the host names of an address. Rejects if there are none. */
   reverse(address: string): Promise<readonly string[]>;
-  /** Addresses of a name. Rejects when there are none. */
+  /** Returns the addresses of a host name. Rejects if there are none. */
   addresses(name: string): Promise<readonly string[]>;
 }
 
@@ -24,15 +24,15 @@ export const SYSTEM_DNS: Dns = {
 };
 
 /**
- * The refusal of a verified certificate that carries none of the allowed names; undefined when allowed, or when all
- * are.
+ * Returns an error message if a verified certificate has none of the allowed names. Returns undefined if it has one, or
+ * if both lists are empty.
  */
 export function refuseNames(
   certificate: X509Certificate,
   allowed: { readonly allowedCNs: readonly string[]; readonly allowedHostnames: readonly string[] },
 ): string | undefined {
   const { allowedCNs, allowedHostnames } = allowed;
-  // At most one of the two is set: `requireConsistent` in server-tls.ts refuses both.
+  // At most one list is non-empty: `requireConsistent` in server-tls.ts rejects setting both.
   const isAllowed =
     allowedHostnames.length > 0
       ? allowedHostnames.some((host) => matchesHost(alternativeNames(printedNames(certificate)), host))
@@ -41,8 +41,9 @@ export function refuseNames(
 }
 
 /**
- * Whether a peer connects from a host that its certificate names: by IP entries, else by what DNS says of the names. A
- * certificate without alternative names passes. Resolves to the refusal; rejects if Node cannot print the names.
+ * Checks that a peer connects from a host in its certificate: first by the IP addresses, then by resolving the DNS
+ * names. A certificate without alternative names passes. Resolves to an error message, or to undefined on success.
+ * Rejects if Node cannot format the names.
  */
 export async function refuseAddress(
   certificate: X509Certificate,
@@ -62,7 +63,10 @@ export async function refuseAddress(
   return `tls: ${JSON.stringify(remoteHost)} does not match any of DNSNames [${names}]${reason}`;
 }
 
-/** Undefined on a match, else what DNS failed with (may be empty). */
+/**
+ * Resolves to undefined if DNS links the address to one of the names. Otherwise resolves to the last DNS error, or to
+ * "" if there was none.
+ */
 async function refuseByDns(address: string, dnsNames: readonly string[], dns: Dns): Promise<string | undefined> {
   const wildcards = dnsNames.filter((name) => name.startsWith("*.")).map((name) => name.slice(1));
   const names = dnsNames.filter((name) => !name.startsWith("*."));

@@ -1,24 +1,25 @@
 /**
- * PEM files as Go reads them, and what one that should hold a certificate or a key lacks, in Go's words (crypto/tls
- * X509KeyPair), which say more than OpenSSL's.
+ * Parses PEM files as Go does. A missing certificate or key is reported with Go's error messages (crypto/tls
+ * X509KeyPair), which are more informative than OpenSSL's.
  */
 
 import { DerTag, readDer } from "../codec/der.ts";
 
 /**
- * For Go a block begins a line, so a `#` before it takes it out of use. Beyond Go, what only slipped before it does no
- * harm: spaces, a byte order mark (read as Latin-1 or UTF-8), the end line of a file without a last newline.
+ * Matches a PEM block. As in Go, a block must start a line, so a leading `#` comments it out. Unlike Go, we tolerate
+ * accidental prefixes: spaces, a byte order mark (read as Latin-1 or UTF-8), and the END line of a concatenated file
+ * that had no final newline.
  */
 const BLOCK =
   /-----BEGIN(?<=(?:^|-----)(?:\xef\xbb\xbf)?\s*-----BEGIN) ([A-Z0-9 ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/gm;
 
-/** A line of `Name: value`, which old programs write above the data. */
+/** Matches a `Name: value` header line, which old programs write above a block's data. */
 const FIELD = /^[^:\n]+:.*$/gm;
 const BASE64 = /^[A-Za-z0-9+/]+=*$/;
 
 /**
- * A PEM text such that OpenSSL finds what Go finds: its whole blocks and nothing else. OpenSSL stops at empty lines,
- * fields and broken blocks, which Go passes over. Keys that a passphrase encrypts need their fields.
+ * Normalizes PEM text to its complete blocks only, so that OpenSSL finds the same blocks as Go. OpenSSL stops at the
+ * empty lines, headers and broken blocks that Go skips. Passphrase-encrypted keys keep their headers, which they need.
  */
 export function plainPem(pem: string): string {
   const blocks = Array.from(pem.matchAll(BLOCK), ([block, label, body]) => {
@@ -31,14 +32,20 @@ export function plainPem(pem: string): string {
   return blocks.join("");
 }
 
-/** By the tag of the second field: an algorithm (PKCS #8), the key itself (SEC 1), the modulus (PKCS #1). */
+/**
+ * A private key's PEM label by the DER tag of its second field, which is an algorithm (PKCS #8), the key itself (SEC 1)
+ * or the modulus (PKCS #1).
+ */
 const PRIVATE_KEY_LABELS: ReadonlyMap<number | undefined, string> = new Map([
   [DerTag.Sequence, "PRIVATE KEY"],
   [DerTag.OctetString, "EC PRIVATE KEY"],
   [DerTag.Integer, "RSA PRIVATE KEY"],
 ]);
 
-/** Go tries every format on a key, so programs that label theirs wrongly go unnoticed. OpenSSL believes the label. */
+/**
+ * Returns the PEM label that matches a key's actual format. Go tries every format, so it accepts mislabelled keys,
+ * whereas OpenSSL relies on the label.
+ */
 function trueLabel(label: string, bytes: Uint8Array): string {
   const [whole, more] = readDer(bytes) ?? [];
   if (whole === undefined || more !== undefined) return label;
@@ -50,7 +57,7 @@ function trueLabel(label: string, bytes: Uint8Array): string {
 
 const isKey = (type: string): boolean => type.endsWith("PRIVATE KEY");
 
-/** Undefined when there is a block of the wanted kind. */
+/** Returns Go's error message if the text has no PEM block of the wanted kind, and undefined if it has one. */
 export function missingBlock(pem: string, wanted: "certificate" | "key"): string | undefined {
   const types = Array.from(pem.matchAll(BLOCK), (block) => block[1]!);
   const isWanted = wanted === "key" ? isKey : (type: string): boolean => type === "CERTIFICATE";
@@ -65,23 +72,24 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
 }
 
 /**
- * A CA file, after {@link plainPem}: there etcd takes certificates under OpenSSL's other labels too, which it passes
- * over in a certificate file.
+ * Relabels "TRUSTED CERTIFICATE" and "X509 CERTIFICATE" blocks as "CERTIFICATE" in the {@link plainPem} text of a CA
+ * file. etcd accepts these OpenSSL labels in a CA file, but skips them in a certificate file.
  */
 export function plainAuthorities(pem: string): string {
   return pem.replace(BLOCK, (block, label: string, body: string) => {
     if (label !== "TRUSTED CERTIFICATE" && label !== "X509 CERTIFICATE") return block;
-    // Behind a trusted certificate may stand what it is not trusted for. Go refuses that.
+    // A trusted certificate may be followed by OpenSSL trust settings, which can forbid some uses. Go rejects such a
+    // block, so do not relabel it.
     return readDer(Buffer.from(body, "base64"))?.length === 1 ? block.replaceAll(label, "CERTIFICATE") : block;
   });
 }
 
-/** The certificates of a text that {@link plainPem} made. What is no certificate inside stays. */
+/** Returns the CERTIFICATE blocks of a {@link plainPem} text. Their contents are not validated. */
 export function pemCertificates(pem: string): string[] {
   return Array.from(pem.matchAll(BLOCK)).flatMap(([block, label]) => (label === "CERTIFICATE" ? [block] : []));
 }
 
-/** The blocks of that label, decoded. One that is cut off or no base64 is empty. */
+/** Decodes all blocks with this label. A block that is truncated or not base64 yields an empty array. */
 export function pemBlocks(text: string, label: string): Uint8Array[] {
   const blocks = text.matchAll(
     new RegExp(`-----BEGIN ${label}-----(?:([\\sA-Za-z0-9+/=]*)-----END ${label}-----)?`, "g"),

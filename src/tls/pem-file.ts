@@ -1,13 +1,16 @@
 /**
- * The one reader of certificates, keys and revocation lists as people save them: PEM in UTF-8 or UTF-16, with any text
- * around it, or DER. For other formats it names the format and the way to convert it. DIVERGES: etcd takes only PEM in
- * ASCII (ADR 0020).
+ * Reads all certificates, keys and revocation lists, in the forms in which users save them: DER, or PEM in UTF-8 or
+ * UTF-16 with any surrounding text. For other formats, the error names the format and says how to convert it.
+ * DIVERGES: etcd accepts only PEM in ASCII (ADR 0020).
  */
 import { type DerElement, DerTag, derElementAt, readDer } from "../codec/der.ts";
 import { readTlsFile, TlsFileError } from "./followed-files.ts";
 import { pemText, plainPem } from "./pem-blocks.ts";
 
-/** The label of a DER structure, by the tags of its first fields. `plainPem()` corrects the label of a key. */
+/**
+ * The PEM label for a DER structure, recognized by the tags of its first fields. `plainPem()` later refines the label
+ * of a key.
+ */
 const DER_LABELS: readonly (readonly [label: string, tags: readonly number[]])[] = [
   ["CERTIFICATE", [DerTag.Sequence, DerTag.Sequence, DerTag.BitString]],
   ["ENCRYPTED PRIVATE KEY", [DerTag.Sequence, DerTag.OctetString]],
@@ -15,14 +18,20 @@ const DER_LABELS: readonly (readonly [label: string, tags: readonly number[]])[]
   ["PKCS7", [DerTag.ObjectId]],
   ["PRIVATE KEY", [DerTag.Integer]],
 ];
-/** The content type of PKCS #7, 1.2.840.113549.1.7, after the version 3 of PKCS #12. Its lengths may be BER's. */
+/**
+ * Matches the start of a PKCS #12 file in hex: version 3, then the PKCS #7 content type 1.2.840.113549.1.7. Lengths may
+ * use BER encoding.
+ */
 const PKCS12 = /^30(?:80|81..|82.{4}|83.{6}|..)02010330.{2,8}06092a864886f70d0107/;
 const JAVA_KEYSTORE = /^(?:feedfeed|cececece)/;
 const USABLE_BLOCK = /^-----BEGIN (?!OPENSSH)[A-Z0-9 ]*(?:CERTIFICATE|KEY)-----/m;
-/** PKCS #8, and the older form of OpenSSL. */
+/** Matches an encrypted private key, in PKCS #8 or in OpenSSL's legacy format. */
 const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
 
-/** The blocks of a file as `plainPem()` gives them. Throws TlsFileError if it is unreadable or in another format. */
+/**
+ * Reads a file as PEM text, normalized by `plainPem()`. Throws TlsFileError if the file is unreadable or in an
+ * unsupported format.
+ */
 export function readPemFile(path: string): string {
   const bytes = readTlsFile(path);
   const format = foreignFormat(bytes);
@@ -30,7 +39,7 @@ export function readPemFile(path: string): string {
   return pemOf(bytes);
 }
 
-/** As {@link readPemFile}, and refuses a key that has a passphrase. */
+/** Like {@link readPemFile}, but also rejects a passphrase-protected key. */
 export function readKeyFile(path: string): string {
   const pem = readPemFile(path);
   if (isEncryptedKey(pem))
@@ -42,14 +51,14 @@ export function isEncryptedKey(pem: string): boolean {
   return ENCRYPTED_KEY.test(pem);
 }
 
-/** The blocks of a file's content as `plainPem()` gives them; empty if it has none. */
+/** Converts a file's content to PEM text, normalized by `plainPem()`. Returns "" if it has no blocks. */
 export function pemOf(bytes: Uint8Array): string {
   return plainPem(pemSource(bytes));
 }
 
 /**
- * A file's content as text, with DER as PEM blocks. Broken blocks stay. A bundle may have been joined from files in
- * different forms, so each DER structure and each block is read by itself.
+ * Converts a file's content to text, turning DER structures into PEM blocks and keeping broken blocks. A bundle may be
+ * a concatenation of files in different formats, so each DER structure and each block is handled separately.
  */
 export function pemSource(bytes: Uint8Array): string {
   let text = "";
@@ -58,7 +67,8 @@ export function pemSource(bytes: Uint8Array): string {
     const element = derElementAt(bytes, at);
     const label = element && derLabel(element);
     const before = label === undefined ? undefined : asciiOf(bytes.subarray(textStart, at));
-    // After anything else, the element is a part of a structure that is cut off or in another format.
+    // Accept DER only at the start, or right after a PEM block or another DER structure. Anywhere else, it is part of a
+    // structure that is truncated or in another format.
     if (before !== undefined && /(?:^|-----)$/.test(before.trimEnd())) {
       text += `${before}\n${pemText(label!, bytes.subarray(at, element!.end))}`;
       textStart = element!.end;
@@ -68,7 +78,10 @@ export function pemSource(bytes: Uint8Array): string {
   return text + asciiOf(bytes.subarray(textStart));
 }
 
-/** PEM is ASCII, so UTF-16 differs only by zeros and a byte order mark. */
+/**
+ * Keeps only the non-zero ASCII bytes. PEM is ASCII, so this also decodes UTF-16, which adds only zeros and a byte
+ * order mark.
+ */
 function asciiOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.filter((byte) => byte !== 0 && byte < 0x80)).toString("latin1");
 }
@@ -78,13 +91,17 @@ function derLabel({ tag, contents }: DerElement): string | undefined {
   const label = DER_LABELS.find(([, tags]) => tags.every((each, at) => fields[at]?.tag === each))?.[0];
   if (label === "PRIVATE KEY" && fields.length === 2 && fields[1]!.tag === DerTag.Integer) return "RSA PUBLIC KEY";
   if (label !== "CERTIFICATE") return label;
-  // All three are signed in the same way. Only a list has a time among its fields, and a request has at most four.
+  // Certificates, CRLs and signing requests have the same outer structure. Only a CRL has a time among its signed
+  // top-level fields, and a request has at most four such fields.
   const signed = readDer(fields[0]!.contents) ?? [];
   if (signed.some((each) => each.tag === DerTag.UtcTime || each.tag === DerTag.GeneralizedTime)) return "X509 CRL";
   return signed.length <= 4 ? "CERTIFICATE REQUEST" : label;
 }
 
-/** Completes "FILE is ...", for a format that holds certificates or keys and that we do not read. */
+/**
+ * Recognizes unsupported formats for certificates and keys. Returns a description that completes "FILE is ...", or
+ * undefined.
+ */
 export function foreignFormat(bytes: Uint8Array): string | undefined {
   const start = Buffer.from(bytes.subarray(0, 32)).toString("hex");
   if (PKCS12.test(start)) return "a PKCS #12 bundle (.p12, .pfx); convert it to PEM with `openssl pkcs12 -nodes`";

@@ -1,14 +1,15 @@
 /**
- * Certificate revocation lists (RFC 5280, section 5): the serial numbers in them.
+ * Extracts the serial numbers from certificate revocation lists (CRLs; RFC 5280, section 5).
  *
  * ```
  * CertificateList = SEQ { tbs, algorithm, signature }
- * tbs             = SEQ { [version], algorithm, issuer, thisUpdate, [nextUpdate], [SEQ OF SEQ { serial, date, ... }], [[0] extensions] }
+ * tbs             = SEQ { [version], algorithm, issuer, thisUpdate, [nextUpdate],
+ *                         [SEQ OF SEQ { serial, date, ... }], [[0] extensions] }
  * ```
  *
- * As in etcd (client/pkg/transport, checkCRL) a listed serial is refused whoever issued it, and neither the list's
- * signature nor its dates are looked at: the file is the operator's word. PEM is taken too, with any number of lists;
- * etcd takes DER only.
+ * As in etcd (client/pkg/transport, checkCRL), a listed serial number is rejected regardless of its issuer. Neither the
+ * CRL's signature nor its dates are checked, because the operator's file is trusted. etcd accepts only DER; we also
+ * accept PEM with any number of CRLs.
  */
 
 import { DerTag, readDer } from "../codec/der.ts";
@@ -17,7 +18,10 @@ import { pemSource } from "./pem-file.ts";
 
 const EXTENSIONS_TAG = 0xa0;
 
-/** Serial numbers in lowercase hex without leading zeros; undefined when the bytes are no revocation list. */
+/**
+ * Returns the revoked serial numbers in lowercase hex without leading zeros. Returns undefined if the bytes are not a
+ * valid CRL.
+ */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
   if (bytes[0] === DerTag.Sequence && readDer(bytes) !== undefined) return serialsIn(bytes);
   const lists = pemBlocks(pemSource(bytes), "X509 CRL").map(serialsIn);
@@ -32,14 +36,15 @@ function serialsIn(body: Uint8Array): Set<string> | undefined {
   const fields = readDer(parts[0]!.contents);
   if (fields === undefined) return undefined;
   let at = fields[0]?.tag === DerTag.Integer ? 1 : 0;
-  // Algorithm and issuer.
+  // Skip the algorithm and the issuer.
   for (let i = 0; i < 2; i++) if (fields[at++]?.tag !== DerTag.Sequence) return undefined;
   if (!isTime(fields[at++]?.tag)) return undefined;
   if (isTime(fields[at]?.tag)) at++;
   const serials = new Set<string>();
   const entries = fields[at]?.tag === DerTag.Sequence ? fields[at++] : undefined;
   if (fields[at]?.tag === EXTENSIONS_TAG) at++;
-  // A field that is left over may be the damaged entries: skipping it would let every revoked certificate in.
+  // Reject leftover fields. One could be a corrupt list of entries, and skipping it would accept every revoked
+  // certificate.
   if (at !== fields.length) return undefined;
   if (entries === undefined) return serials;
   const revoked = readDer(entries.contents);
@@ -53,7 +58,7 @@ function serialsIn(body: Uint8Array): Set<string> | undefined {
   return serials;
 }
 
-/** The form in which serial numbers are compared. */
+/** Normalizes a hex serial number for comparison: lowercase, without leading zeros. */
 export function serialKey(hex: string): string {
   return hex.toLowerCase().replace(/^(-?)0+(?=.)/, "$1");
 }

@@ -1,22 +1,24 @@
 /**
- * Whether a client comes with an issuer that is revoked. Node never frees issuers that were read, some 9 KB each (ADR
- * 0048), so a certificate whose issuers have passed is remembered. That lets nobody else in: while the files are the
- * same and those issuers valid, its holder could send them again. So is a certificate that keeps being refused. That
- * keeps nobody else out: only the holder of its key gets this far.
+ * Checks whether a client's certificate chain has a revoked issuer. Node leaks about 9 KB for each issuer that is read
+ * from a connection (ADR 0048), so results are cached by leaf certificate.
+ *
+ * Caching a success admits no additional client: while the files are unchanged and the issuers are valid, the
+ * certificate's holder could send the same issuers again. Caching repeated rejections locks out no other client: only
+ * the holder of the private key gets this far in the handshake.
  */
 import type { Clock } from "../io/clock.ts";
 import type { PeerChain } from "../net/transport/socket/peer-chain.ts";
 import type { FollowedFiles } from "./followed-files.ts";
 import type { RevokedCertificates } from "./tls-material.ts";
 
-/** Some 2 MB. */
+/** The maximum number of entries in each cache, about 2 MB. */
 const REMEMBERED_MAX = 10_000;
 /**
- * After so many refusals of a certificate its issuers are read only once a pause: the holder may have got others
- * meanwhile.
+ * After this many rejections of a certificate, its issuers are read only once per `PAUSE_MS`. They are still re-read,
+ * because the client may have obtained a new chain.
  */
 const REFUSALS_BEFORE_PAUSES = 3;
-/** Some 3 MB a day. */
+/** Limits the leak from one rejected client to about 3 MB a day. */
 const PAUSE_MS = 300_000;
 
 interface Refused {
@@ -29,12 +31,12 @@ export class RevokedIssuers {
   readonly #revoked: RevokedCertificates;
   readonly #files: FollowedFiles;
   readonly #clock: Clock;
-  /** By the fingerprint of a certificate: when the first of its issuers expires. */
+  /** For each accepted leaf certificate, by fingerprint: the earliest expiry time of its issuers. */
   readonly #passedUntilMs: Map<string, number>;
-  /** By the same: its last refusal. */
+  /** For each rejected leaf certificate, by fingerprint: its last rejection. */
   readonly #refused: Map<string, Refused>;
 
-  /** `files`: the revocation list and the trusted authorities. */
+  /** `files`: the CRL and the trusted CA file. A change to either clears the caches. */
   constructor(revoked: RevokedCertificates, files: FollowedFiles, clock: Clock) {
     this.#revoked = revoked;
     this.#files = files;
@@ -43,7 +45,7 @@ export class RevokedIssuers {
     this.#refused = new Map();
   }
 
-  /** The refusal; undefined when none is revoked. */
+  /** Returns an error message if an issuer in the chain is revoked, and undefined otherwise. */
   refuse(chain: PeerChain): string | undefined {
     const passed = this.#passedUntilMs;
     const hasChanged = this.#files.changed();
@@ -60,7 +62,7 @@ export class RevokedIssuers {
       this.#refused.set(fingerprint256, { reason, count: (last?.count ?? 0) + 1, atMs });
       return reason;
     }
-    // One that has expired is surplus: the chain was trusted without it.
+    // Ignore issuers that have already expired: the chain was verified without them.
     const endsMs = issuers.map(({ validTo }) => Date.parse(validTo)).filter((endMs) => endMs >= nowMs);
     if (issuers.length > 0) passed.set(fingerprint256, Math.min(...endsMs));
     return undefined;

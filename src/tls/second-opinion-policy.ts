@@ -1,4 +1,7 @@
-/** Whether a server trusts chains that OpenSSL rejects and Go accepts (ADR 0048), with a log and a count of them. */
+/**
+ * Controls the "second opinion": whether a server trusts certificate chains that OpenSSL rejects but Go accepts (ADR
+ * 0048). It also logs and counts such chains.
+ */
 import { createHash } from "node:crypto";
 import { commonName } from "../codec/subject-name.ts";
 import type { Logger } from "../io/logger.ts";
@@ -7,11 +10,13 @@ import type { SecondOpinion } from "../net/transport/socket/second-opinion.ts";
 const LOGGED_CERTIFICATES_MAX = 1000;
 
 export class SecondOpinionPolicy {
-  /** Handshakes whose chain only the second opinion trusted. Undefined while no CA file is in use. */
+  /** The number of handshakes whose chain only the second opinion trusted. Undefined while no CA file is in use. */
   accepted: number | undefined;
   readonly #isEnabled: boolean;
   readonly #logger: Logger;
-  /** Fingerprints: each certificate is logged once, however often it connects. */
+  /**
+   * The fingerprints of the certificates already logged, so that each is logged once however often its client connects.
+   */
   readonly #logged: Set<string>;
 
   constructor(isEnabled: boolean, logger: Logger) {

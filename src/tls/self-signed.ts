@@ -1,7 +1,7 @@
 /**
- * --auto-tls and --peer-auto-tls: a certificate of one's own, made once and kept (etcd client/pkg/transport, SelfCert):
- * `<data dir>/fixtures/{client,peer}/{cert,key}.pem`, ECDSA on P-521, for the hosts of the listen URLs. Whoever wants
- * another one removes the files.
+ * Implements --auto-tls and --peer-auto-tls (etcd client/pkg/transport, SelfCert). A self-signed ECDSA P-521
+ * certificate for the hosts of the listen URLs is generated once, and kept in `<data
+ * dir>/fixtures/{client,peer}/{cert,key}.pem`. To get a new certificate, remove these files.
  */
 import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -32,7 +32,7 @@ export interface CertificatePaths {
   readonly keyFile: string;
 }
 
-/** The pair that is there, else a new one. Throws TlsFileError. */
+/** Returns the paths of the certificate and the key, generating both unless both exist. Throws TlsFileError. */
 export function selfSignedCertificate(options: SelfSignedOptions): CertificatePaths {
   const { logger } = options;
   if (options.validityYears <= 0) {
@@ -68,7 +68,8 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   try {
     mkdirForService(options.directory, 0o700);
     mkdirSync(options.directory, { recursive: true, mode: 0o700 });
-    // Two files count as a pair, and no start succeeds with a broken one. So the key comes last, whole and synced.
+    // If both files exist they are reused, and a broken pair would fail every later start. So the key is written last,
+    // synced, and renamed into place.
     rmSync(keyFile, { force: true });
     touchForService(certFile, 0o666);
     touchForService(`${keyFile}.tmp`, 0o600);
@@ -83,7 +84,10 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   return paths;
 }
 
-/** Clients of a socket that is called `host:port` expect the host in its certificate. Any other socket has none. */
+/**
+ * Returns a URL's host for the certificate. Clients of a Unix socket named `host:port` expect that host; any other Unix
+ * socket has none.
+ */
 function hostOf({ scheme, hostname, port }: GoUrl): string {
   return (scheme === "unix" || scheme === "unixs") && port === "" ? "" : hostname;
 }

@@ -1,5 +1,5 @@
 /**
- * TLS of a server: its listeners for clients, peers and metrics, and the connections that it dials to peers
+ * Sets up a server's TLS: for its client, peer and metrics listeners, and for the connections that it dials to peers
  * (etcd server/embed/etcd.go, client/pkg/transport).
  *
  *   const tls = prepareTls(config, outside);      // throws when files or settings cannot be used
@@ -29,16 +29,25 @@ import {
 } from "./tls-settings.ts";
 
 export interface ServerTls {
-  /** Undefined without a certificate. */
+  /** TLS for the client listeners and the peer listeners. Each is undefined if it has no certificate. */
   readonly client: ListenerTls | undefined;
   readonly peer: ListenerTls | undefined;
-  /** The client listeners' certificate; callers must connect from where their certificate says. */
+  /**
+   * TLS for the metrics listeners. It uses the client listeners' certificate, and also checks that a caller connects
+   * from a host in its certificate.
+   */
   readonly metrics: ListenerTls | undefined;
-  /** Asked before each connection: the same object until a file changed. */
+  /**
+   * Returns the options for dialing a peer. Call it before each connection: it returns the same object until a file
+   * changes.
+   */
   readonly dialPeers: () => DialTls;
 }
 
-/** Reads and checks everything, and says aloud what goes unprotected. Throws TlsSettingsError or TlsFileError. */
+/**
+ * Loads and validates all TLS files and settings, and warns about URLs that will not use TLS. Throws TlsSettingsError
+ * or TlsFileError.
+ */
 export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): ServerTls {
   const { logger } = outside;
   const peer = tlsSettings(config, "peer", outside);
@@ -49,7 +58,7 @@ export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): Server
   warnOfPlainUrls(client, clientUrls, logger);
   requireCertificates(config, client, peer);
   if (!hasNoCertificate(client)) logger.info("starting with client TLS", describeTls(client, config.cipherSuites));
-  // The warning above said that the certificate is ignored: then it need not be there either.
+  // If no URL uses TLS, the certificate is ignored (as the warning above says), so its files need not exist.
   const isUsed = [...clientUrls, ...config.listenMetricsUrls].some(isSecure);
   return {
     client: isUsed ? listenerTls(client, outside, false) : undefined,
@@ -95,7 +104,10 @@ function quoted(names: readonly string[]): string {
   return `[${names.map(goQuote).join(" ")}]`;
 }
 
-/** `checksAddress`: clients must connect from a host that their certificate names. */
+/**
+ * Returns a listener's TLS configuration, or undefined without a certificate. With `checksAddress`, a client must
+ * connect from a host in its certificate.
+ */
 export function listenerTls(
   settings: TlsSettings,
   outside: TlsOutside,
@@ -105,7 +117,7 @@ export function listenerTls(
   requireConsistent(settings);
   const { files, kind } = settings;
   const material = serverMaterial(settings, outside);
-  // What the member presents when it dials is checked now as well.
+  // Also validate the certificate that this member presents when it dials, so that errors surface at startup.
   if (files.clientCertFile !== "") dialMaterial(settings, outside);
   const asks = asksForCertificates(settings);
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
@@ -119,7 +131,7 @@ export function listenerTls(
     rejectUnauthorized: asks,
     verifyPeer(chain, remoteHost) {
       if (chain === undefined) return undefined;
-      // No more of the chain is read than these checks need.
+      // Read only as much of the chain as the enabled checks need.
       let refusal = checksNames ? refuseNames(chain.leaf, files) : undefined;
       if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? issuers.refuse(chain);
       if (refusal !== undefined || !checksAddress) return refusal;
@@ -129,21 +141,21 @@ export function listenerTls(
 }
 
 /**
- * How to dial with these settings, asked before each connection: the same object until a file changed. Throws
- * TlsSettingsError or TlsFileError.
+ * Returns a function to call before each connection for its TLS options. That function returns the same object until a
+ * file changes. Throws TlsSettingsError or TlsFileError.
  */
 export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialTls {
   if (!hasNoCertificate(settings)) requireConsistent(settings);
   const { files, isSelfSigned, serverName } = settings;
-  // Without files there is nothing to check now, and the list of well-known authorities takes tens of milliseconds to
-  // read.
+  // Without TLS files there is nothing to validate yet, so load lazily: reading the system's CAs takes tens of
+  // milliseconds.
   const hasFiles = files.certFile !== "" || files.clientCertFile !== "" || files.trustedCaFile !== "";
   let material = hasFiles ? dialMaterial(settings, outside) : undefined;
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
   const checks: DialTls = {
     rejectUnauthorized: !isSelfSigned,
     ...(serverName === "" ? {} : { servername: serverName }),
-    // Of the CAs as they are then: the proxies keep these checks.
+    // Look up the current CAs on each call, because the proxies keep this options object across reloads.
     secondOpinion: (chain, error) => material?.current().secondOpinion?.(chain, error) === true,
     checkServerIdentity(host, presented) {
       if (presented.raw === undefined) return checkServerIdentity(host, presented);
@@ -151,8 +163,8 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
       const name = serverName === "" ? host : serverName;
       const listed = alternativeNames(presented.subjectaltname);
       if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
-      // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either
-      // (ADR 0020).
+      // DIVERGES: etcd checks the CRL only for incoming connections. We also reject a revoked member that we dial (ADR
+      // 0020).
       const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);
       return refusal === undefined ? undefined : new Error(refusal);
     },

@@ -1,6 +1,6 @@
 /**
- * Whether a certificate that is issued to a client also passes at the peer port, which gives out the whole database
- * without a login. The CAs are compared by their certificates, whatever files they are in.
+ * Detects whether a client's certificate would also be accepted on the peer port, which serves the whole database
+ * without a login. CAs are compared by their certificates, not by their file names.
  */
 import { X509Certificate } from "node:crypto";
 import { isSecure } from "../base/go/go-url.ts";
@@ -22,7 +22,10 @@ export function authorityFiles({ clientTls, peerTls }: ServerTlsConfig): string[
   return [clientTls, peerTls].flatMap((tls) => [tls.trustedCaFile, tls.certFile, tls.clientCertFile]);
 }
 
-/** Says which CA both ports trust. Undefined if there is none, or if peers must have one of a list of names. */
+/**
+ * Returns a message that names a CA trusted by both the client port and the peer port. Returns undefined if there is
+ * none, or if peers are restricted to a list of allowed names.
+ */
 export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): string | undefined {
   const { clientTls, peerTls } = config;
   if (![...config.listenClientUrls, ...config.listenClientHttpUrls].some(isSecure) || !verifies(clientTls))
@@ -31,7 +34,7 @@ export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): st
   if (peerTls.allowedCNs.length > 0 || peerTls.allowedHostnames.length > 0) return undefined;
   if (clientTls.trustedCaFile === "" && peerTls.trustedCaFile === "") return "both ports trust the system's CAs";
   const read = (path: string): X509Certificate[] => readCertificates(path, readFile);
-  // A client can send any intermediate CA along, since those are public.
+  // Intermediate CA certificates are public, so a client can send any of them in its chain.
   const intermediates = authorityFiles(config)
     .flatMap(read)
     .filter(({ ca }) => ca);
@@ -41,7 +44,10 @@ export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): st
   return shared && `--peer-trusted-ca-file also vouches for the clients' CA ${JSON.stringify(commonName(shared.raw))}`;
 }
 
-/** Empty if the file is unusable, which the start and `--check-config` report as an error. */
+/**
+ * Returns the certificates in a file, or none if the file is unusable. Startup and `--check-config` report that error
+ * separately.
+ */
 export function readCertificates(path: string, readFile: ReadFile): X509Certificate[] {
   if (path === "") return [];
   try {
@@ -59,7 +65,9 @@ function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): bool
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** A renewed CA has another certificate, and vouches for the same ones. */
+/**
+ * Compares subject and public key: a renewed CA has a new certificate, but still validates the same leaf certificates.
+ */
 function isSameAuthority(one: X509Certificate, other: X509Certificate): boolean {
   return one.subject === other.subject && one.publicKey.equals(other.publicKey);
 }

@@ -1,6 +1,6 @@
 /**
- * The authorities that the machine's administrator trusts, found where Go finds them. Node has its own list, which
- * lacks those of a company.
+ * Loads the system's trusted CAs from the same locations as Go. Node's built-in list would lack a company's private
+ * CAs.
  */
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
@@ -9,7 +9,7 @@ import { rootCertificates } from "node:tls";
 import { plainPem } from "./pem-blocks.ts";
 import { pemSource } from "./pem-file.ts";
 
-/** The first that is there counts. */
+/** The CA bundle files. The first one that exists is used. */
 const BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -18,19 +18,19 @@ const BUNDLES = [
   "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
   "/etc/ssl/cert.pem",
 ];
-/** Every file in them counts: containers get a company's authority mounted there. */
+/** The CA directories. Every file in them is used, because containers often have a company's CA mounted there. */
 const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 /**
- * Texts in PEM; Node's list where the machine has none. `SSL_CERT_FILE` takes the place of the bundles, `SSL_CERT_DIR`
- * that of the folders.
+ * Returns the system's CAs as PEM texts, or Node's built-in list if the system has none. `SSL_CERT_FILE` overrides the
+ * bundle files, and `SSL_CERT_DIR` the directories.
  */
 export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   let bundle = "";
   for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path, pemSource);
   const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map((path) => textOf(path));
-  // Most of them are in the bundle too, and parsing takes longer than looking.
+  // Most of these files are also in the bundle. Drop the duplicates, since a text search is cheaper than parsing.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));
   return texts.length > 0 ? texts.map(plainPem) : [...rootCertificates];
@@ -44,7 +44,10 @@ function pathsIn(folder: string): string[] {
   }
 }
 
-/** Empty for what cannot be read, or is no file. Of the files in a folder only PEM counts: Go trusts no others. */
+/**
+ * Returns a file's text, or "" if the path is unreadable or not a file. By default DER is not converted, because Go
+ * trusts only PEM files in the CA directories.
+ */
 function textOf(path: string, decode = (bytes: Buffer): string => bytes.toString("latin1")): string {
   try {
     return statSync(path).isFile() ? decode(readFileSync(path)) : "";

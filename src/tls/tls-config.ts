@@ -1,11 +1,14 @@
-/** The TLS settings of a server, as its flags give them. */
+/** A server's TLS configuration, as set by its flags. */
 import type { GoUrl } from "../base/go/go-url.ts";
 
-/** The empty text lets the platform choose. */
+/** A TLS protocol version. The empty string selects the default. */
 export type TlsVersion = "" | "TLS1.2" | "TLS1.3";
 export const TLS_VERSIONS: readonly string[] = ["", "TLS1.2", "TLS1.3"] satisfies TlsVersion[];
 
-/** TLS of one kind of listener, and of the connections that the member dials itself. Paths are empty when not given. */
+/**
+ * The TLS configuration of the client or the peer listeners, and of the connections that the member dials. A path is
+ * empty if it is not set.
+ */
 export interface TlsConfig {
   readonly certFile: string;
   readonly keyFile: string;

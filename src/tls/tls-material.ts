@@ -1,7 +1,7 @@
 /**
- * Certificates, keys, CA bundles and revocation lists as they are in their files now. What cannot be used is told and
- * the last good one stays in use; a revocation list that cannot be read lets nobody with a certificate in (etcd reads
- * only certificates again, and the list).
+ * Loads certificates, keys, CA bundles and CRLs, and reloads them when their files change. If a reload fails, a warning
+ * is logged and the last good value stays in use. An unreadable CRL is the exception: it rejects every certificate.
+ * etcd reloads only certificates and the CRL.
  */
 
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
@@ -18,7 +18,7 @@ import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
 
-/** A value made of files, made again when they change. The same object until then. */
+/** A value that is loaded from files, and reloaded when they change. `current()` returns the same object until then. */
 export class FollowedValue<T> {
   readonly #files: FollowedFiles;
   readonly #load: () => T;
@@ -27,7 +27,7 @@ export class FollowedValue<T> {
   #value: T;
   #isStale: boolean;
 
-  /** Throws what `load` throws. */
+  /** Loads the initial value, and throws if `load` throws. */
   constructor(paths: readonly string[], load: () => T, what: string, logger: Logger) {
     this.#files = new FollowedFiles(paths);
     this.#load = load;
@@ -46,7 +46,8 @@ export class FollowedValue<T> {
       this.#isStale = false;
       this.#logger.info(`loaded ${this.#what} again`);
     } catch (error) {
-      // Said once a change; tried again at each handshake, since two files are rarely replaced in one instant.
+      // Warn once per change, but retry at each handshake: a certificate and its key are rarely replaced at the same
+      // instant.
       if (changed)
         this.#logger.warn(`failed to load ${this.#what}; the last one stays in use`, { error: reasonOf(error) });
       this.#isStale = true;
@@ -55,7 +56,7 @@ export class FollowedValue<T> {
   }
 }
 
-/** Certificate, key and CAs of a listener. Throws TlsFileError when they cannot be used. */
+/** Loads a listener's certificate, key and CAs. Throws TlsFileError if they are unusable. */
 export function serverMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<TlsMaterial> {
   const { files } = settings;
   const load = (): TlsMaterial =>
@@ -63,7 +64,8 @@ export function serverMaterial(settings: TlsSettings, outside: TlsOutside): Foll
       ...keyPair(files.certFile, files.keyFile, outside),
       ...(asksForCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
       ...versionsOf(settings),
-      // A resumed session would not be asked for its certificate again: not after its CA was removed or it was revoked.
+      // Disable session tickets. A resumed session skips certificate verification, even after the CA was removed or the
+      // certificate was revoked.
       ...(asksForCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
     });
   const paths = [files.certFile, files.keyFile, files.trustedCaFile];
@@ -75,8 +77,9 @@ interface DialMaterial extends WithSecondOpinion {
 }
 
 /**
- * Certificate, key and CAs of the connections that this member dials, parsed once for all of them (parsing an RSA key
- * takes about as long as a handshake); the CRL makes new connections when it changes.
+ * Loads the certificate, key and CAs for the connections that this member dials. They are parsed once for all
+ * connections, because parsing an RSA key takes about as long as a handshake. The CRL is watched too, so that changing
+ * it causes new connections.
  */
 export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<DialMaterial> {
   const { files } = settings;
@@ -109,7 +112,10 @@ function versionsOf(settings: TlsSettings): SecureContextOptions {
   };
 }
 
-/** No client of etcd takes a certificate of another one, and etcd itself does not start with it. */
+/**
+ * The elliptic curves that Go supports. etcd's clients reject a certificate on any other curve, and etcd does not start
+ * with one.
+ */
 const GO_CURVES: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
 
 function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutside): SecureContextOptions {
@@ -146,10 +152,10 @@ function parsed<T>(path: string, parse: () => T): T {
 function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: TlsOutside): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
   const certificates = pemCertificates(plainAuthorities(readPemFile(path)));
-  // Node would take its own list of authorities in place of none.
+  // Given no certificates, Node would fall back to its built-in CAs.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
-  // Go trusts whatever is in the file, roots or not.
+  // `allowPartialTrustChain`: Go trusts every certificate in the CA file, whether or not it is a root.
   return {
     ca: certificates,
     allowPartialTrustChain: true,
@@ -170,12 +176,12 @@ function contextOf(options: SecureContextOptions): SecureContext {
   }
 }
 
-/** The certificates that are refused although an authority vouches for them. */
+/** The revoked certificates from a CRL file, which is reloaded when it changes. */
 export class RevokedCertificates {
   readonly #path: string;
   readonly #files: FollowedFiles;
   readonly #logger: Logger;
-  /** A text: why the list cannot be used. */
+  /** The revoked serial numbers, or an error message if the CRL could not be loaded. */
   #serials: ReadonlySet<string> | string;
 
   constructor(path: string, logger: Logger) {
@@ -186,11 +192,14 @@ export class RevokedCertificates {
     this.refuse([]);
   }
 
-  /** The refusal of a certificate, or of one that vouches for it; undefined when none is revoked. */
+  /**
+   * Returns an error message if a certificate in `chain` is revoked or the CRL is unusable, and undefined otherwise.
+   */
   refuse(chain: readonly X509Certificate[]): string | undefined {
     if (this.#path === "") return undefined;
     const changed = this.#files.changed();
-    // What kept it from being read may pass without a change of the file: a want of descriptors, say.
+    // Retry a failed load even if the file is unchanged: the cause may be transient, such as running out of file
+    // descriptors.
     if (changed || typeof this.#serials === "string") {
       this.#serials = this.#load();
       if (changed && typeof this.#serials === "string")

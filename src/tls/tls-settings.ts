@@ -1,6 +1,6 @@
 /**
- * What a TlsConfig comes to for one kind of listener: with a certificate made by ourselves when asked for, ciphers by
- * OpenSSL's names, versions as Node names them.
+ * Resolves a TlsConfig into the effective settings for the client or the peer listeners: a self-signed certificate if
+ * requested, OpenSSL's cipher names, and Node's version names.
  */
 import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
@@ -16,12 +16,15 @@ import type { ServerTlsConfig, TlsConfig, TlsVersion } from "./tls-config.ts";
 export interface TlsSettings {
   readonly kind: "client" | "peer";
   readonly files: TlsConfig;
-  /** The certificate is our own: the members cannot vouch for each other's and do not ask. */
+  /** True with auto-TLS. Members cannot verify each other's self-signed certificates, so verification is skipped. */
   readonly isSelfSigned: boolean;
   readonly ciphers: string | undefined;
   readonly minVersion: SecureVersion;
   readonly maxVersion: SecureVersion | undefined;
-  /** The name that peers found through DNS must prove, whatever address is dialed; empty: the dialed one. */
+  /**
+   * The name that the certificates of peers found by DNS discovery must have, whichever address is dialed. If empty,
+   * the dialed host is verified.
+   */
   readonly serverName: string;
 }
 
@@ -31,17 +34,20 @@ export interface TlsOutside extends WithSecondOpinionPolicy {
   readonly logger: Logger;
 }
 
-/** The settings cannot be used: the message is for the operator. */
+/** The TLS settings are invalid. The message is meant for the operator. */
 export class TlsSettingsError extends Error {
   override readonly name = "TlsSettingsError";
 }
 
-/** True without a certificate of its own: such a listener speaks no TLS. */
+/** True if neither a certificate nor a key is configured. Such a listener does not use TLS. */
 export function hasNoCertificate(settings: TlsSettings): boolean {
   return settings.files.certFile === "" && settings.files.keyFile === "";
 }
 
-/** Makes the certificate of --auto-tls when there is none yet. Throws TlsSettingsError or TlsFileError. */
+/**
+ * Returns the effective settings, and generates the --auto-tls certificate if needed. Throws TlsSettingsError or
+ * TlsFileError.
+ */
 export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", outside: TlsOutside): TlsSettings {
   const { logger } = outside;
   const cipherChoice = chooseCiphers(config.cipherSuites);
@@ -57,7 +63,8 @@ export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", ou
         kind === "client" ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : config.listenPeerUrls;
       const directory = join(config.dataDir, "fixtures", kind);
       const pair = selfSignedCertificate({ directory, urls, validityYears: config.selfSignedCertValidity, ...outside });
-      // Nothing of the given settings remains, as in etcd: nobody could present a certificate that these vouch for.
+      // As in etcd, auto-TLS discards the other TLS settings: a self-signed certificate could not pass the configured
+      // CA or name checks.
       files = selfSignedFiles(pair);
       isSelfSigned = true;
     }
@@ -93,12 +100,12 @@ function nodeVersion(version: TlsVersion): SecureVersion | undefined {
   return version === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
 }
 
-/** For the log: paths and switches, no contents. */
+/** Returns log fields that describe the settings: paths and flags, but no file contents. */
 export function describeTls(settings: TlsSettings, cipherSuites: readonly string[]): LogFields {
   return { "tls-info": tlsText(settings.files), "cipher-suites": [...cipherSuites] };
 }
 
-/** As etcd prints them. */
+/** Formats the TLS settings as etcd logs them. */
 export function tlsText(files: TlsConfig): string {
   return (
     `cert = ${files.certFile}, key = ${files.keyFile}, client-cert=${files.clientCertFile}, client-key=${files.clientKeyFile}, ` +
@@ -106,7 +113,7 @@ export function tlsText(files: TlsConfig): string {
   );
 }
 
-/** Says aloud which URLs go without the TLS that was configured. */
+/** Logs a warning for each plaintext URL, on which the configured TLS settings are ignored. */
 export function warnOfPlainUrls(settings: TlsSettings, urls: readonly GoUrl[], logger: Logger): void {
   const isClient = settings.kind === "client";
   const scheme = isClient ? "http or unix" : "HTTP";

@@ -1,21 +1,21 @@
 /**
- * The value of a bucket's element in the root tree.
+ * The value that bbolt stores under a bucket's name in the root tree.
  *
  *   offset 0  root      u64   page of the bucket's tree, or 0: the bucket is inline
  *          8  sequence  u64
- *         16  page            only when inline: a whole leaf page with id 0, cut after its last byte
+ *         16  page            only if inline: a leaf page with id 0, without its unused end
  *
- * A bucket is inline when it is one leaf of at most a quarter of a page.
+ * A bucket is inline if it consists of one leaf of at most a quarter of a page.
  */
 
 import { BUCKET_HEADER_BYTES, PAGE_HEADER_BYTES, PAGE_ID_LIMIT, putU64, u64At } from "./layout.ts";
 import { checkNodePage, NodePage } from "./node-page.ts";
 
 export interface BucketValue {
-  /** Page of the tree; 0 when inline. */
+  /** The root page of the bucket's tree, or 0 for an inline bucket. */
   readonly root: number;
   readonly sequence: number;
-  /** The tree of an inline bucket, in memory of its own. */
+  /** The single leaf of an inline bucket, copied out of the value. */
   readonly inline: NodePage | undefined;
 }
 
@@ -23,7 +23,7 @@ export type BucketValueResult =
   | { readonly ok: true; readonly bucket: BucketValue }
   | { readonly ok: false; readonly reason: string };
 
-/** Reads a bucket value; copies, because values are not aligned. */
+/** Decodes a bucket value. It copies the bytes, because values are not aligned for access as 32-bit words. */
 export function decodeBucketValue(value: Uint8Array, pageCount: number): BucketValueResult {
   if (value.length < BUCKET_HEADER_BYTES) return { ok: false, reason: `bucket value of ${value.length} bytes` };
   const padded = new Uint8Array((value.length + 7) & ~7);
@@ -46,7 +46,7 @@ export function decodeBucketValue(value: Uint8Array, pageCount: number): BucketV
   return { ok: true, bucket: { root: 0, sequence, inline } };
 }
 
-/** Writes the 16 bytes before an inline page, or the whole value of a bucket with pages. */
+/** Writes the 16-byte bucket header. An inline page may follow it; otherwise the header is the whole value. */
 export function writeBucketHeader(words: Uint32Array, root: number, sequence: number): void {
   putU64(words, 0, root);
   putU64(words, 2, sequence);

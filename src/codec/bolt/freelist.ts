@@ -1,6 +1,7 @@
 /**
- * A persisted freelist page (etcd before NoFreelistSync, `bbolt compact`): page numbers as u64 after the header; when
- * the header's count is 0xffff the first u64 is the count. We read it to check files; we never write one.
+ * A persisted freelist page, as written by `bbolt compact` and by etcd before NoFreelistSync. Page numbers follow the
+ * header as u64. If the header's count is 0xffff, the first u64 is the count. We read freelists to check files, and
+ * never write one.
  */
 import { countOf, flagsOf, PAGE_HEADER_BYTES, PageFlag, u64At } from "./layout.ts";
 
@@ -8,7 +9,7 @@ export type FreelistResult =
   | { readonly ok: true; readonly pages: readonly number[] }
   | { readonly ok: false; readonly reason: string };
 
-/** Reads the run of pages that holds the freelist. */
+/** Decodes a freelist page, including its overflow pages. */
 export function decodeFreelist(words: Uint32Array): FreelistResult {
   if (flagsOf(words[2]!) !== PageFlag.Freelist)
     return { ok: false, reason: `page flags ${flagsOf(words[2]!)} are not those of a freelist` };

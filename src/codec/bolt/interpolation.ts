@@ -1,20 +1,21 @@
 /**
- * Interpolation search in a node page. Revisions lie about evenly between the two separators that bound a page in its
- * parent, so these tell where a key is to be expected. Each step of a binary search in a page that the processor has
- * not cached waits for memory twice, for the element and for its key.
+ * Interpolation search in a branch or leaf page. Revision keys are spread about evenly between the two separator keys
+ * that bound a page in its parent, so the separators predict a key's position. This saves CPU cache misses: each step
+ * of a binary search in an uncached page costs two, one for the element and one for its key.
  *
- *   separators 100 and 113, 13 entries, key 105:   entry 5 is tried first, then 1, 2, 4, ... entries further towards the key
+ *   separators 100 and 113, 13 entries, key 105:
+ *   probe entry 5 first, then move towards the key in steps of 1, 2, 4, ... entries
  *
- * Keys that lie unevenly take at most twice the steps of a binary search.
+ * With unevenly spread keys, the search takes at most twice the steps of a binary search.
  */
 import type { NodePage } from "./node-page.ts";
 
-/** Of the keys, behind what the separators have in common. */
+/** How many key bytes after the common prefix of the two separators are used to estimate a position. */
 const COMPARED_BYTES = 4;
 
 /**
- * How far from separator `index` of a branch to the next one a key lies: 0 to 1. A half for the last child, which has
- * no bound.
+ * Estimates the relative position of `key` between separator `index` of a branch and the next separator, from 0 to 1.
+ * Returns 0.5 for the last child, which has no upper bound.
  */
 export function shareOfChild(branch: NodePage, index: number, key: Uint8Array): number {
   if (index + 1 === branch.count) return 0.5;
@@ -35,8 +36,8 @@ export function shareOfChild(branch: NodePage, index: number, key: Uint8Array): 
 }
 
 /**
- * Index of the last key that is not above `key`, or -1. `share`, from 0 to 1, says where in the page to begin; the
- * result does not depend on it.
+ * Returns the index of the last key <= `key`, or -1. `share`, from 0 to 1, is the relative position in the page at
+ * which the search starts. It affects only the speed.
  */
 export function lastAtOrBelow(page: NodePage, key: Uint8Array, share: number): number {
   let low = -1;

@@ -1,5 +1,5 @@
 /**
- * bbolt's meta page: which transaction a file holds.
+ * bbolt's meta page, which records a committed transaction and its root page.
  *
  *   offset 16  magic     u32  0xed0cdaed
  *          20  version   u32  2
@@ -12,13 +12,14 @@
  *          64  txid      u64
  *          72  checksum  u64  FNV-1a of offsets 16 to 71
  *
- * Our seal follows, in bytes that bbolt does not read, and clears whenever it writes the page (ADR 0057):
+ * We append a "seal", which holds the root page's checksum (ADR 0057). bbolt does not read these bytes, and zeroes them
+ * whenever it writes the page:
  *
  *   offset 80  magic     u32  0x31435354
  *          84  root      u32  checksum of the root page (`page-checksum.ts`)
  *          88  checksum  u32  CRC32C of offsets 16 to 87, which binds the seal to this transaction
  *
- * It fits in the first 512-byte sector of its page, so that it is written whole or not at all.
+ * The meta data and the seal fit in the page's first 512-byte sector, so they are written atomically.
  */
 import { crc32c } from "../crc32c.ts";
 import {
@@ -49,14 +50,18 @@ export interface Meta {
   /** High-water mark: pages in the file, used or free. */
   readonly pageCount: number;
   readonly txid: number;
-  /** Undefined if the seal does not prove it. A reader then asks `storage/bolt/seal-recovery.ts`. */
+  /**
+   * The root page's checksum, from the seal. Undefined if the seal is absent or fails its CRC; a reader then falls back
+   * on `seal-recovery.ts`.
+   */
   readonly rootChecksum?: number | undefined;
 }
 
 /**
- * - `absent`: zeros, as bbolt leaves them.
- * - `damaged`: wrong, but its magic or its CRC shows that it was a seal.
- * - `garbled`: anything else, which may have been a seal or zeros.
+ * The state of a meta page's seal (see the file header).
+ * - `absent`: all zeros, as bbolt writes these bytes.
+ * - `damaged`: invalid, but its magic or its CRC shows that it was a seal.
+ * - `garbled`: anything else. Before the corruption it may have been a seal or zeros.
  */
 export type SealState = "valid" | "absent" | "damaged" | "garbled";
 
@@ -70,7 +75,8 @@ export type MetaResult =
   | { readonly ok: false; readonly reason: string; readonly magicIsRight: boolean };
 
 /**
- * Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if that is there too.
+ * Decodes the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if `bytes` includes
+ * it.
  */
 export function decodeMeta(bytes: Uint8Array): MetaResult {
   if (bytes.length < META_BYTES) return bad("shorter than a meta page");
@@ -115,8 +121,8 @@ function sealChecksum(bytes: Uint8Array): number {
 }
 
 /**
- * Fills a whole meta page (of `meta.pageSize` bytes, zeros before) for the slot that the txid chooses, or the given
- * slot.
+ * Encodes a meta page into `into`, which must be `meta.pageSize` zero bytes. The slot is `txid % 2` unless one is
+ * given.
  */
 export function encodeMeta(meta: Meta, into: Uint8Array, slot: number = meta.txid % 2): void {
   const words = new Uint32Array(SEALED_META_BYTES / 4);
@@ -153,9 +159,9 @@ interface Fnv64 {
 }
 
 /**
- * FNV-1a with 64 bits (Go hash/fnv New64a), which guards bbolt's meta pages. The state is two 32-bit halves: the prime
- * is 2^40 + 0x1b3, so one step is a multiplication by 0x1b3 with carry plus the low half shifted by 8 into the high
- * one.
+ * 64-bit FNV-1a (Go hash/fnv New64a), the checksum of bbolt's meta pages. The state is kept in two 32-bit halves. The
+ * prime is 2^40 + 0x1b3, so each step multiplies by 0x1b3 with carry, and adds the low half, shifted left by 8, to the
+ * high half.
  */
 export function fnv1a64(bytes: Uint8Array): Fnv64 {
   let high = 0xcbf29ce4;

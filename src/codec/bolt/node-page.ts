@@ -1,15 +1,15 @@
 /**
- * Branch and leaf pages: reading without copying, checking, searching, writing.
+ * bbolt's branch and leaf pages: zero-copy reading, validation, search and writing.
  *
- * After the page header come `count` elements of 16 bytes, then keys and values. `pos` counts from the start of its
- * element.
+ * The page header is followed by `count` elements of 16 bytes, and then by the keys and values. `pos` is an offset from
+ * the start of its element.
  *
  *   leaf element     flags u32 | pos u32 | keySize u32 | valueSize u32     key, then value, at pos
  *   branch element   pos u32 | keySize u32 | page u64                      key = the child's first key
  *
- * Invariants of what we write: keys ascend strictly; a separator is exactly its child's first key (bbolt finds a child
- * by it when it writes); a branch has at least two children (bbolt's rebalance panics on less); data lies in element
- * order without gaps.
+ * Invariants of the pages that we write: keys are strictly ascending; a separator (a branch's key) equals its child's
+ * first key, because bbolt locates the child by it when writing; a branch has at least two children, because bbolt's
+ * rebalance panics with fewer; keys and values are stored in element order, without gaps.
  */
 import {
   BUCKET_ELEMENT_FLAG,
@@ -23,7 +23,8 @@ import {
 } from "./layout.ts";
 
 /**
- * A node page in memory: a window of a larger buffer, which is shared by byte and word view. `at` is a multiple of 4.
+ * A branch or leaf page in memory. It is a range of a larger buffer, of which `bytes` and `words` are two views. The
+ * offset `at` is a multiple of 4.
  */
 export class NodePage {
   readonly id: number;
@@ -31,9 +32,9 @@ export class NodePage {
   readonly words: Uint32Array;
   /** Byte offset of the page in `bytes`. */
   readonly at: number;
-  /** Bytes of the page with its overflow pages. */
+  /** The page's size in bytes, including its overflow pages. */
   readonly length: number;
-  /** Set from the header by {@link readHeader} or by the writer. */
+  /** The number of elements. Set by {@link readHeader}, or by the code that writes the page. */
   count: number;
   isLeaf: boolean;
 
@@ -47,14 +48,14 @@ export class NodePage {
     this.isLeaf = true;
   }
 
-  /** Takes count and kind from the page's header. */
+  /** Sets `count` and `isLeaf` from the page header. */
   readHeader(): void {
     const word = this.words[(this.at >>> 2) + 2]!;
     this.count = countOf(word);
     this.isLeaf = (flagsOf(word) & PageFlag.Leaf) !== 0;
   }
 
-  /** Word index of an element. */
+  /** Returns the index in `words` at which an element starts. */
   element(index: number): number {
     return (this.at + PAGE_HEADER_BYTES + index * ELEMENT_BYTES) >>> 2;
   }
@@ -69,13 +70,13 @@ export class NodePage {
     return this.isLeaf ? this.words[element + 2]! : this.words[element + 1]!;
   }
 
-  /** A view. */
+  /** Returns an element's key as a view of the page. */
   key(index: number): Uint8Array {
     const start = this.keyStart(index);
     return this.bytes.subarray(start, start + this.keyLength(index));
   }
 
-  /** A view; leaves only. */
+  /** Returns an element's value as a view of the page. For leaves only. */
   value(index: number): Uint8Array {
     const element = this.element(index);
     const start = (element << 2) + this.words[element + 1]! + this.words[element + 2]!;
@@ -92,13 +93,13 @@ export class NodePage {
     return this.words[this.element(index) + 2 + LOW_WORD]!;
   }
 
-  /** Bytes of key and value. */
+  /** Returns the total size of an element's key and value in bytes. */
   dataSize(index: number): number {
     const element = this.element(index);
     return this.isLeaf ? this.words[element + 2]! + this.words[element + 3]! : this.words[element + 1]!;
   }
 
-  /** Order of the key at an index against `key`: negative, 0 or positive. */
+  /** Compares the key at `index` with `key`. The result is negative, 0 or positive. */
   compareKey(index: number, key: Uint8Array): number {
     const words = this.words;
     const bytes = this.bytes;
@@ -127,10 +128,11 @@ export class NodePage {
 }
 
 /**
- * First index whose key compares to `key` with more than `order`: 0 = the first above it, -1 = the first not below it.
+ * Binary search. With `order` 0 it returns the index of the first key > `key`, and with -1 that of the first key >=
+ * `key`.
  *
- * Keys between two others begin with what those share, so bytes that both bounds have in common with `key` are not
- * compared again: revision keys, which begin with five zeros, are found in half the time.
+ * All keys between two bounds share the bounds' common prefix, so the bytes that both bounds share with `key` are not
+ * compared again. This halves the search time for revision keys, which start with five zero bytes.
  */
 function search(page: NodePage, key: Uint8Array, order: number): number {
   const { words, bytes } = page;
@@ -162,15 +164,17 @@ function search(page: NodePage, key: Uint8Array, order: number): number {
 }
 
 export interface NodeBounds {
-  /** Children must be below this page number. */
+  /** The number of pages in the file. Child page numbers must be below it. */
   readonly pageCount: number;
-  /** An inline page carries id 0 and may be empty, its length is that of the value. */
+  /**
+   * True for the page of an inline bucket. Such a page has id 0, may be empty, and ends where the bucket's value ends.
+   */
   readonly inline: boolean;
 }
 
 /**
- * Reads and checks header and element table so that later reads stay inside the page. Returns what is wrong, or
- * undefined.
+ * Reads and validates the page header and the element table, so that later reads stay inside the page. Returns a
+ * description of the defect, or undefined if there is none.
  */
 export function checkNodePage(page: NodePage, bounds: NodeBounds): string | undefined {
   const words = page.words;
@@ -220,7 +224,7 @@ export function writePageHeader(
   words[head + 3] = overflow;
 }
 
-/** Overflow pages that the header of a page claims. */
+/** Returns the number of overflow pages, as stated in the page header. */
 export function overflowOf(words: Uint32Array, at: number): number {
   return words[(at >>> 2) + 3]!;
 }

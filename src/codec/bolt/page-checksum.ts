@@ -5,8 +5,9 @@
  *
  * - A link (u32) is the checksum of the page that an element points to. Branches have links, and so do the leaves that
  *   hold buckets. It is 0 for an inline bucket, and for a page that another program wrote.
- * - The own checksum (u32) is the CRC32C of all bytes before it, overflow pages included. A leaf whose data reaches
- *   into the last four bytes has none, and its link covers all its bytes. So no leaf is larger than bbolt's.
+ * - The page's own checksum (u32) is the CRC32C of all bytes before it, including overflow pages. A leaf whose data
+ *   extends into the last four bytes stores none, and the link to it covers all its bytes. So no leaf is larger than in
+ *   bbolt.
  *
  * The meta page links to the root page (`meta.ts`).
  */
@@ -15,10 +16,10 @@ import { BUCKET_HEADER_BYTES, u64At } from "./layout.ts";
 import type { NodePage } from "./node-page.ts";
 
 export const CHECKSUM_BYTES = 4;
-/** No page has this checksum. */
+/** Means that there is no checksum. A computed checksum never has this value. */
 export const NO_CHECKSUM = 0;
 
-/** Bytes that a page with so many links must leave unused. */
+/** Returns the bytes that a page must reserve at its end for `links` child checksums and its own checksum. */
 export function trailerBytes(links: number): number {
   return links === 0 ? 0 : (links + 1) * CHECKSUM_BYTES;
 }
@@ -27,7 +28,7 @@ export function hasLinks(page: NodePage): boolean {
   return !page.isLeaf || (page.count > 0 && page.isBucket(0));
 }
 
-/** Index in `page.words` of an element's link. */
+/** Returns the index in `page.words` of an element's link (the checksum of its child page). */
 export function linkWord(page: NodePage, index: number): number {
   return ((page.at + page.length) >>> 2) - 1 - page.count + index;
 }
@@ -40,21 +41,24 @@ export function linkedPage(page: NodePage, index: number): number {
   return u64At(header, 0);
 }
 
-/** A page's checksum, from the CRC32C of all but its last four bytes, and those bytes as a word. */
+/**
+ * Completes a page's checksum. `bodyCrc` is the CRC32C of all but the last four bytes, and `lastWord` is those four
+ * bytes.
+ */
 export function finishChecksum(bodyCrc: number, lastWord: number, crc32c: Crc32c): number {
   const crc = lastWord === bodyCrc ? bodyCrc : crc32c(new Uint8Array(Uint32Array.of(lastWord).buffer), bodyCrc);
   return crc === NO_CHECKSUM ? 1 : crc;
 }
 
-/** The checksum of a page as it is. */
+/** Computes the checksum of a page's current contents. */
 export function pageChecksum(page: NodePage, crc32c: Crc32c): number {
   const bodyEnd = page.at + page.length - CHECKSUM_BYTES;
   return finishChecksum(crc32c(page.bytes.subarray(page.at, bodyEnd), 0), page.words[bodyEnd >>> 2]!, crc32c);
 }
 
 /**
- * The own checksum of a well-formed page, right or wrong. bbolt leaves zeros there, and a full leaf has no space for
- * it.
+ * Returns the checksum stored at the end of a well-formed page, without verifying it. Undefined if there is none: bbolt
+ * writes zeros there, and a full leaf has no space for one.
  */
 export function storedChecksum(page: NodePage): number | undefined {
   const stored = page.words[((page.at + page.length) >>> 2) - 1];

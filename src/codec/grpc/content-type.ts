@@ -1,4 +1,4 @@
-/** The content types of gRPC: "application/grpc", or that with "+subtype" or ";parameters". */
+/** gRPC content types: "application/grpc", optionally followed by "+subtype" or ";parameters". */
 
 export const GRPC_CONTENT_TYPE = "application/grpc";
 const BASE = GRPC_CONTENT_TYPE;
@@ -12,7 +12,8 @@ export function isGrpcContentType(value: string | undefined): boolean {
 }
 
 /**
- * What a reply says to a request with this content type of gRPC: its subtype again, parameters too, as grpc-go does.
+ * Returns the content type for the response to a gRPC request. Like grpc-go, it echoes the request's subtype and
+ * parameters.
  */
 export function replyContentType(value: string): string {
   const subtype = value.slice(BASE.length + 1);

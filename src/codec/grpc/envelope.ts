@@ -21,7 +21,9 @@ export function writeEnvelope(into: Uint8Array, at: number, messageBytes: number
   return at + ENVELOPE_BYTES;
 }
 
-/** Calls `visit` with each message of a run of uncompressed messages with their envelopes: views of `run`. */
+/**
+ * Calls `visit` with a view of each message in `run`, which is a sequence of length-prefixed, uncompressed messages.
+ */
 export function forEachMessage(run: Uint8Array, visit: (message: Uint8Array) => void): void {
   for (let at = 0; at < run.length; ) {
     const bytes = (run[at + 1]! << 24) + (run[at + 2]! << 16) + (run[at + 3]! << 8) + run[at + 4]!;
@@ -33,17 +35,17 @@ export function forEachMessage(run: Uint8Array, visit: (message: Uint8Array) => 
 
 export interface MessageSink {
   /**
-   * One whole message. `message` is a view of the chunk that it arrived in, valid as that is, or fresh memory.
-   * Returning false stops the reader: the rest of the chunk is dropped.
+   * Receives one complete message. `message` is either newly allocated, or a view of the input chunk and valid only as
+   * long as that chunk. Returning false stops the reader, which drops the rest of the chunk.
    */
   takeMessage(format: number, message: Uint8Array): boolean;
-  /** The prefix announces more than the limit; the reader has stopped. */
+  /** Called when a length prefix exceeds the size limit. The reader has stopped. */
   refuseOversizedMessage(messageBytes: number): void;
 }
 
 /**
- * Whether a message of a {@link MessageReader} has memory of its own: it came in several frames and was gathered. One
- * that is lent has the head of its frame before it.
+ * Whether a message from a {@link MessageReader} was assembled from several frames, and so owns its memory. Any other
+ * message is a view of an input chunk, where at least an HTTP/2 frame header precedes it.
  */
 export function isGathered(message: Uint8Array): boolean {
   return message.byteOffset < FRAME_HEADER_BYTES;
@@ -51,18 +53,19 @@ export function isGathered(message: Uint8Array): boolean {
 
 const INITIAL_BUFFER_BYTES = 16384;
 /**
- * Memory for what has arrived, and for so many times as much that may follow: a request of a megabyte is moved once.
+ * The buffer of a partial message grows to this multiple of the bytes received. A 1 MB request is then reallocated only
+ * once.
  */
 const GROWTH = 8;
 
 /**
- * Cuts the DATA bytes of one stream into messages. A message that straddles frames is gathered in a buffer that grows
- * with what has really arrived.
+ * Splits the DATA bytes of one stream into messages. A message that spans frames is assembled in a buffer that grows
+ * with the bytes received, not with the declared length.
  */
 export class MessageReader {
   readonly #messageBytesMax: number;
   readonly #growth: number;
-  /** Bytes of the prefix that are here (0..5) and their values. */
+  /** How many bytes of the 5-byte prefix have arrived. The next two fields hold the values parsed from them. */
   #prefixHave: number;
   #format: number;
   #messageBytes: number;
@@ -71,8 +74,7 @@ export class MessageReader {
   #stopped: boolean;
 
   /**
-   * `growth`: how many times the bytes that have arrived may be allocated for a message that is announced to be so
-   * long.
+   * `growth`: the buffer of a partial message may be this multiple of the bytes received, up to the declared length.
    */
   constructor(messageBytesMax: number, { growth = GROWTH }: { readonly growth?: number } = {}) {
     this.#messageBytesMax = messageBytesMax;
@@ -85,22 +87,22 @@ export class MessageReader {
     this.#stopped = false;
   }
 
-  /** True when a message has begun and is not complete. */
+  /** True while a message is partly received. */
   get incomplete(): boolean {
     return this.#prefixHave > 0;
   }
 
-  /** True when of the message that has begun not even its size is known. */
+  /** True while a message's length prefix is partly received. */
   get inPrefix(): boolean {
     return this.#prefixHave > 0 && this.#prefixHave < ENVELOPE_BYTES;
   }
 
-  /** For the message that is being gathered, with the room for more of it. */
+  /** The size of the buffer for the partial message, including its unused capacity. */
   get heldBytes(): number {
     return this.#buffer?.length ?? 0;
   }
 
-  /** Drops what was gathered and ignores everything that follows. */
+  /** Drops the partial message and ignores all further input. */
   stop(): void {
     this.#stopped = true;
     this.#buffer = undefined;

@@ -1,6 +1,6 @@
 /**
- * Splits the body of a gRPC stream into the top-level fields of its messages. Only one field is held at a time, so a
- * message may be larger than the memory, as a watch response with a million events is.
+ * Splits the body of a gRPC stream into the top-level protobuf fields of its messages. Only one field is buffered at a
+ * time, so a message may exceed the available memory, such as a watch response with a million events.
  *
  *   body    := (0x00 length32 field*)*
  *   field   := tag varint | tag length bytes
@@ -12,16 +12,16 @@ import { ENVELOPE_BYTES } from "./envelope.ts";
 
 export interface Field {
   readonly number: number;
-  /** Of an integer field. */
+  /** The value, if this is a varint field. */
   readonly value: number;
-  /** Of a delimited field: a view of the chunks that were pushed. */
+  /** The contents, if this is a length-delimited field. It may be a view of a pushed chunk. */
   readonly bytes: Uint8Array;
 }
 
-/** Follows the last field of each message. */
+/** A marker that is yielded after the last field of each message. */
 export const MESSAGE_END: Field = { number: 0, value: 0, bytes: EMPTY_BYTES };
 
-/** A tag, and an integer or a length. */
+/** The maximum size of a field's tag plus the varint after it (a value or a length). */
 const HEAD_BYTES_MAX = 15;
 const VARINT = 0;
 const DELIMITED = 2;
@@ -30,10 +30,10 @@ export class FieldStream {
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #neededBytes = 0;
-  /** Undefined between messages. */
+  /** The unread bytes of the current message. Undefined between messages. */
   #messageBytesLeft: number | undefined = undefined;
 
-  /** The fields that `chunk` completes. It must not change afterwards. Throws ProtoError. */
+  /** Yields the fields that `chunk` completes. The caller must not modify `chunk` afterwards. Throws ProtoError. */
   *push(chunk: Uint8Array): Generator<Field, void, void> {
     this.#held.push(chunk);
     this.#heldBytes += chunk.length;

@@ -1,6 +1,6 @@
 /**
- * gRPC status on the wire: percent-encoding of grpc-message, and the codes that HTTP/2 errors and HTTP statuses stand
- * for.
+ * gRPC status on the wire: percent-encoding of grpc-message, and the mapping of HTTP/2 errors and HTTP statuses to gRPC
+ * codes.
  */
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -12,7 +12,7 @@ import { Http2ErrorCode } from "../http2/frame.ts";
 const PLAIN = /^[ -$&-~]*$/;
 const percentEncoded = percentEncoder(PLAIN);
 
-/** UTF-8, with everything but printable ASCII and "%" itself percent-encoded. */
+/** Encodes a grpc-message value as UTF-8. "%" and every byte that is not printable ASCII are percent-encoded. */
 export function encodeStatusMessage(message: string): string {
   return PLAIN.test(message) ? message : percentEncoded(message);
 }
@@ -22,12 +22,12 @@ export function decodeStatusMessage(value: string): string {
   return percentDecoded(value);
 }
 
-/** A text as a header value carries it: UTF-8, one code unit per byte. */
+/** Converts text to a header value: a string with one code unit per UTF-8 byte. */
 export function headerText(value: string): string {
   return /^[ -~]*$/.test(value) ? value : latin1(utf8(value));
 }
 
-/** Why a "-bin" header is refused, in grpc-go's words; undefined when it is base64, without padding or with. */
+/** Validates a "-bin" header. Returns grpc-go's error message, or undefined if the value is base64, padded or not. */
 export function binaryHeaderFault(name: string, value: string): string | undefined {
   const text = trimEnd(value, "=");
   if (text.length % 4 !== 1 && /^[A-Za-z0-9+/]*$/.test(text)) return undefined;

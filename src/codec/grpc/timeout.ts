@@ -14,10 +14,10 @@ export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
   u: 1e-3,
   n: 1e-6,
 };
-/** About 292 years: where Go's duration ends and grpc-go clamps. */
+/** About 292 years, the maximum of Go's time.Duration. grpc-go clamps timeouts to it. */
 const TIMEOUT_MS_MAX = 9_223_372_036_854;
 
-/** Parses a header value; the reasons are worded as grpc-go words them, since clients see them. */
+/** Parses a grpc-timeout value. The error messages match grpc-go's, because clients see them. */
 export function parseTimeout(value: string): TimeoutResult {
   if (value.length < 2) return { ok: false, reason: `transport: timeout string is too short: ${goQuote(value)}` };
   if (value.length > 9) return { ok: false, reason: `transport: timeout string is too long: ${goQuote(value)}` };
@@ -32,7 +32,7 @@ export function parseTimeout(value: string): TimeoutResult {
   return { ok: true, timeoutMs: Math.min(Number(digits) * unitMs, TIMEOUT_MS_MAX) };
 }
 
-/** The header value for a timeout, rounded up; "0n" when nothing is left. */
+/** Formats a timeout as a grpc-timeout value, rounding up. Returns "0n" if the timeout has expired. */
 export function formatTimeout(timeoutMs: number): string {
   if (!(timeoutMs > 0)) return "0n";
   const microseconds = Math.ceil(timeoutMs * 1000);

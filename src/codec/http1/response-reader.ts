@@ -1,31 +1,32 @@
 /**
- * Reads one HTTP/1.1 response from the bytes of a connection as they arrive (RFC 9112). For answers that go on for as
- * long as both sides live: pieces of the body are views of what was received; nothing of that is kept.
+ * Parses one HTTP/1.1 response incrementally (RFC 9112). It is meant for long-lived streaming responses: the body is
+ * passed on as views of the received bytes, and is never buffered.
  *
  *   status line CRLF (field CRLF)* CRLF body
  *   chunked body:  (size in hex [;extension] CRLF size bytes CRLF)* 0 [;extension] CRLF (trailer CRLF)* CRLF
  *
- * Heads of 1xx are skipped. Without chunks the body has the length that the head says, or ends with the connection.
+ * The "head" is the status line and the header fields. 1xx responses are skipped. A body that is not chunked has the
+ * length given by Content-Length, or else ends when the connection closes.
  */
 
 import { concatBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { hexValue } from "../../base/text/hex-value.ts";
 
 const HEAD_BYTES_MAX = 65536;
-/** A size line or trailer beyond this is no honest one. */
+/** The maximum length of a chunk-size line or a trailer line. No well-behaved server exceeds it. */
 const LINE_BYTES_MAX = 4096;
 const CR = 13;
 const LF = 10;
 
 export interface ResponseHead {
   readonly status: number;
-  /** By lowercase names; fields given more than once are joined with commas. */
+  /** The header fields by lowercase name. The values of a repeated field are joined with commas. */
   readonly fields: ReadonlyMap<string, string>;
 }
 
 export interface ResponseConsumer {
   head(head: ResponseHead): void;
-  /** A part of the body; never empty. */
+  /** Receives the next part of the body, which is never empty. */
   piece(bytes: Uint8Array): void;
 }
 
@@ -35,9 +36,9 @@ type State = (typeof State)[keyof typeof State];
 export class ResponseReader {
   readonly #consumer: ResponseConsumer;
   #state: State;
-  /** Bytes of the body, or of its present chunk, that are still to come. */
+  /** The remaining bytes of the body, or of the current chunk of a chunked body. */
   #left: number;
-  /** The beginning of a head or line whose end has not arrived. */
+  /** The buffered start of an incomplete response head or line. */
   #begun: Uint8Array;
 
   constructor(consumer: ResponseConsumer) {
@@ -47,17 +48,17 @@ export class ResponseReader {
     this.#begun = EMPTY_BYTES;
   }
 
-  /** The response is complete: nothing further is read. */
+  /** True once the response is complete. Further input is ignored. */
   get isComplete(): boolean {
     return this.#state === State.done;
   }
 
-  /** True when the end of the connection is the end of the body too. */
+  /** True if the body has no declared length, and ends when the connection closes. */
   get endsWithConnection(): boolean {
     return this.#state === State.untilClose;
   }
 
-  /** Takes the next bytes. Gives the reason when this is no such response: then the reader is of no further use. */
+  /** Parses the next bytes. Returns an error message if the response is malformed; the reader is then unusable. */
   push(received: Uint8Array): string | undefined {
     let bytes = received;
     if (this.#begun.length > 0) {
@@ -86,7 +87,7 @@ export class ResponseReader {
           break;
         }
         case State.chunkEnd: {
-          // CRLF; a lone LF is let pass, as by Go.
+          // Expect CRLF. Like Go, also accept a bare LF.
           if (bytes[at] === CR) {
             if (at + 1 === bytes.length) return this.#keep(bytes, at, LINE_BYTES_MAX);
             at++;
@@ -163,7 +164,7 @@ export class ResponseReader {
   }
 }
 
-/** Behind the empty line that ends a head; -1 while it is not there. */
+/** Returns the offset after the empty line that ends a response head, or -1 if that line has not arrived. */
 function headEnd(bytes: Uint8Array, from: number): number {
   for (let at = bytes.indexOf(LF, from); at >= 0; at = bytes.indexOf(LF, at + 1)) {
     if (bytes[at + 1] === LF) return at + 2;
@@ -172,7 +173,7 @@ function headEnd(bytes: Uint8Array, from: number): number {
   return -1;
 }
 
-/** The size in a line `[at, end)`; -1 when there is none that counts. */
+/** Parses the chunk-size line `[at, end)`. Returns -1 if it is malformed. */
 function chunkSize(bytes: Uint8Array, at: number, end: number): number {
   let size = 0;
   let i = at;

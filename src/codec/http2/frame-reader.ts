@@ -1,14 +1,16 @@
 /**
- * Cuts a byte stream into frames. Payloads that lie whole in one chunk are handed over as ranges of that chunk; only a
- * frame that straddles chunks is copied together, into memory that the next such frame takes too. So a sink copies what
- * it keeps of a payload.
+ * Splits a byte stream into HTTP/2 frames. A payload that lies within one chunk is passed on as a range of that chunk.
+ * Only a frame that spans chunks is copied, into a buffer that is reused for the next such frame. A sink must therefore
+ * copy any part of a payload that it keeps.
  */
 import { FRAME_HEADER_BYTES, FrameType, readU32 } from "./frame.ts";
 
 export interface FrameSink {
-  /** One whole frame; the payload is `bytes[start, end)`. Returning false stops the reader for good. */
+  /**
+   * Receives one complete frame, whose payload is `bytes[start, end)`. Returning false stops the reader permanently.
+   */
   onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean;
-  /** A header announces more than `maxPayloadBytes`; nothing more is read. */
+  /** Called when a frame header declares more than `maxPayloadBytes`. The reader has stopped. */
   onOversizedFrame(type: number, streamId: number, payloadBytes: number): void;
 }
 
@@ -16,9 +18,9 @@ export class FrameReader {
   readonly #sink: FrameSink;
   readonly #maxPayloadBytes: number;
   #partial: Uint8Array;
-  /** Bytes of the partial frame that are here; 0 when a frame boundary was reached. */
+  /** The received bytes of the partial frame, or 0 at a frame boundary. */
   #have: number;
-  /** Whole length of the partial frame with its header; 9 until the header is known. */
+  /** The total length of the partial frame, including its header. It is 9 until the header is complete. */
   #need: number;
   #stopped: boolean;
 
@@ -31,18 +33,18 @@ export class FrameReader {
     this.#stopped = false;
   }
 
-  /** A part of a frame is here and the rest is not. */
+  /** True while a frame is partly received. */
   get isWithinFrame(): boolean {
     return this.#have > 0;
   }
 
-  /** The stream of a HEADERS frame of which a part is here; else 0. */
+  /** The stream ID of a partly received HEADERS frame, or 0 if there is none. */
   get partialHeadersStreamId(): number {
     const isHeaders = this.#have >= FRAME_HEADER_BYTES && this.#partial[3] === FrameType.Headers;
     return isHeaders ? readU32(this.#partial, 5) & 0x7fffffff : 0;
   }
 
-  /** Reads a chunk, of which only the first `end` bytes count. Returns false once the reader has stopped. */
+  /** Parses the first `end` bytes of a chunk. Returns false once the reader has stopped. */
   push(chunk: Uint8Array, end: number = chunk.length): boolean {
     let at = 0;
     while (this.#have > 0) {
@@ -78,7 +80,10 @@ export class FrameReader {
     this.#need = need;
   }
 
-  /** Takes what the partial frame lacks; delivers it when complete. Returns the offset of the first byte not taken. */
+  /**
+   * Appends bytes to the partial frame, and delivers the frame if it is complete. Returns the offset of the first
+   * unconsumed byte.
+   */
   #continuePartial(chunk: Uint8Array, at: number, end: number): number {
     const take = Math.min(this.#need - this.#have, end - at);
     this.#partial.set(chunk.subarray(at, at + take), this.#have);

@@ -82,7 +82,7 @@ export function writeFrameHeader(
   return at + FRAME_HEADER_BYTES;
 }
 
-/** Unsigned 32-bit big-endian value at an offset that the caller knows to be inside. */
+/** Reads an unsigned 32-bit big-endian integer. The caller must check the bounds. */
 export function readU32(bytes: Uint8Array, at: number): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }

@@ -1,7 +1,7 @@
 /**
- * HPACK decoding (RFC 7541). Names and values are texts with one code unit per byte. Indexed fields cost no string
- * work: the table holds the strings. `generation` changes whenever the dynamic table does, so that a caller may keep
- * the outcome of a block that only refers to the tables and use it again for equal bytes.
+ * HPACK decoding (RFC 7541). Names and values are strings with one code unit per byte. The tables hold strings, so an
+ * indexed field needs no conversion. `generation` changes with the dynamic table. While it is unchanged, a caller may
+ * cache the result of a block that only refers to the tables, and reuse it for identical bytes.
  *
  * ```
  * 1xxxxxxx  indexed field             01xxxxxx  literal, added to the table
@@ -13,15 +13,18 @@ import { filledArray } from "../../base/collections/filled-array.ts";
 import { STATIC_NAMES, STATIC_TABLE_LENGTH, STATIC_VALUES } from "./hpack-static-table.ts";
 import { huffmanDecode } from "./huffman.ts";
 
-/** What RFC 7541 section 4.1 adds to the length of name and value. */
+/** The overhead that RFC 7541 section 4.1 adds to the lengths of a field's name and value. */
 export const FIELD_OVERHEAD_BYTES = 32;
 
-/** Places of a new table; most clients send ten recurring fields. */
+/** The initial capacity of the dynamic table's ring buffer. Most clients send ten recurring fields. */
 const RING_SLOTS_MIN = 16;
 
 export const HpackResult = {
   Ok: 0,
-  /** Decoded to the end, so the connection can go on, but the list is larger than allowed and was cut. */
+  /**
+   * The header list exceeded the limit and was truncated. The whole block was decoded, so the connection remains
+   * usable.
+   */
   ListTooLarge: 1,
   /** A connection error of type COMPRESSION_ERROR. */
   Malformed: 2,
@@ -29,18 +32,18 @@ export const HpackResult = {
 export type HpackResult = (typeof HpackResult)[keyof typeof HpackResult];
 
 export class HpackDecoder {
-  /** Changes with every change of the dynamic table. */
+  /** Incremented whenever the dynamic table changes. */
   generation: number;
   readonly #tableBytesLimit: number;
   #tableBytesMax: number;
   #tableBytes: number;
-  /** Ring of entries; the newest is at `#newest`, older ones before it. */
+  /** The dynamic table as a ring buffer. The newest entry is at `#newest`, and older entries precede it. */
   #names: string[];
   #values: string[];
   #newest: number;
   #count: number;
   #scratch: Uint8Array;
-  /** Cursor and last integer: fields rather than results in objects. */
+  /** The read position and the last decoded string. They are fields so that decoding allocates no result objects. */
   #at: number;
   #text: string;
 
@@ -65,8 +68,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Decodes the whole block `bytes[start, end)`, appending names and values in turn to `into`. Fields beyond
-   * `listBytesMax` (counted as SETTINGS_MAX_HEADER_LIST_SIZE is) are dropped.
+   * Decodes the complete header block `bytes[start, end)`, and appends alternating names and values to `into`. Fields
+   * beyond `listBytesMax` (counted as for SETTINGS_MAX_HEADER_LIST_SIZE) are dropped.
    */
   decode(bytes: Uint8Array, start: number, end: number, listBytesMax: number, into: string[]): HpackResult {
     this.#at = start;
@@ -89,7 +92,7 @@ export class HpackDecoder {
           value = this.#values[slot]!;
         }
       } else if ((first & 0xe0) === 0x20) {
-        // Section 4.2: size updates stand at the beginning of a block only.
+        // Section 4.2: a table size update is only allowed at the start of a block.
         const size = this.#integer(bytes, end, 5);
         if (size < 0 || size > this.#tableBytesLimit || sawField) return HpackResult.Malformed;
         this.#tableBytesMax = size;
@@ -121,7 +124,7 @@ export class HpackDecoder {
     return listBytes <= listBytesMax ? HpackResult.Ok : HpackResult.ListTooLarge;
   }
 
-  /** Ring position of the dynamic entry number `age` (1 is the newest); -1 when there is none. */
+  /** Returns the ring buffer index of dynamic entry number `age` (1 is the newest), or -1 if there is no such entry. */
   #slot(age: number): number {
     if (age > this.#count) return -1;
     const at = this.#newest - age + 1;
@@ -144,7 +147,7 @@ export class HpackDecoder {
     this.#tableBytes += size;
   }
 
-  /** Twice the places, with the oldest entry at the first. */
+  /** Doubles the ring buffer's capacity, and moves the oldest entry to index 0. */
   #grow(): void {
     const places = this.#names.length;
     const names = filledArray(2 * places, "");
@@ -159,7 +162,7 @@ export class HpackDecoder {
     this.#newest = places - 1;
   }
 
-  /** Drops the oldest entries until at most `bytes` are left. */
+  /** Evicts the oldest entries until the table holds at most `bytes`. */
   #evict(bytes: number): void {
     while (this.#tableBytes > bytes) {
       const slot = this.#slot(this.#count);
@@ -170,7 +173,7 @@ export class HpackDecoder {
     }
   }
 
-  /** Integer with a prefix of that many bits (section 5.1), advancing the cursor; -1 when malformed or above 2^28. */
+  /** Reads an integer with a prefix of `prefixBits` (section 5.1). Returns -1 if it is malformed or above 2^28. */
   #integer(bytes: Uint8Array, end: number, prefixBits: number): number {
     const mask = (1 << prefixBits) - 1;
     let value = bytes[this.#at++]! & mask;
@@ -184,7 +187,7 @@ export class HpackDecoder {
     return -1;
   }
 
-  /** String literal (section 5.2) into `#text`; false when malformed. */
+  /** Reads a string literal (section 5.2) into `#text`. Returns false if it is malformed. */
   #string(bytes: Uint8Array, end: number): boolean {
     if (this.#at >= end) return false;
     const huffman = (bytes[this.#at]! & 0x80) !== 0;

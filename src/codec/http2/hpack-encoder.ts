@@ -1,21 +1,24 @@
 /**
- * HPACK encoding (RFC 7541) with a dynamic table. Header lists that recur are kept as {@link PreparedBlock}: once all
- * their fields are in the tables, the bytes are kept and copied as they are until the table changes.
+ * HPACK encoding (RFC 7541) with a dynamic table. A recurring header list is held in a {@link PreparedBlock}. Once all
+ * its fields are in the tables, its encoded bytes are cached and reused until the dynamic table changes.
  */
 import type { Interned } from "../../base/collections/interned.ts";
 import { FIELD_OVERHEAD_BYTES } from "./hpack-decoder.ts";
 import { STATIC_TABLE_LENGTH, staticFieldIndex, staticNameIndex } from "./hpack-static-table.ts";
 import { huffmanEncode, huffmanLength } from "./huffman.ts";
 
-/** A header list to be sent many times on one connection: names and values in turn. Make one per encoder and list. */
+/**
+ * A header list (alternating names and values) that is sent repeatedly on one connection. Each encoder needs its own
+ * instance.
+ */
 export class PreparedBlock {
   readonly fields: readonly string[];
-  /** The encoded form, valid while `generation` is the encoder's. */
+  /** The cached encoding. It is valid while `generation` equals the encoder's generation. */
   bytes: Uint8Array;
   generation: number;
   readonly #shared: Interned<Uint8Array> | undefined;
 
-  /** `shared`: the encoded forms of many encoders, few of which differ. */
+  /** `shared` deduplicates cached encodings across encoders, most of which produce the same bytes. */
   constructor(fields: readonly string[], shared?: Interned<Uint8Array>) {
     this.fields = fields;
     this.#shared = shared;
@@ -29,7 +32,10 @@ export class PreparedBlock {
   }
 }
 
-/** Fields whose values differ from call to call, unless they are empty: adding them would only push others out. */
+/**
+ * Fields whose non-empty values differ from call to call. Adding them to the dynamic table would only evict useful
+ * entries.
+ */
 const VOLATILE_NAMES: ReadonlySet<string> = new Set([
   "grpc-timeout",
   "grpc-message",
@@ -40,7 +46,7 @@ const VOLATILE_NAMES: ReadonlySet<string> = new Set([
   "last-modified",
 ]);
 
-/** More than this share of the table is not worth one field. */
+/** A field that would take more than this fraction of the dynamic table is not added to it. */
 const FIELD_SHARE_MAX = 0.25;
 
 interface TableEntry {
@@ -50,21 +56,27 @@ interface TableEntry {
 }
 
 export class HpackEncoder {
-  /** Changes with every change of the dynamic table. */
+  /** Incremented whenever the dynamic table changes. */
   generation: number;
   readonly #tableBytesLimit: number;
   #tableBytesMax: number;
   #tableBytes: number;
-  /** Smallest and last maximum to be announced in the next block; -1 when nothing is. */
+  /**
+   * The smallest and the latest table size since the last block, to be sent as size updates in the next block.
+   * `#announceMin` is -1 if no update is pending.
+   */
   #announceMin: number;
   #announceLast: number;
-  /** Live entries, the oldest first, from `#head`. Few connections have more than ten: they are searched one by one. */
+  /**
+   * The dynamic table, oldest entry first, starting at `#head`. It is searched linearly, as it rarely has more than ten
+   * entries.
+   */
   #entries: TableEntry[];
   #head: number;
   #out: Uint8Array;
   #at: number;
 
-  /** `tableBytesLimit`: what this side is willing to keep at most, whatever the peer allows. */
+  /** `tableBytesLimit`: this side's limit on the dynamic table size, even if the peer allows more. */
   constructor(tableBytesLimit: number) {
     this.generation = 0;
     this.#tableBytesLimit = tableBytesLimit;
@@ -78,7 +90,7 @@ export class HpackEncoder {
     this.#at = 0;
   }
 
-  /** The peer's SETTINGS_HEADER_TABLE_SIZE changed (section 4.2). */
+  /** Applies a change of the peer's SETTINGS_HEADER_TABLE_SIZE (section 4.2). */
   setPeerTableBytes(bytes: number): void {
     const size = Math.min(bytes, this.#tableBytesLimit);
     if (size === this.#tableBytesMax) return;
@@ -89,7 +101,9 @@ export class HpackEncoder {
     this.#announceLast = size;
   }
 
-  /** The block of a recurring list. The result must not be changed and is valid until the next call of this encoder. */
+  /**
+   * Encodes a recurring header list. The result must not be modified, and is valid until the next call to this encoder.
+   */
   encodePrepared(block: PreparedBlock): Uint8Array {
     if (block.generation === this.generation) return block.bytes;
     const before = this.generation;
@@ -118,14 +132,16 @@ export class HpackEncoder {
     this.#string(value);
   }
 
-  /** The block of these names and values; valid until the next call of this encoder. */
+  /**
+   * Encodes alternating names and values as a header block. The result is valid until the next call to this encoder.
+   */
   encode(fields: readonly string[]): Uint8Array {
     this.#at = 0;
     if (this.#announceMin >= 0) {
       if (this.#announceMin < this.#announceLast) this.#integer(0x20, 5, this.#announceMin);
       this.#integer(0x20, 5, this.#announceLast);
       this.#announceMin = -1;
-      // A block with an announcement must not be kept.
+      // A block that contains a table size update must not be cached.
       this.generation++;
     }
     for (let i = 0; i + 1 < fields.length; i += 2) this.#field(fields[i]!, fields[i + 1]!);
@@ -151,7 +167,10 @@ export class HpackEncoder {
     if (add) this.#insert(name, value, size);
   }
 
-  /** Index of the newest entry with this name, and with this value if one is given; 0 without one. */
+  /**
+   * Returns the index of the newest entry with this name, and with this value if one is given. Returns 0 if none
+   * matches.
+   */
   #dynamicIndex(name: string, value?: string): number {
     const entries = this.#entries;
     for (let i = entries.length - 1; i >= this.#head; i--) {

@@ -38,16 +38,21 @@ function assignCodes(): Uint32Array {
 }
 
 /**
- * Transition table: entry = next state | HAS_SYMBOL | symbol << 16, at [state * 16 + four bits]. FAILED: end-of-string
- * inside a string. Entries are worked out when they are first wanted, since a program that makes one call wants few of
- * them; no entry is 0 once it is.
+ * The decoder's transition table is indexed by `state * 16 + four bits`. An entry is `next state | HAS_SYMBOL | symbol
+ * << 16`. FAILED marks an end-of-string symbol inside a string. Entries are computed on first use, because a program
+ * that makes one RPC needs few of them. 0 means not yet computed.
  */
 const HAS_SYMBOL = 0x100;
 const FAILED = 0x200;
 const transitions = new Uint32Array(256 * 16);
-/** Binary tree by [node * 2 + bit]: inner nodes are numbered from 0 (root), leaves are -(symbol + 1). */
+/**
+ * The code tree, indexed by `node * 2 + bit`. Inner nodes are numbered from 0 (the root), and leaves are -(symbol + 1).
+ */
 const children = new Int32Array(256 * 2);
-/** States where a string may end: the bits since the last symbol are a prefix of end-of-string no longer than seven. */
+/**
+ * The states in which a string may end: the bits since the last symbol are valid padding, that is, at most seven
+ * leading bits of the end-of-string code.
+ */
 const accepting = new Uint8Array(256);
 buildTree();
 
@@ -108,14 +113,14 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, int
   return accepting[state] === 1 ? at : -1;
 }
 
-/** Bytes that the Huffman form of a text of code units 0..255 takes. */
+/** Returns the Huffman-encoded size in bytes of a string with code units 0..255. */
 export function huffmanLength(text: string): number {
   let bits = 0;
   for (let i = 0; i < text.length; i++) bits += lengths[text.charCodeAt(i) & 0xff]!;
   return (bits + 7) >>> 3;
 }
 
-/** Writes the Huffman form of a text of code units 0..255; returns the offset after it. */
+/** Huffman-encodes a string with code units 0..255 into `into`, and returns the offset after it. */
 export function huffmanEncode(text: string, into: Uint8Array, start: number): number {
   let at = start;
   let pending = 0;

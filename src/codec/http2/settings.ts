@@ -27,7 +27,7 @@ export const SettingId = {
   MaxHeaderListSize: 6,
 } as const;
 
-/** One side's settings; the other side must keep to them. Infinity stands for "no limit was announced". */
+/** One endpoint's settings, which its peer must obey. Infinity means that no limit was announced. */
 export interface Http2Settings {
   headerTableBytes: number;
   enablePush: boolean;
@@ -37,7 +37,7 @@ export interface Http2Settings {
   maxHeaderListBytes: number;
 }
 
-/** What holds before the first SETTINGS frame. */
+/** Returns the settings that apply before the first SETTINGS frame. */
 export function defaultSettings(): Http2Settings {
   return {
     headerTableBytes: 4096,
@@ -49,7 +49,7 @@ export function defaultSettings(): Http2Settings {
   };
 }
 
-/** A SETTINGS frame with these pairs. */
+/** Encodes a SETTINGS frame from pairs of identifier and value. */
 export function settingsFrame(pairs: readonly (readonly [id: number, value: number])[]): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 6 * pairs.length);
   let at = writeFrameHeader(out, 0, 6 * pairs.length, FrameType.Settings, 0, 0);
@@ -61,7 +61,7 @@ export function settingsFrame(pairs: readonly (readonly [id: number, value: numb
   return out;
 }
 
-/** The acknowledgement; shared, must not be changed. */
+/** The frame that acknowledges SETTINGS. It is shared, and must not be modified. */
 export const SETTINGS_ACK: Uint8Array = (() => {
   const out = new Uint8Array(FRAME_HEADER_BYTES);
   writeFrameHeader(out, 0, 0, FrameType.Settings, FrameFlag.Ack, 0);
@@ -69,8 +69,8 @@ export const SETTINGS_ACK: Uint8Array = (() => {
 })();
 
 /**
- * The smallest header table that a payload names; Infinity without one. The encoder has to pass through it (RFC 7541
- * section 4.2).
+ * Returns the smallest SETTINGS_HEADER_TABLE_SIZE in a payload, or Infinity if there is none. The HPACK encoder must
+ * signal this size before the final one (RFC 7541 section 4.2).
  */
 export function smallestTableBytes(bytes: Uint8Array, start: number, end: number): number {
   let smallest = Number.POSITIVE_INFINITY;
@@ -82,8 +82,8 @@ export function smallestTableBytes(bytes: Uint8Array, start: number, end: number
 }
 
 /**
- * Applies a payload (its length a multiple of six) to `settings`; returns NoError or the connection error that it
- * deserves.
+ * Applies a SETTINGS payload, whose length must be a multiple of six. Returns NoError, or the connection error for an
+ * invalid value.
  */
 export function applySettings(settings: Http2Settings, bytes: Uint8Array, start: number, end: number): Http2ErrorCode {
   for (let at = start; at < end; at += 6) {

@@ -1,14 +1,14 @@
 /**
- * Bytes as they arrive, taken in pieces of known length. A piece inside of one chunk is a view of it, one across chunks
- * is copied once, so a large message costs one copy however it was cut. Chunks belong to the queue once pushed: nobody
- * may write to them any more.
+ * A queue of received chunks, from which byte ranges of known length are taken. A range within one chunk is returned as
+ * a view. A range that spans chunks is copied once, so a large message costs one copy however it was split. The queue
+ * owns a pushed chunk: the caller must not modify it.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { uint64At } from "../../base/uint64.ts";
 
 export class ByteQueue {
   #chunks: Uint8Array[];
-  /** Index of the first chunk that still has bytes, and where they begin in it. */
+  /** The index of the first chunk with unread bytes. `#offset` is the read position in that chunk. */
   #first: number;
   #offset: number;
   #length: number;
@@ -20,7 +20,7 @@ export class ByteQueue {
     this.#length = 0;
   }
 
-  /** Bytes that can be taken. */
+  /** The number of unread bytes. */
   get length(): number {
     return this.#length;
   }
@@ -38,7 +38,7 @@ export class ByteQueue {
     return byte;
   }
 
-  /** A big-endian unsigned 64-bit number; -1 when a double does not hold it exactly. Precondition: length >= 8. */
+  /** Takes a big-endian unsigned 64-bit integer. Returns -1 if it is not a safe integer. Precondition: length >= 8. */
   takeUint64(): number {
     const value = uint64At(this.take(8), 0);
     return value > Number.MAX_SAFE_INTEGER ? -1 : value;
@@ -65,7 +65,7 @@ export class ByteQueue {
     return out;
   }
 
-  /** Everything that is left, as it was pushed. */
+  /** Takes all unread bytes in their original chunks, without copying. */
   takeRest(): Uint8Array[] {
     const rest = this.#chunks.slice(this.#first);
     if (this.#offset > 0) rest[0] = rest[0]!.subarray(this.#offset);
@@ -80,7 +80,7 @@ export class ByteQueue {
     this.#length = 0;
   }
 
-  /** Within the first chunk. */
+  /** Consumes `count` bytes, which must all be in the first unread chunk. */
   #advance(count: number): void {
     this.#length -= count;
     this.#offset += count;

@@ -1,5 +1,5 @@
 /**
- * The `message` stream between peers: any raft message, one after the other.
+ * The `message` stream between peers: a sequence of length-prefixed Raft messages of any type.
  *
  *   | offset | bytes | what                                     |
  *   |--------|-------|------------------------------------------|
@@ -16,7 +16,7 @@ import { decodePeerMessage, MESSAGE_BYTES_MAX } from "./peer-message.ts";
 import type { StreamDecoder, StreamEncoder } from "./stream-codec.ts";
 
 export class MessageStreamEncoder implements StreamEncoder {
-  /** The messages in order, as one piece. */
+  /** Encodes the messages in order into one buffer. */
   encode(messages: readonly Message[], memory?: ReusedBuffer): Uint8Array {
     const sizes: number[] = [];
     let total = 0;
@@ -39,7 +39,7 @@ export class MessageStreamEncoder implements StreamEncoder {
 export class MessageStreamDecoder implements StreamDecoder {
   readonly #queue: ByteQueue;
   readonly #bytesMax: number;
-  /** Length of the message that is awaited; -1 while its length is. */
+  /** The length of the message being read, or -1 until its length prefix has arrived. */
   #size: number;
 
   constructor(bytesMax: number = MESSAGE_BYTES_MAX) {

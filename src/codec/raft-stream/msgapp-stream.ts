@@ -1,15 +1,17 @@
 /**
- * The `msgapp` stream between peers, version 2: MsgApp of a leader to one follower. One that continues its predecessor
- * of the same term needs only its entries and the commit index, since both sides know term and index.
+ * The `msgapp` stream between peers, version 2, which carries MsgApp from a leader to one follower. A message that
+ * continues the previous one in the same term is sent as a compact "app entries" frame. That frame has only the entries
+ * and the commit index, since both sides know the term and the index.
  *
  *   link heartbeat   | 00 |
  *   app entries      | 01 | count: 8 | (length: 8 | raftpb.Entry)* | commit index: 8 |
  *   message          | 02 | length: 8 | raftpb.Message |
  *
- * All numbers big-endian. Invariant on both sides: after a frame, `term` and `index` are those of its last entry (of
- * the message's log position when it has none); app entries are only sent when the message's index and log term equal
- * these and its log term is its term.
- * DIVERGES: where a proxy drops whole frames, the two sides disagree on `index`. Both guard against that (ADR 0059).
+ * All numbers are big-endian. Invariant on both sides: after a frame, `term` and `index` are those of its last entry,
+ * or of the message's log position if it has no entries. "App entries" is used only if the message's index and log term
+ * equal these, and its log term equals its term.
+ * DIVERGES: if a proxy drops whole frames, the two sides disagree on `index`. Our encoder and decoder both guard
+ * against that (ADR 0059).
  * Source: etcd server/etcdserver/api/rafthttp/msgappv2_codec.go.
  */
 
@@ -32,11 +34,15 @@ import type { StreamDecoder, StreamEncoder } from "./stream-codec.ts";
 
 const Frame = { linkHeartbeat: 0, appEntries: 1, message: 2 } as const;
 
-/** Most entries of one frame. Raft sends at most 1 MiB of entries at a time, so far fewer. */
+/**
+ * The maximum number of entries in one frame. Real frames have far fewer, as Raft sends at most 1 MiB of entries at a
+ * time.
+ */
 const ENTRIES_MAX = 1 << 20;
 /**
- * A leader repeats an empty append with each heartbeat (100 ms) while it misses an acknowledgement. Only a whole
- * message says which entry it means, so the encoder soon sends one. etcd never does, and the decoder then gives up.
+ * While a leader lacks an acknowledgement, it repeats an empty append with each heartbeat (100 ms). An "app entries"
+ * frame has no index, so after a lost frame the follower would keep acknowledging the wrong entry. Our encoder
+ * therefore sends a full message after a few repeats. etcd's never does, so our decoder fails the stream after many.
  */
 const SENT_REPEATS_MAX = 5;
 const RECEIVED_REPEATS_MAX = 50;
@@ -55,7 +61,7 @@ export class MsgAppStreamEncoder implements StreamEncoder {
   }
 
   encode(messages: readonly Message[], memory?: ReusedBuffer): Uint8Array {
-    // First what each message becomes and how long that is, then the bytes.
+    // The first pass chooses each message's frame type and adds up the sizes. The second pass writes the bytes.
     const frames: number[] = [];
     const sizes: number[] = [];
     let total = 0;
@@ -116,7 +122,7 @@ export class MsgAppStreamEncoder implements StreamEncoder {
   }
 }
 
-/** What the decoder waits for. */
+/** The decoder's state: the part of the stream that it expects next. */
 const Awaited = { frame: 0, count: 1, entryLength: 2, entry: 3, commit: 4, messageLength: 5, message: 6 } as const;
 type Awaited = (typeof Awaited)[keyof typeof Awaited];
 
@@ -127,17 +133,23 @@ export class MsgAppStreamDecoder implements StreamDecoder {
   #term: number;
   #index: number;
   #awaited: Awaited;
-  /** Bytes of the awaited entry or message. */
+  /** The size in bytes of the entry or message being read. */
   #size: number;
-  /** Of the frame that is being read: entries so far, how many are missing, bytes so far. */
+  /** The state of the frame being read: its entries so far, the number still missing, and their size so far. */
   #entries: Entry[];
   #missing: number;
   #frameBytes: number;
-  /** The commit index of the last app entries, and how many of them in a row brought nothing new. */
+  /**
+   * The commit index of the last "app entries" frame, and how many such frames in a row had no entries and the same
+   * commit index.
+   */
   #commit: number;
   #repeats: number;
 
-  /** App entries do not say from whom to whom they go: the stream does. */
+  /**
+   * "App entries" frames carry no sender or recipient, so the decoder fills in the stream's `remote` and `local` member
+   * IDs.
+   */
   constructor(local: bigint, remote: bigint) {
     this.#local = local;
     this.#remote = remote;
@@ -228,7 +240,7 @@ export class MsgAppStreamDecoder implements StreamDecoder {
     }
   }
 
-  /** The reason to think that frames before these app entries were lost, if any. */
+  /** Returns an error message if this "app entries" frame suggests that earlier frames were lost. */
   #checkContinuation(commit: number): string | undefined {
     const first = this.#entries[0];
     if (first !== undefined && (first.index !== this.#index + 1 || first.term !== this.#term))

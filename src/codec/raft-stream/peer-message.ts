@@ -1,13 +1,15 @@
 /**
- * One raft message between peers: decoding bytes of a peer into a message that raft may see, and the link heartbeat,
- * which keeps a stream alive and never reaches raft (a MsgHeartbeat from nobody to nobody: no real message lacks both).
+ * Decodes and validates a Raft message from a peer. Also defines the link heartbeat, which keeps a stream alive and
+ * never reaches Raft. It is a MsgHeartbeat with `from` and `to` both 0, which no real message has.
  */
 import { type Entry, Message, MessageType } from "../../proto/generated/raft.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 
-/** Largest message that is read, in bytes (etcd readBytesLimit). */
+/** The maximum size of a received message in bytes (etcd readBytesLimit). */
 export const MESSAGE_BYTES_MAX: number = 512 * 1024 * 1024;
-/** Largest MsgSnap in front of a database, in bytes (etcd snapshotLimitByte). */
+/**
+ * The maximum size in bytes of the MsgSnap that precedes the database in a snapshot transfer (etcd snapshotLimitByte).
+ */
 export const SNAPSHOT_MESSAGE_BYTES_MAX: number = 64 * 1024 * 1024;
 
 export const LINK_HEARTBEAT: Message = Message.create({ type: MessageType.MsgHeartbeat });
@@ -20,7 +22,10 @@ export type DecodedMessage =
   | { readonly ok: true; readonly message: Message }
   | { readonly ok: false; readonly reason: string };
 
-/** Reads a message. Byte fields are views of the input. Numbers beyond 2^53 are refused: raft counts in doubles. */
+/**
+ * Decodes a message. Its byte fields are views of the input. Numbers beyond 2^53 are rejected, because our Raft uses
+ * doubles.
+ */
 export function decodePeerMessage(bytes: Uint8Array): DecodedMessage {
   let message: Message;
   try {
@@ -42,7 +47,7 @@ export function decodePeerMessage(bytes: Uint8Array): DecodedMessage {
   ) {
     return { ok: false, reason: "a term or index exceeds 2^53" };
   }
-  // Messages to the storage threads of a node carry responses; they never travel.
+  // Only messages to a Raft node's local storage threads carry `responses`, and those are never sent over the network.
   if (responses.length > 0) return { ok: false, reason: "the message carries responses" };
   return { ok: true, message };
 }

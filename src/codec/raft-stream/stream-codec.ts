@@ -1,17 +1,17 @@
-/** What the two kinds of stream between peers have in common. */
+/** The encoder and decoder interfaces of both stream types between peers, `message` and `msgapp`. */
 import type { ReusedBuffer } from "../../base/memory/reused-buffer.ts";
 import type { Message } from "../../proto/generated/raft.ts";
 
 export interface StreamEncoder {
-  /** The messages in order, as one piece. The encoder counts them as sent. */
+  /** Encodes the messages in order into one buffer. The encoder's state assumes that they are then sent. */
   encode(messages: readonly Message[], memory?: ReusedBuffer): Uint8Array;
 }
 
 export interface StreamDecoder {
   /**
-   * Takes the next bytes and appends the messages that they complete. Gives the reason when this is no such stream:
-   * then the decoder is of no further use. Messages hold views of the chunks, which nobody may write to any more.
-   * Memory grows with what was received only, never with what a length promises.
+   * Parses the next chunk, and appends the completed messages to `out`. Returns an error message if the stream is
+   * malformed; the decoder is then unusable. Messages hold views of the chunks, so the caller must not modify a pushed
+   * chunk. Memory grows only with the bytes received, never with a declared length.
    */
   push(chunk: Uint8Array, out: Message[]): string | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * `.snap` files (etcd server/etcdserver/api/snap/snapshotter.go, snappb/snap.proto) and the names in the snapshot
- * folder.
+ * The format of `.snap` files (etcd server/etcdserver/api/snap/snapshotter.go, snappb/snap.proto), and the file names
+ * in the snapshot directory.
  *
  *   file := 08 crc:varint32  12 size:varint data          snappb.snapshot
  *   data := raftpb.Snapshot; its data is the v2 store as JSON, for members of version 3.6 and older
@@ -8,7 +8,7 @@
  *
  *   <term>-<index>.snap   16 hexadecimal digits each, so the newest sorts last
  *   <index>.snap.db       a database received from the leader
- *   tmp*, *.snap.tmp      on their way
+ *   tmp*, *.snap.tmp      temporary files that are still being written
  */
 import { Snapshot } from "../../proto/generated/raft.ts";
 import { Snapshot as SnapshotEnvelope } from "../../proto/generated/snap.ts";
@@ -21,7 +21,7 @@ export function encodeSnapshotFile(snapshot: Snapshot, crc32c: Crc32c): Uint8Arr
   return SnapshotEnvelope.encode({ crc: crc32c(data, 0), data });
 }
 
-/** Undefined for a damaged file. */
+/** Decodes a `.snap` file. Returns undefined if it is corrupt. */
 export function decodeSnapshotFile(bytes: Uint8Array, crc32c: Crc32c): Snapshot | undefined {
   const envelope = decodeIfValid(SnapshotEnvelope, bytes);
   if (envelope === undefined || crc32c(envelope.data, 0) !== envelope.crc) return undefined;
@@ -32,7 +32,7 @@ export function snapshotFileName(term: number, index: number): string {
   return `${hex16(term)}-${hex16(index)}.snap`;
 }
 
-/** Term and index of a `.snap` file's name; undefined when it is not one. */
+/** Parses the term and index from a `.snap` file name. Returns undefined for any other name. */
 export function parseSnapshotFileName(name: string): { readonly term: number; readonly index: number } | undefined {
   const found = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/.exec(name);
   if (found === null) return undefined;
@@ -45,7 +45,7 @@ export function databaseFileName(index: number): string {
   return `${hex16(index)}.snap.db`;
 }
 
-/** Index of a received database's name; undefined when it is not one. */
+/** Parses the index from a `.snap.db` file name. Returns undefined for any other name. */
 export function parseDatabaseFileName(name: string): number | undefined {
   const found = /^([0-9a-f]{1,16})\.snap\.db$/.exec(name);
   if (found === null) return undefined;

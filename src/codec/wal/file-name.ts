@@ -1,6 +1,6 @@
 /**
- * Names of segment files: `<sequence>-<index>.wal`, both as 16 hexadecimal digits; index is that of the first entry
- * that may be in it.
+ * WAL segment file names: `<sequence>-<index>.wal`, both as 16 hexadecimal digits. The index is that of the first entry
+ * that the segment may contain.
  */
 
 export interface SegmentName {
@@ -14,7 +14,7 @@ export function segmentFileName(sequence: number, index: number): string {
   return `${hex16(sequence)}-${hex16(index)}.wal`;
 }
 
-/** The numbers of a segment's name; undefined when it is not one (or its numbers are beyond 2^53). */
+/** Parses a segment file name. Returns undefined for any other name, or if a number exceeds 2^53. */
 export function parseSegmentFileName(name: string): SegmentName | undefined {
   const found = SEGMENT_NAME.exec(name);
   if (found === null) return undefined;

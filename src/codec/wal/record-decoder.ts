@@ -1,27 +1,30 @@
 /**
- * Takes WAL frames apart, slice by slice (formats: `record.ts`; behaviour: etcd server/storage/wal/decoder.go).
+ * Decodes WAL frames from successive slices of a file (format: `record.ts`; behaviour: etcd
+ * server/storage/wal/decoder.go).
  *
- * A log that power loss has cut ends in one of these ways; only in the last file, because a file is complete before the
- * next one is named:
- * - a length of zero: space not written yet (`End`);
- * - a frame that runs past the end of the file, or with a 512-byte sector of nothing but zeros and a wrong CRC: `Torn`,
- *   to be cut off. All else that does not fit is `Damaged` and nothing may be written over it.
+ * A power loss can only affect the last file, because a file is complete before the next one gets its name. The WAL
+ * then ends in one of two ways:
+ * - `End`: a frame length of zero, which is space that was never written.
+ * - `Torn`: a frame that runs past the end of the file, or that has a wrong CRC and an all-zero 512-byte sector. It is
+ *   to be truncated.
  *
- * DIVERGES: where etcd takes a frame for torn by size or zeros alone, and so throws away acknowledged entries after a
- * flipped bit, three things that a disk with whole sectors cannot leave behind are damage here: a length that
- * contradicts the size inside the record although their sector was written, a length of zero with other bytes after it
- * in its sector, and wrong padding.
+ * Any other invalid frame is `Damaged`, and must not be overwritten.
+ *
+ * DIVERGES: etcd treats a frame as torn based on its size or on zeros alone, and so can discard acknowledged entries
+ * after a bit flip. We report damage in three cases that a disk with atomic sector writes cannot produce: a frame
+ * length that contradicts the size inside the record although their sector was written, a zero length followed by
+ * non-zero bytes in its sector, and wrong padding.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../crc32c.ts";
 import { FRAME_LENGTH_BYTES, paddingBytes, RECORD_HEAD_BYTES_MAX, RecordType, SECTOR_BYTES } from "./record.ts";
 
 export const Decoded = {
-  /** A record: its fields are in the decoder until the next step. */
+  /** A record was decoded. The decoder's fields describe it until the next step. */
   Record: 0,
-  /** The slice ends within the frame: come back with at least `bytesNeeded` from here. */
+  /** The slice ends within the frame. Call again with at least `bytesNeeded` bytes from the frame's start. */
   More: 1,
-  /** The end of the file or of what was written to it. */
+  /** The end of the file, or of its written part. */
   End: 2,
   Torn: 3,
   Damaged: 4,
@@ -43,11 +46,11 @@ export class RecordDecoder {
   #crc: number;
   #fileBytes: number;
   #isLastFile: boolean;
-  /** Where the next frame starts in the file; after a failure: where the bad one starts. */
+  /** The file offset of the next frame. After a failure, that of the invalid frame. */
   offset: number;
   /** The key of this file's sync marks (`sync-mark.ts`); 0 until it is known. */
   markKey: number;
-  /** The record, while the last step gave one. Its data is buffer[dataStart, dataEnd). */
+  /** After `Record`: the record's type and CRC. Its data is `[dataStart, dataEnd)` of the slice. */
   type: number;
   recordCrc: number;
   dataStart: number;
@@ -56,7 +59,7 @@ export class RecordDecoder {
   next: number;
   /** After `More`: how many bytes the slice must have from the frame's start. */
   bytesNeeded: number;
-  /** After `Damaged` and `Torn`. */
+  /** After `Damaged` or `Torn`: why the frame is invalid. */
   reason: DamageReason | undefined;
 
   constructor(crc32c: Crc32c) {
@@ -80,12 +83,12 @@ export class RecordDecoder {
     return this.#crc;
   }
 
-  /** The size of the file when reading it began. */
+  /** The file's size when reading started. */
   get fileBytes(): number {
     return this.#fileBytes;
   }
 
-  /** Goes to the start of a file; the CRC runs on. */
+  /** Starts decoding a new file. The running CRC carries over from the previous file. */
   beginFile(fileBytes: number, isLastFile: boolean): void {
     this.#fileBytes = fileBytes;
     this.#isLastFile = isLastFile;
@@ -93,14 +96,17 @@ export class RecordDecoder {
     this.markKey = 0;
   }
 
-  /** Goes to a frame within a file, with the running CRC before it. Nothing at or after `end` is read. */
+  /**
+   * Resumes decoding at the frame at `offset`, given the running CRC before that frame. Nothing at or after `end` is
+   * read.
+   */
   resume({ offset, crc, end }: { readonly offset: number; readonly crc: number; readonly end: number }): void {
     this.beginFile(end, false);
     this.offset = offset;
     this.#crc = crc;
   }
 
-  /** Decodes the frame at b[at, end), which lies at `offset` of the file. */
+  /** Decodes the frame at the start of `b[at, end)`. `at` corresponds to `this.offset` in the file. */
   step(b: Uint8Array, at: number, end: number): Decoded {
     const inFile = this.#fileBytes - this.offset;
     const have = end - at;
@@ -130,7 +136,7 @@ export class RecordDecoder {
         : this.#damaged("frame length contradicts the record");
     }
     if (this.type === RecordType.Crc) {
-      // The first file that is read need not be the first one written, so its crc is taken as it is.
+      // The first file read may not be the WAL's first file, so its initial CRC is accepted unchecked.
       if (this.#crc !== 0 && this.#crc !== this.recordCrc) return this.#damaged("CRC differs from the file before");
       this.#crc = this.recordCrc;
       this.markKey ||= this.recordCrc;
@@ -162,7 +168,7 @@ export class RecordDecoder {
     return Decoded.Torn;
   }
 
-  /** The file ends within the frame. */
+  /** Handles a file that ends within the frame: a torn write in the last file, and damage in any other. */
   #cut(): Decoded {
     this.reason = "frame runs past the end of the file";
     return this.#isLastFile ? Decoded.Torn : Decoded.Damaged;
@@ -173,7 +179,7 @@ export class RecordDecoder {
     return Decoded.Damaged;
   }
 
-  /** A length of zero. If it was never written, neither was the rest of its sector. */
+  /** Handles a frame length of zero. If this is unwritten space, the rest of the sector must be zeros too. */
   #endOfWritten(b: Uint8Array, at: number, have: number): Decoded {
     const toSectorEnd = SECTOR_BYTES - (this.offset % SECTOR_BYTES);
     const rest = Math.min(toSectorEnd, this.#fileBytes - this.offset);
@@ -181,13 +187,17 @@ export class RecordDecoder {
     return isZero(b, at, at + rest) ? Decoded.End : this.#damaged("zero length before other bytes");
   }
 
-  /** The frame is longer than what is left of the file: cut off, unless the record itself says another length. */
+  /**
+   * Handles a frame that is longer than the rest of the file. It counts as truncated, unless the record header
+   * contradicts the frame length.
+   */
   #pastEnd(b: Uint8Array, at: number, have: number, recordBytes: number): Decoded {
     const inFile = this.#fileBytes - this.offset;
     const seen = Math.min(inFile, FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX);
     if (have < seen) return this.#more(seen);
     const head = at + FRAME_LENGTH_BYTES;
-    // A head without data that ends where the file ends may be cut off within it.
+    // A record header that seems to have no data may itself be truncated, so only one with data is compared with the
+    // frame length.
     if (this.#parseHead(b, head, at + seen) && this.dataEnd > this.dataStart) {
       return this.dataEnd === head + recordBytes ? this.#cut() : this.#damaged("frame length contradicts the record");
     }
@@ -197,8 +207,8 @@ export class RecordDecoder {
   }
 
   /**
-   * True when a sector with part of the record's head is all zeros in the last file: then it was not written, and
-   * nothing in it counts.
+   * True if this is the last file, and a sector that holds part of the record header is all zeros. Such a sector was
+   * never written, so the header is meaningless.
    */
   #headMayBeLost(b: Uint8Array, head: number, dataBytes: number): boolean {
     if (!this.#isLastFile) return false;
@@ -210,7 +220,9 @@ export class RecordDecoder {
     return isZero(b, head + firstBytes, head + firstBytes + secondBytes);
   }
 
-  /** Reads type, crc and the place of the data; false when the bytes are not the head of a record or end within it. */
+  /**
+   * Parses the record header: type, CRC and the position of the data. Returns false if it is malformed or truncated.
+   */
   #parseHead(b: Uint8Array, from: number, end: number): boolean {
     let at = from;
     if (end - at < 4 || b[at] !== 0x08 || b[at + 1]! >= 0x80 || b[at + 2] !== 0x10) return false;
@@ -230,7 +242,10 @@ export class RecordDecoder {
     return true;
   }
 
-  /** Leaves the value in `bytesNeeded` and returns where it ends; -1 when it is not a 32-bit varint. */
+  /**
+   * Reads a varint into `bytesNeeded`, used as scratch space. Returns the offset after it, or -1 if it is not a 32-bit
+   * varint.
+   */
   #varint32(b: Uint8Array, from: number, end: number): number {
     let value = 0;
     let scale = 1;
@@ -247,7 +262,7 @@ export class RecordDecoder {
   }
 }
 
-/** True when one of the sectors that b[from, end), which lies at `offset` of its file, touches is all zeros there. */
+/** True if the part of `b[from, end)` that falls in some sector is all zeros. `offset` is the file offset of `from`. */
 function hasZeroSector(b: Uint8Array, from: number, end: number, offset: number): boolean {
   let at = from;
   let bytes = SECTOR_BYTES - (offset % SECTOR_BYTES);

@@ -1,12 +1,11 @@
 /**
- * Builds WAL frames one after the other (formats: `record.ts`). Small entries go straight from the caller's fields into
- * their place in one buffer, with no object, array or copy in between; the data of large ones is not copied at all but
- * becomes a part of its own.
+ * Encodes a batch of WAL frames (format: `record.ts`). Small entries are encoded directly into one buffer, without
+ * intermediate objects or copies. The data of a large entry is not copied at all, and becomes a separate part of the
+ * batch.
  *
- *   batch := part*            part := a stretch of a buffer | the caller's data of one entry
+ *   batch := part*            part := a range of an encoder's buffer | the data of one large entry
  *
- * Invariants: `crc` is the running CRC of the log up to the last byte built; the parts of a batch in sequence are its
- * bytes.
+ * Invariants: `crc` is the WAL's running CRC up to the last encoded byte. A batch's bytes are its parts, concatenated.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { writeUint32 } from "../../proto/field.ts";
@@ -26,37 +25,37 @@ const CRC_VARINT_BYTES_MAX = 5;
 const PADDING_BYTES_MAX = 7;
 const FRAME_OVERHEAD_BYTES_MAX = FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX + PADDING_BYTES_MAX;
 /**
- * From here on a part of its own costs less than a copy: 1.5 MB take 0.2 ms instead of 1.1 ms (nearly all of it the
- * CRC).
+ * Entry data of at least this size becomes a separate part, which is cheaper than a copy: 1.5 MB take 0.2 ms (nearly
+ * all for the CRC) instead of 1.1 ms.
  */
 const SEPARATE_DATA_BYTES_MIN = 16 * 1024;
 const BUFFER_BYTES_MIN = 1 << 16;
-/** A buffer that one large batch has blown up beyond this is not kept. */
+/** A buffer that a large batch has grown beyond this size is not reused. */
 const BUFFER_BYTES_KEPT_MAX = 4 << 20;
 
-/** What was built between two calls of {@link RecordEncoder.take}. */
+/** The frames encoded between two calls of {@link RecordEncoder.take}. */
 export interface EncodedBatch {
-  /** In sequence. Data of entries is the caller's own memory. */
+  /** The buffers to write, in order. The data of a large entry is the caller's memory, not a copy. */
   readonly parts: Uint8Array[];
-  /** Bytes of all parts. */
+  /** The total size of the parts in bytes. */
   readonly length: number;
-  /** When the parts are written, this buffer may be given to a later `take`; undefined when it is not worth keeping. */
+  /** A buffer that may be passed to a later `take` once the parts are written. Undefined if it is too large to keep. */
   readonly reusable: Uint8Array | undefined;
 }
 
 export class RecordEncoder {
   readonly #crc32c: Crc32c;
   #buffer: Uint8Array;
-  /** End of what is built in the buffer. */
+  /** The end of the encoded bytes in `#buffer`. */
   #end: number;
-  /** Start in the buffer of what is in no part yet. */
+  /** The offset in `#buffer` of the first byte that is not yet in `#parts`. */
   #open: number;
   #parts: Uint8Array[];
-  /** Bytes in the parts. */
+  /** The total size of `#parts` in bytes. */
   #partsLength: number;
   #crc: number;
 
-  /** `crc`: that of the log so far. */
+  /** `crc`: the running CRC of the WAL so far. */
   constructor(crc32c: Crc32c, crc: number) {
     this.#crc32c = crc32c;
     this.#buffer = new Uint8Array(BUFFER_BYTES_MIN);
@@ -71,12 +70,12 @@ export class RecordEncoder {
     return this.#crc;
   }
 
-  /** Bytes built since the last {@link take}. */
+  /** The number of bytes encoded since the last {@link take}. */
   get length(): number {
     return this.#partsLength + this.#end - this.#open;
   }
 
-  /** The entry's data must stay as it is until the batch is written. */
+  /** Appends an entry record. The entry's data must not be modified until the batch is written. */
   entry(entry: Entry): void {
     if (entry.data.length >= SEPARATE_DATA_BYTES_MIN) {
       this.#largeEntry(entry);
@@ -95,19 +94,19 @@ export class RecordEncoder {
     this.#finish(RecordType.State, at, size);
   }
 
-  /** A record whose data is marshalled already: metadata or snapshot. */
+  /** Appends a record whose data is already encoded: metadata or a snapshot record. */
   data(type: RecordType, data: Uint8Array): void {
     const at = this.#place(data.length, data.length);
     this.#buffer.set(data, at);
     this.#finish(type, at, data.length);
   }
 
-  /** The first record of a file: the CRC so far. */
+  /** Appends the first record of a file, which holds the running CRC. */
   crcRecord(): void {
     this.#finish(RecordType.Crc, this.#place(0, 0), 0);
   }
 
-  /** A crc record with data, which the running CRC does not cover (`sync-mark.ts`). */
+  /** Appends a sync mark (`sync-mark.ts`): a crc record with data, which the running CRC does not cover. */
   syncMark(data: Uint8Array): void {
     const at = this.#place(data.length, data.length);
     this.#buffer.set(data, at);
@@ -115,7 +114,8 @@ export class RecordEncoder {
   }
 
   /**
-   * What was built. The encoder goes on after it in `next`, a buffer that is not in use any more, or in fresh memory.
+   * Returns the batch encoded so far. The encoder continues in `next`, which must no longer be in use, or else in a new
+   * buffer.
    */
   take(next: Uint8Array | undefined): EncodedBatch {
     this.#closePart();
@@ -132,7 +132,10 @@ export class RecordEncoder {
     return batch;
   }
 
-  /** Data is the last field of an entry: what is before it goes into the buffer, and the data becomes a part. */
+  /**
+   * Appends an entry without copying its data. The data is the entry's last field, so the other fields go into the
+   * buffer and the data follows as a separate part.
+   */
   #largeEntry(entry: Entry): void {
     const { data } = entry;
     const bare: Entry = { type: entry.type, term: entry.term, index: entry.index, data: EMPTY_BYTES };
@@ -152,15 +155,15 @@ export class RecordEncoder {
     this.#pad(padding);
   }
 
-  /** Completes a record whose data lies in the buffer, where {@link #place} said. */
+  /** Completes a record whose data is already in the buffer, at the offset that {@link #place} returned. */
   #finish(type: RecordType, at: number, size: number): void {
     const crc = size === 0 ? this.#crc : this.#crc32c(this.#buffer.subarray(at, at + size), this.#crc);
     this.#pad(this.#frame(type, at, size, size, crc));
   }
 
   /**
-   * Where the data of a record begins when the crc takes its usual five bytes, with room for `inBuffer` of the `size`
-   * bytes and all around them.
+   * Reserves buffer space for a frame with `size` bytes of data, of which `inBuffer` go into the buffer. Returns the
+   * offset of the data, assuming that the CRC varint takes its usual five bytes.
    */
   #place(inBuffer: number, size: number): number {
     const needed = inBuffer + FRAME_OVERHEAD_BYTES_MAX;
@@ -175,8 +178,8 @@ export class RecordEncoder {
   }
 
   /**
-   * Writes length, type and crc before the data at `at`, of which the buffer holds `inBuffer` bytes. Returns how much
-   * padding the frame needs.
+   * Writes the frame length, type and CRC before the data at `at`, of which `inBuffer` bytes are in the buffer. Returns
+   * the padding that the frame needs.
    */
   #frame(type: RecordType, at: number, inBuffer: number, size: number, crc: number): number {
     const b = this.#buffer;
@@ -190,7 +193,7 @@ export class RecordEncoder {
       b[head++] = 0x1a;
       head = writeUint32(size, b, head);
     }
-    // One out of sixteen CRCs is shorter than five bytes; then the data moves up.
+    // One CRC in sixteen takes fewer than five bytes as a varint. Move the data to close the gap.
     if (head !== at) b.copyWithin(head, at, at + inBuffer);
     const recordBytes = head - frame - FRAME_LENGTH_BYTES + size;
     const padding = paddingBytes(recordBytes);
@@ -219,10 +222,13 @@ export class RecordEncoder {
   }
 }
 
-/** More than the frame, the record's head and the numbers of an entry or a hard state take. */
+/**
+ * An upper bound on a record's size without entry data: the frame, the record header, and the numeric fields of an
+ * entry or hard state.
+ */
 export const RECORD_OVERHEAD_BYTES_MAX = 64;
 
-/** No fewer bytes than the records of these entries take. */
+/** Returns an upper bound on the size of these entries as WAL records. */
 export function entryRecordBytesMax(entries: readonly Entry[]): number {
   let bytes = 0;
   for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length + RECORD_OVERHEAD_BYTES_MAX;

@@ -1,16 +1,19 @@
-/** Finds frames after damage, where neither their position nor the running CRC is known (format: `record.ts`). */
+/**
+ * Finds WAL frames after a damaged region, where neither their offsets nor the running CRC are known (format:
+ * `record.ts`).
+ */
 import type { Crc32c } from "../crc32c.ts";
 import { FRAME_LENGTH_BYTES, paddingBytes, RecordType } from "./record.ts";
 
 export interface Frame {
   readonly type: number;
   readonly crc: number;
-  /** A view of the bytes. */
+  /** The record's data, as a view of the input. */
   readonly data: Uint8Array;
   readonly end: number;
 }
 
-/** Undefined unless the bytes have the form of a frame. Its CRC is not checked. */
+/** Parses the frame at `start` without checking its CRC. Returns undefined if the bytes are not a well-formed frame. */
 export function frameAt(bytes: Uint8Array, start: number): Frame | undefined {
   let at = start + FRAME_LENGTH_BYTES;
   if (bytes[at] !== 0x08 || bytes[at + 2] !== 0x10) return undefined;
@@ -40,7 +43,7 @@ export function frameAt(bytes: Uint8Array, start: number): Frame | undefined {
   };
 }
 
-/** Whether the frame's CRC continues the running one. The data of a crc record is not part of it. */
+/** Whether the frame's CRC continues the running CRC `crc`. The data of a crc record is excluded from the CRC. */
 export function continuesCrc(frame: Frame, crc: number | undefined, crc32c: Crc32c): boolean {
   return crc !== undefined && (frame.type === RecordType.Crc ? crc : crc32c(frame.data, crc)) === frame.crc;
 }

@@ -1,11 +1,12 @@
 /**
- * The sync mark: a crc record at the start of a write, which states that all bytes before it were durable when the
- * write began (ADR 0002). etcd and our earlier releases accept a crc record anywhere, and ignore its data.
+ * A sync mark is a crc record at the start of a WAL write. It states that all bytes before it were durable when the
+ * write started (ADR 0002). etcd and our earlier releases accept a crc record anywhere, and ignore its data.
  *
  *   data := offset:u32le key:u32le
  *
- * `offset` is that of the mark's own frame, and `key` the first non-zero CRC in a crc record of the segment. So a copy
- * of a log in a user's value holds no valid mark, and forging one takes a CRC over entries that clients never see.
+ * `offset` is the file offset of the mark's own frame, and `key` is the first non-zero CRC in a crc record of the
+ * segment. So WAL bytes that a user stores as a value hold no valid mark, and forging one requires a CRC over entries
+ * that clients never see.
  */
 import { RecordType } from "./record.ts";
 import type { Frame } from "./stray-frame.ts";
@@ -26,7 +27,7 @@ export function encodeSyncMark({ offset, key }: SyncMark): Uint8Array {
   return data;
 }
 
-/** A key of 0 is unknown, and matches no mark. */
+/** Whether the frame is a sync mark with this offset and key. A key of 0 means unknown, and matches no mark. */
 export function isSyncMark({ type, data }: Frame, { offset, key }: SyncMark): boolean {
   if (key === 0 || type !== RecordType.Crc || data.length !== DATA_BYTES) return false;
   const view = new DataView(data.buffer, data.byteOffset, DATA_BYTES);

@@ -1,20 +1,23 @@
 /**
- * Memory that begins at a page, as writes with O_DIRECT need it. Node has no call for that, but V8 maps a resizable
- * ArrayBuffer by itself, where it takes others from `malloc`. Should that ever change, the system refuses the write and
- * `durable-writes.ts` does without.
+ * Page-aligned memory, which O_DIRECT requires. Node has no API for it, but V8 allocates a resizable ArrayBuffer with
+ * mmap instead of `malloc`. If that ever changes, the OS rejects the write, and `durable-writes.ts` falls back to
+ * writing through the page cache.
  */
 
-/** Only what was used is resident. A copy of this much holds the loop for 0.5 ms, and 3 ms the first time. */
+/**
+ * The size of the aligned buffer. Only the pages that were used are resident. Copying this much blocks the event loop
+ * for 0.5 ms, or 3 ms the first time.
+ */
 export const ALIGNED_BYTES_MAX: number = 4 << 20;
 
-/** ES2024, which Node 20 has. */
+/** Resizable ArrayBuffers are ES2024, which Node 20 supports. The cast supplies the constructor's type. */
 const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer;
 
 export function alignedBytes(length: number): Uint8Array {
   return new Uint8Array(new ResizableBuffer(length, { maxByteLength: length }));
 }
 
-/** Serves one write at a time. */
+/** A page-aligned buffer that one write at a time may borrow. */
 export class AlignedMemory {
   #bytes: Uint8Array | undefined;
   #isLent: boolean;
@@ -25,8 +28,8 @@ export class AlignedMemory {
   }
 
   /**
-   * A copy of the parts, of `length` bytes in all, until {@link giveBack}. Undefined when they are too long, or another
-   * write has the memory.
+   * Copies `parts` (`length` bytes in total) into the buffer, and lends it until {@link giveBack}. Returns undefined if
+   * the parts do not fit, or if another write is using the buffer.
    */
   lend(parts: readonly Uint8Array[], length: number): Uint8Array | undefined {
     if (this.#isLent || length > ALIGNED_BYTES_MAX) return undefined;

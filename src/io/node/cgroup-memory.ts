@@ -1,22 +1,25 @@
 /**
- * The memory limit of this process's control group and its ancestors. `process.constrainedMemory()` reads only the
- * process's own group, and takes the soft limit of cgroup v1, which the kernel does not enforce, for a limit.
- * Formats: cgroups(7), proc_pid_mountinfo(5).
+ * Reads the memory limit of this process's cgroup and its ancestors. `process.constrainedMemory()` is not enough: it
+ * reads only the process's own cgroup, and it treats cgroup v1's soft limit, which the kernel does not enforce, as a
+ * limit. Formats: cgroups(7), proc_pid_mountinfo(5).
  */
 import { posix } from "node:path";
 
-/** Undefined if the file cannot be read. */
+/** Returns a file's text, or undefined if the file cannot be read. */
 type ReadText = (path: string) => string | undefined;
 
 /** Above `memory.high` a process is throttled, which is as bad for a member as being killed. */
 const V2_LIMITS = ["memory.max", "memory.high"];
 const V1_LIMITS = ["memory.limit_in_bytes"];
 
-/** In bytes: Infinity or a huge number without a limit, undefined if no limit file can be read. */
+/**
+ * Returns the limit in bytes: Infinity or a huge number if there is no limit, and undefined if no limit file can be
+ * read.
+ */
 export function cgroupMemoryLimit(read: ReadText): number | undefined {
   const { isV1, directories } = cgroupDirectories(read, "memory");
   if (directories.length === 0) return undefined;
-  // This figure includes the ancestors that a container cannot see.
+  // `hierarchical_memory_limit` also covers ancestor cgroups that are not visible in a container.
   const inherited = isV1 && /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directories[0]}/memory.stat`) ?? "");
   if (inherited) return Number(inherited[1]);
   const texts = directories.flatMap((path) =>
@@ -25,7 +28,10 @@ export function cgroupMemoryLimit(read: ReadText): number | undefined {
   return texts.length === 0 ? undefined : Math.min(...texts.map((text) => Number(text) || Number.POSITIVE_INFINITY));
 }
 
-/** The directory of this process's group for a controller, then those of its ancestors up to the mount point. */
+/**
+ * Returns the directory of this process's cgroup for a controller, followed by those of its ancestors up to the mount
+ * point.
+ */
 export function cgroupDirectories(
   read: ReadText,
   controller: "memory" | "cpu",

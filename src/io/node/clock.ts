@@ -1,16 +1,19 @@
-/** The operating system's time and the event loop's timers behind {@link Clock}. */
+/** Implements {@link Clock} with the system's clocks and Node's timers. */
 import type { Clock, Timer } from "../clock.ts";
 import { realGlobal } from "../real-global.ts";
 
-// Node's own, also when a test of the program that we are part of puts fake ones in their place later.
+// Capture the real functions, in case a test of the embedding program later installs fake timers.
 const { clearTimeout, setImmediate, setTimeout } = realGlobal;
 const { hrtime } = realGlobal.process;
 const { now: wallMs } = realGlobal.Date;
 
-/** setTimeout fires at once above this: longer delays are waited for in pieces. */
+/** setTimeout fires immediately for delays above this, so a longer delay is split into several timeouts. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
-/** As fast as performance.now(), whose module takes two milliseconds to load: much for a tool that makes one call. */
+/**
+ * Uses hrtime, which is as fast as performance.now(). The latter's module takes 2 ms to load, which matters for a CLI
+ * that makes one RPC.
+ */
 function monotonicMs(): number {
   const [seconds, nanoseconds] = hrtime();
   return seconds * 1000 + nanoseconds / 1e6;
@@ -38,7 +41,7 @@ export class NodeClock implements Clock {
   }
 
   ioEvents(): number {
-    // Bun does not count them.
+    // Bun does not count I/O events.
     return performance.nodeTiming.uvMetricsInfo?.events ?? Number.POSITIVE_INFINITY;
   }
 }
@@ -68,9 +71,9 @@ class OnceTimer implements Timer {
 }
 
 /**
- * Fires on a grid of its period, so that delays of the event loop do not add up: setInterval begins each period when
- * the one before was served, and twenty ticks of 100 ms on a busy machine take a fifth longer. Periods that were missed
- * altogether are skipped, as by Go's ticker.
+ * A repeating timer that fires at fixed multiples of its period, so that event-loop delays do not accumulate.
+ * setInterval drifts, because it starts each period when the previous callback runs: on a busy machine, twenty 100 ms
+ * ticks take 20% longer. Like Go's ticker, this timer skips periods that were missed entirely.
  */
 class RepeatingTimer implements Timer {
   readonly #periodMs: number;

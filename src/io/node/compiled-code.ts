@@ -1,10 +1,10 @@
 /**
- * A bundle with the code that V8 compiled for it when it was built (ADR 0041). Without that, V8 reads the whole bundle
- * and compiles each function that a start calls, some 40 % of its work.
+ * Loads a bundle with the V8 code cache that was created at build time (ADR 0041). Without the cache, V8 parses the
+ * whole bundle and compiles every function that startup calls, which is about 40% of the startup work.
  *
- * Beside `etcd.cjs` stands `etcd.cjs.<version of V8>-<processor>`: SHA-256 over what follows and the bundle's text,
- * then V8's data. V8 itself only compares the text's length and its own version and flags. What does not fit is not
- * used: the bundle then runs as any other script.
+ * The cache of `etcd.cjs` is the file `etcd.cjs.<V8 version>-<architecture>`. It holds a SHA-256 of V8's data and the
+ * bundle's source, followed by V8's data. V8 itself checks only the source length and its own version and flags. A
+ * cache that does not match is ignored, and the bundle is compiled as usual.
  */
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
@@ -13,24 +13,24 @@ import { packageRequire, type Require, readPackageFile } from "../package-files.
 
 const DIGEST_BYTES = 32;
 
-/** `isPrepared`: V8 need not compile `script`. */
+/** A bundle that is ready to run. `isPrepared` is true if V8 accepted the code cache. */
 export interface LoadedBundle {
   readonly script: Script;
   readonly isPrepared: boolean;
-  /** Runs it and gives what it exports. */
+  /** Runs the bundle and returns its exports. */
   run(): unknown;
 }
 
 type BundleFunction = (require: Require, bundleUrl: string, module: { exports: unknown }) => void;
 
-/** Where the compiled code of a bundle is for this Node. */
+/** Returns the location of a bundle's code cache for this V8 version and architecture. */
 export function codeFile(bundle: URL): URL {
   return new URL(`${bundle.href}.${process.versions.v8}-${process.arch}`);
 }
 
 /**
- * Reads a bundle whose text is one {@link BundleFunction} (scripts/build.mjs). It cannot use import(): V8 forgets who
- * would answer that.
+ * Loads a bundle whose source is one {@link BundleFunction} (scripts/build.mjs). The bundle cannot use import(),
+ * because cached code loses the callback that resolves dynamic imports.
  */
 export function loadBundle(bundle: URL): LoadedBundle {
   const text = readPackageFile(bundle);
@@ -44,15 +44,15 @@ export function loadBundle(bundle: URL): LoadedBundle {
     isPrepared: script.cachedDataRejected === false,
     run: () => {
       const module = { exports: {} };
-      // The bundle runs outside of Jest's context, and so must its packages: in there bcrypt refuses our objects, and
-      // jose does not load.
+      // The bundle runs outside Jest's VM context, and its dependencies must too: inside that context, bcrypt rejects
+      // our objects and jose fails to load.
       (script.runInThisContext() as BundleFunction)(packageRequire(bundle), bundle.href, module);
       return module.exports;
     },
   };
 }
 
-/** What {@link codeFile} holds for a bundle of this text. */
+/** Returns the contents of a {@link codeFile}: the digest of `code` and the bundle's `text`, followed by `code`. */
 export function sealCode(code: Uint8Array, text: Uint8Array): Uint8Array {
   return Buffer.concat([digest(code, text), code]);
 }
@@ -62,7 +62,7 @@ function readCode(file: URL, text: Uint8Array): Buffer | undefined {
   try {
     sealed = readPackageFile(file);
   } catch {
-    return undefined; // Built by another Node, or not at all: it is only quicker with it.
+    return undefined; // There is no cache for this Node version. The cache is only an optimization.
   }
   const code = sealed.subarray(DIGEST_BYTES);
   return digest(code, text).equals(sealed.subarray(0, DIGEST_BYTES)) ? code : undefined;

@@ -1,28 +1,28 @@
 /**
- * The time for which this process was ready to run and had no core. Linux only.
+ * Measures how long this process was runnable but had no CPU. Linux only.
  * Formats: the kernel's scheduler/sched-stats.rst, sched-bwc.rst and admin-guide/cgroup-v2.rst.
  */
 import { cgroupDirectories } from "./cgroup-memory.ts";
 import { systemText } from "./system-text.ts";
 
-/** Totals since the process started. */
+/** The time spent waiting for a CPU, in total since the process started. */
 export interface CpuWait {
-  /** Of the main thread, behind other threads. */
+  /** The time that the main thread waited in the scheduler's run queue. */
   readonly queuedMs: number;
   /**
-   * Of its control group or an ancestor, such as a pod or a systemd slice, which had used up its CPU limit. Many
-   * kernels count this in `queuedMs` too.
+   * The time that the process's cgroup or an ancestor (such as a pod or a systemd slice) was throttled by its CPU
+   * limit. Many kernels include this in `queuedMs` too.
    */
   readonly throttledMs: number;
 }
 
-/** The result returns undefined where the system does not tell. */
+/** Returns a function that reads the totals. That function returns undefined if the OS does not report them. */
 export function cpuWaitReader(read: typeof systemText = systemText): () => CpuWait | undefined {
   const throttledMsOf = (group: string): number | undefined => {
     const [, unit, throttled] = /^throttled_(usec|time) (\d+)$/m.exec(read(`${group}/cpu.stat`) ?? "") ?? [];
     return throttled === undefined ? undefined : Number(throttled) / (unit === "usec" ? 1e3 : 1e6);
   };
-  // A group may be older than this process.
+  // A cgroup may be older than this process, so record its current total as the baseline.
   const groups = cgroupDirectories(read, "cpu").directories.flatMap((path) => {
     const startMs = throttledMsOf(path);
     return startMs === undefined ? [] : [{ path, startMs }];

@@ -1,26 +1,31 @@
 /**
- * Collects garbage early when the process is near its memory limit. V8 lets 64 MB of dead buffers accumulate whatever
- * the limit, which a small or full container does not have (ADR 0045).
+ * Forces garbage collections when the process is near its memory limit. V8 lets 64 MB of unreachable buffers accumulate
+ * regardless of the limit, which a small or nearly full container cannot afford (ADR 0045).
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { memoryLimit, memoryUsage } from "./memory-usage.ts";
 
 const V8_DEAD_BYTES_MAX = 64 << 20;
-/** Near the limit. A collection stops the process for about a millisecond for each MB of the heap. */
+/**
+ * Near the memory limit, this much buffer growth triggers a collection. A collection pauses the process for about 1 ms
+ * per MB of heap.
+ */
 const DEAD_BYTES_MAX = 12 << 20;
 
 let isAllowed = false;
 let collect: (() => void) | undefined;
-/** The least that buffers took since the last collection. */
+/** The lowest buffer memory usage since the last collection, which estimates the live buffers. */
 let liveBytes = Number.POSITIVE_INFINITY;
 
-/** For our own programs: the process of an embedding program is not ours to tune. */
+/**
+ * Enables forced collections. Only our own executables call this: we must not tune the process of an embedding program.
+ */
 export function allowEarlyCollections(): void {
   isAllowed = true;
 }
 
-/** To be called after every few megabytes of new buffers. */
+/** Forces a collection if one is needed. Call it after every few megabytes of buffer allocations. */
 export function collectDeadBuffers(): void {
   if (!isAllowed) return;
   const bytes = getHeapStatistics().external_memory;
@@ -34,7 +39,7 @@ export function collectDeadBuffers(): void {
 function collector(): () => void {
   setFlagsFromString("--expose-gc");
   const gc: () => void = runInNewContext("gc");
-  // Code that was compiled at the build is accepted only under the same flags (ADR 0041).
+  // Restore the flag, because V8 accepts the build's code cache only under the same flags (ADR 0041).
   setFlagsFromString("--no-expose-gc");
   return gc;
 }

@@ -1,10 +1,10 @@
 /**
- * Runs a small program of the operating system on one of our open files: the way to flock(2) and fallocate(2), which
- * Node does not offer. The child inherits the descriptor as its number 3, so it works on our open file description.
+ * Runs a system utility on one of our open files, to reach flock(2) and fallocate(2), which Node does not expose. The
+ * child inherits the file as descriptor 3, so it operates on our open file description.
  *
- * Starting a child copies the page tables of what it inherits, and holds the loop meanwhile: 2 to 3 ms for each 100 MB.
- * From {@link INHERITED_BYTES_MAX} on, a worker thread starts the child instead; then the loop only waits for page
- * faults, less than half as long.
+ * Spawning a child copies the page tables of the inherited memory, which blocks the event loop for 2 to 3 ms per 100
+ * MB. From {@link INHERITED_BYTES_MAX} on, a worker thread spawns the child instead. The event loop then stalls only on
+ * page faults, for less than half as long.
  */
 import { spawn } from "node:child_process";
 import { Worker } from "node:worker_threads";
@@ -13,23 +13,23 @@ import { memoryUsage } from "./memory-usage.ts";
 const INHERITED_BYTES_MAX = 200e6;
 
 /**
- * V8 keeps its heap from children (MADV_DONTFORK). Its many mappings still take a fifth of the time that other memory
- * does, on Node 20 to 26.
+ * Estimates the memory that makes a fork slow. V8 excludes its heap from forks (MADV_DONTFORK), but the heap's many
+ * mappings still cost a fifth as much time as other memory, on Node 20 to 26.
  */
 function inheritedBytes(): number {
   const { rss, heapTotal } = memoryUsage();
   return rss - 0.8 * heapTotal;
 }
 
-/** How a program ended. `missing`: it is not installed (or may not be run). */
+/** The outcome of running a program. `missing` means that it is not installed or not executable. */
 export type ProgramEnd =
   | { readonly kind: "exit"; readonly status: number }
   | { readonly kind: "missing" }
   | { readonly kind: "failed"; readonly cause: unknown };
 
 /**
- * Runs `program args` with descriptor 3 = fd and no other input or output. Without a `thread` it may hold the loop.
- * Never rejects.
+ * Runs `program args` with `fd` as descriptor 3 and no other input or output. Without a `thread`, it may block the
+ * event loop. Never rejects.
  */
 export function runOnDescriptor(
   program: string,
@@ -38,7 +38,7 @@ export function runOnDescriptor(
   thread?: ProgramThread,
 ): Promise<ProgramEnd> {
   if (thread !== undefined && inheritedBytes() >= INHERITED_BYTES_MAX) return thread.run(program, args, fd);
-  // Node tells of some failures to start by an event, and throws others: ENOMEM, say.
+  // Node reports some spawn failures as an event, and throws others, such as ENOMEM.
   return new Promise<ProgramEnd>((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
     child.once("error", (cause) => resolve(endOfError(cause)));
@@ -48,7 +48,8 @@ export function runOnDescriptor(
   }).catch(endOfError);
 }
 
-// Plain text, because a worker file would need a path that holds in source, build and bundle alike.
+// The worker's source is a string, because a file would need a path that is valid in the source tree, the build and the
+// bundle alike.
 const WORKER_TEXT = `
 const { parentPort, workerData: idleMs } = require("node:worker_threads");
 const { spawnSync } = require("node:child_process");
@@ -69,17 +70,19 @@ interface WorkerAnswer {
 
 interface StartedWorker {
   readonly worker: Worker;
-  /** For the ends of its programs, in their order; undefined when the thread ended first. */
+  /** One callback per pending program, in order. It receives undefined if the thread exits before the program does. */
   readonly waiting: ((end: ProgramEnd | undefined) => void)[];
 }
 
-/** Large values fill a segment of the log each second, and each needs a child. */
+/**
+ * How long an idle worker is kept. With large values, a WAL segment fills every second, and each one needs a child
+ * process.
+ */
 const IDLE_MS = 10_000;
 
 /**
- * A worker thread that runs programs one after the other. It has a heap of its own, and its start takes up to 0.1 s of
- * CPU: so it comes with the first program and goes when there was none for a while. It keeps the process alive only
- * while a program runs.
+ * A worker thread that runs programs one at a time. The thread has its own heap and takes up to 0.1 s of CPU to start,
+ * so it starts on first use and stops after an idle period. It keeps the process alive only while a program runs.
  */
 export class ProgramThread {
   readonly #idleMs: number;
@@ -91,8 +94,8 @@ export class ProgramThread {
   }
 
   /**
-   * As {@link runOnDescriptor}. The loop starts the program if the thread fails, as it does in a working directory that
-   * was removed.
+   * Like {@link runOnDescriptor}. If the worker fails, for example because the working directory was removed, the
+   * calling thread spawns the program.
    */
   async run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
     const end = await new Promise<ProgramEnd | undefined>((resolve) => {
@@ -116,7 +119,7 @@ export class ProgramThread {
         waiting.shift()?.(endOfAnswer(answer));
         if (waiting.length === 0) worker.unref();
       } else if (waiting.length === 0) {
-        // Decided here: the worker cannot know whether a program is on its way to it.
+        // The parent thread stops the idle worker, because the worker cannot know whether a request is in transit.
         forget();
         void worker.terminate();
       }

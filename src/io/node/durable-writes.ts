@@ -1,11 +1,11 @@
 /**
- * Writes that are durable when they end, through further descriptors of an open file (Linux).
+ * Writes that are durable on completion, through additional O_DSYNC descriptors of an open file (Linux).
  *
- * With O_DSYNC that takes one trip to the thread pool instead of two. 1-kB appends into a preallocated file on ext4:
- * 133-139 us against 159-211 us for write + fdatasync, and a third of the CPU time (600 writes each, 3 runs). Such a
- * write makes only its own range durable.
+ * O_DSYNC needs one round trip to the thread pool instead of two. For 1-kB appends to a preallocated file on ext4, it
+ * takes 133-139 us against 159-211 us for write + fdatasync, and a third of the CPU time (600 writes each, 3 runs).
+ * Such a write makes only its own range durable.
  *
- * Whole blocks also go past the system's cache, with O_DIRECT (ADR 0044). A file system that refuses this gets them
+ * Whole blocks also bypass the page cache with O_DIRECT (ADR 0044). If the file system rejects that, they are written
  * through the cache.
  */
 import * as fs from "node:fs";
@@ -19,7 +19,7 @@ const DURABLE = fs.constants.O_RDWR | fs.constants.O_DSYNC;
 type NamedFile = Readonly<Pick<File, "path">>;
 
 export class DurableWrites {
-  /** For the file to close. */
+  /** The additional descriptors. The owning file must close them. */
   readonly descriptors: readonly number[];
   readonly #file: NamedFile;
   readonly #memory: AlignedMemory;
@@ -34,7 +34,7 @@ export class DurableWrites {
     this.#directFd = directFd;
   }
 
-  /** Undefined where the file cannot be opened again. */
+  /** Reopens `fd` for durable writes. Resolves to undefined if the file cannot be reopened. */
   static async open(fd: number, file: NamedFile, memory: AlignedMemory): Promise<DurableWrites | undefined> {
     const [cachedFd, directFd] = await Promise.all([reopen(fd, DURABLE), reopen(fd, DURABLE | fs.constants.O_DIRECT)]);
     if (cachedFd !== undefined) return new DurableWrites(file, memory, cachedFd, directFd);
@@ -42,7 +42,10 @@ export class DurableWrites {
     return undefined;
   }
 
-  /** Resolves to false when it has to be tried again. Rejects with FileError. */
+  /**
+   * Writes durably. Resolves to false if O_DIRECT was rejected, and the caller must repeat the write. Rejects with
+   * FileError.
+   */
   async write(parts: readonly Uint8Array[], position: number): Promise<boolean> {
     const blocks = this.#blocksOf(parts, position);
     if (blocks === undefined) await writeAll(this.#cachedFd, this.#file.path, parts, position);
@@ -57,7 +60,7 @@ export class DurableWrites {
     return true;
   }
 
-  /** As {@link write}, but holds the loop. */
+  /** Like {@link write}, but blocks the event loop. */
   writeSync(parts: readonly Uint8Array[], position: number): boolean {
     const blocks = this.#blocksOf(parts, position);
     if (blocks === undefined) writeAllSync(this.#cachedFd, this.#file.path, parts, position);
@@ -72,7 +75,7 @@ export class DurableWrites {
     return true;
   }
 
-  /** The parts in lent memory, if they can go past the cache. */
+  /** Copies the parts into borrowed aligned memory if they qualify for O_DIRECT. Otherwise returns undefined. */
   #blocksOf(parts: readonly Uint8Array[], position: number): Uint8Array | undefined {
     if (this.#directFd === undefined || position % BLOCK_BYTES !== 0) return undefined;
     const length = totalLength(parts);
@@ -80,7 +83,8 @@ export class DurableWrites {
   }
 
   /**
-   * Some file systems take the flag and refuse the write, and some want larger blocks. Any other error is thrown again.
+   * Disables O_DIRECT after EINVAL: some file systems accept the flag but reject the write, and some need larger
+   * blocks. Rethrows any other error.
    */
   #refused(error: unknown): false {
     if (!(error instanceof FileError) || error.code !== "EINVAL") throw error;
@@ -89,7 +93,7 @@ export class DurableWrites {
   }
 }
 
-/** By way of /proc/self/fd, as the name may have changed since the file was opened. */
+/** Reopens a file through /proc/self/fd, because it may have been renamed since it was opened. */
 function reopen(fd: number, flags: number): Promise<number | undefined> {
   return new Promise((resolve) => {
     fs.open(`/proc/self/fd/${fd}`, flags, (error, opened) => resolve(error ? undefined : opened));

@@ -1,4 +1,4 @@
-/** Errors of node:fs by their errno names, in Go's words, and as the FileError that users of a file system expect. */
+/** Converts node:fs errors to errno names, to Go's error messages, and to FileError. */
 import { statfsSync } from "node:fs";
 import { constants } from "node:os";
 import { dirname } from "node:path";
@@ -7,11 +7,11 @@ import { FileError } from "../file-system.ts";
 import { systemPath } from "./system-path.ts";
 
 /**
- * libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a
- * user with a quota, and on ZFS.
+ * The error code that libuv reports for an errno that it has no name for. One such errno is EDQUOT, which means a full
+ * disk under a user quota or on ZFS.
  */
 const UNNAMED = /^Unknown system error -(\d+)$/;
-/** Linux's answer for a damaged file system, which Node's table lacks too. */
+/** Linux's errno for a corrupt file system. Node's errno table lacks it. */
 const EUCLEAN = 117;
 
 /** The errno name, such as ENOSPC; empty for an error without a code. */
@@ -23,7 +23,7 @@ export function codeOf(error: unknown): string {
   return Object.entries({ ...constants.errno, EUCLEAN }).find(([, number]) => number === errno)?.[0] ?? code;
 }
 
-/** The system's text, without the operation and the path. */
+/** Returns the errno's message, without the operation and the path. */
 export function fileErrorText(error: unknown): string {
   return ERRNO_TEXTS[codeOf(error)] ?? (error as Error).message;
 }
@@ -35,7 +35,7 @@ export function fileError(operation: string, path: string, cause: NodeJS.ErrnoEx
   return lacksInodes ? new NoInodesError(operation, path, cause) : new FileError(operation, path, code, cause);
 }
 
-/** The system reports this as a full disk, although `df` shows free space. */
+/** The file system is out of inodes. The OS reports this as ENOSPC, although `df` shows free space. */
 export class NoInodesError extends FileError {
   constructor(operation: string, path: string, cause: unknown) {
     super(operation, path, "ENOSPC", cause);
@@ -52,12 +52,12 @@ function hasNoInodes(directory: string): boolean {
   }
 }
 
-/** A path names nothing. */
+/** Whether the error means that the path does not exist. */
 export function isAbsent({ code }: NodeJS.ErrnoException): boolean {
   return code === "ENOENT" || code === "ENOTDIR";
 }
 
-/** Why a whole file could not be read, as Go's os.ReadFile says it: `open ca.pem: permission denied`. */
+/** Formats a failure to read a file like Go's os.ReadFile: `open ca.pem: permission denied`. */
 export function readErrorText(path: string, error: unknown): string {
   return `${codeOf(error) === "EISDIR" ? "read" : "open"} ${path}: ${fileErrorText(error)}`;
 }

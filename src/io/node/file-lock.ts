@@ -1,16 +1,16 @@
 /**
  * Locks on open files.
  *
- * The lock is flock(2) on our open file description, taken by a short-lived child (`flock -xn 3`) and left with us; it
- * ends with the description, also after kill -9. bbolt takes the same lock on `db`, so one of us and one of etcd
- * exclude each other there. On WAL segments Linux etcd takes OFD locks (fcntl F_OFD_SETLK), which do not see flock:
- * /proc/locks is read as well and any lock of another kind on the same inode refuses us.
+ * The lock is flock(2) on our open file description. A short-lived child (`flock -xn 3`) takes it, and it lasts until
+ * the description is closed, which also happens after kill -9. bbolt takes the same lock on `db`, so etcd and we
+ * exclude each other there. On Linux, etcd locks WAL segments with OFD locks (fcntl F_OFD_SETLK), which are independent
+ * of flock. So we also read /proc/locks, and fail if the inode has a lock of another kind.
  *
- * Without the program: a file `.lock-<inode>` beside it (the name of the locked file may change) naming a live process
- * (its id and start time, so that a reused id does not count), plus the look into /proc/locks. It keeps our own
- * processes apart and sees running foreign ones, but a foreign one does not see us; so it is logged. Processes of other
- * containers have ids that mean nothing here: the file names a socket beside it too, which answers as long as its
- * process lives.
+ * Without the flock program, we check /proc/locks and create a lock file in the same directory. It is named
+ * `.lock-<inode>`, since the locked file may be renamed. It holds the owner's PID and start time, so that a reused PID
+ * does not match. This excludes other etcd-ts processes and detects a running etcd, but etcd does not detect us, so we
+ * log a warning. A PID from another container is meaningless here, so the lock file also names a Unix socket on which
+ * its owner listens while it runs.
  */
 import { randomBytes } from "node:crypto";
 import { link, readFile, readlink, rename, unlink, writeFile } from "node:fs/promises";
@@ -30,40 +30,40 @@ export interface LockTarget extends Required<Pick<LockOptions, "shared" | "flock
   /** st_dev and st_ino of the open file. Inode numbers of some file systems need all 64 bits. */
   readonly device: number;
   readonly inode: bigint;
-  /** A program and its arguments, to run on the descriptor once it is locked. */
+  /** A program and its arguments, to run on the descriptor once the lock is taken. */
   readonly next: readonly string[] | undefined;
-  /** Undefined where the loop may be held. */
+  /** The worker thread that spawns the child. Undefined if blocking the event loop is acceptable. */
   readonly thread: ProgramThread | undefined;
 }
 
-/** How a lock is held: `descriptor` ends by closing, a lock file must be given back. */
+/** How a lock is held. A `descriptor` lock is released by closing the file; a lock file must be released explicitly. */
 export type HeldLock = "descriptor" | LockFile;
 
 export interface LockFile {
-  /** Absent where no socket could be made. */
+  /** The socket that shows that the owner is alive. Undefined if it could not be created. */
   readonly socket: Server | undefined;
   readonly socketName: string;
 }
 
-/** How the names of lock files begin, and those of their sockets. */
+/** The name prefix of lock files and their sockets. */
 export const LOCK_FILE_PREFIX = ".lock-";
 
-/** A shell's status when there is no such program. */
+/** The shell's exit status for "command not found". */
 const NOT_FOUND = 127;
 /** What flock(1) exits with if flock(2) fails: 71 for ENOLCK, 65 for errors such as ENOSYS and EOPNOTSUPP. */
 const FLOCK_FAILED = [65, 71];
-/** Longer paths of sockets are cut off or refused. */
+/** The longest portable Unix socket path. Longer paths are truncated or rejected. */
 const SOCKET_PATH_BYTES_MAX = 103;
-/** In the place of a start time that the system does not tell. */
+/** The placeholder for a process start time that the OS does not report. */
 const UNKNOWN_START = "0";
-/** Why a folder takes no lock file. */
+/** The errors which mean that no lock file can be created in a directory. */
 const UNWRITABLE = ["EROFS", "EACCES", "EPERM", "ENOSPC", "EDQUOT"];
 
-/** Takes the lock or resolves to undefined when another open of the file holds it. Rejects with FileError. */
+/** Takes the lock. Resolves to undefined if it is held through another descriptor. Rejects with FileError. */
 export async function takeLock(target: LockTarget, program: string | null, log: Logger): Promise<HeldLock | undefined> {
   if (program !== null) {
-    // Side by side, since Linux takes 10 ms to list the locks. Neither kind sees the other: the order of the two does
-    // not matter.
+    // Run both concurrently, since Linux takes 10 ms to list the locks. flock and fcntl locks are independent, so the
+    // order does not matter.
     const [end, isLockedByOthers] = await Promise.all([
       flock(program, target),
       target.flockOnly ? false : lockedByOthers(target, ["OFDLCK", "POSIX"]),
@@ -77,7 +77,7 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
       return isLockedByOthers ? undefined : "descriptor";
     }
     if (end.kind === "failed") {
-      // The cause is a signal's name, or an error of the system.
+      // The cause is a signal name or a system error.
       const code = typeof end.cause === "string" ? end.cause : (end.cause as NodeJS.ErrnoException | undefined)?.code;
       throw new FileError("start flock for", target.path, code ?? "EIO", end.cause);
     }
@@ -88,7 +88,8 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
   const lockFile = await lockFilePath(target);
   const held = await takeLockFile(lockFile).catch(async (error: unknown) => {
     if (!target.shared || !UNWRITABLE.includes(codeOf(error))) throw error;
-    // A backup on a read-only volume: its reader can only look whether somebody has it.
+    // No lock file can be created, as for a backup on a read-only volume. A reader can then only check for a live
+    // owner.
     const owner = await readSmall(lockFile);
     return owner !== undefined && (await isAlive(lockFile, owner)) ? undefined : "descriptor";
   });
@@ -99,7 +100,7 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
   return held;
 }
 
-/** With `next` a shell runs both: the second child that this process starts would cost it as much as the first. */
+/** Runs flock(1). With `next`, one shell runs both programs, because every spawn from this process is expensive. */
 async function flock(program: string, { fd, shared, thread, next }: LockTarget): Promise<ProgramEnd> {
   const flags = shared ? "-sn" : "-xn";
   if (next !== undefined) {
@@ -110,26 +111,29 @@ async function flock(program: string, { fd, shared, thread, next }: LockTarget):
   return runOnDescriptor(program, [flags, "3"], fd, thread);
 }
 
-/** Gives back a lock file that {@link takeLock} took. The descriptor must still be open. */
+/** Releases a lock file that {@link takeLock} took. The descriptor must still be open. */
 export async function releaseLock(target: Pick<LockTarget, "fd" | "path" | "inode">, held: LockFile): Promise<void> {
   const lockFile = await lockFilePath(target);
   await succeeds(() => unlink(systemPath(lockFile)), "ENOENT", lockFile).finally(() => held.socket?.close());
   await removeSocket(lockFile, held.socketName);
 }
 
-/** In the folder where the file is now, which need not be the one where it was opened. */
+/**
+ * Returns the lock file's path in the locked file's current directory, which may differ from the one it was opened in.
+ */
 async function lockFilePath(target: Pick<LockTarget, "fd" | "path" | "inode">): Promise<string> {
   let path = target.path;
   try {
     path = rawText(await readlink(`/proc/self/fd/${target.fd}`, "buffer"));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error; // no /proc on this system
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error; // ENOENT: this system has no /proc.
   }
   return join(dirname(path), `${LOCK_FILE_PREFIX}${target.inode}`);
 }
 
 /**
- * `1: FLOCK  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`: kind, mode, access, process, device:inode in hexadecimal and decimal, range.
+ * A line of /proc/locks, such as `1: FLOCK  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`.
+ * Its fields are kind, mode, access, PID, device (hexadecimal) with inode (decimal), and byte range.
  */
 const PROC_LOCK_LINE = /^\d+: (\S+)\s+\S+\s+\S+ -?\d+ ([0-9a-f]+):([0-9a-f]+):(\d+) /;
 
@@ -138,7 +142,7 @@ async function lockedByOthers(target: LockTarget, kinds: readonly string[]): Pro
   try {
     text = await readFile("/proc/locks", "latin1");
   } catch {
-    return false; // no such table on this system: the lock itself is what we have
+    return false; // Without /proc/locks, we rely on our own lock alone.
   }
   const major = (target.device >>> 8) & 0xfff;
   const minor = (target.device & 0xff) | ((target.device >>> 12) & 0xfff00);
@@ -159,14 +163,16 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
   try {
     await writeSmall(mine, `${process.pid} ${await processStart(process.pid)} ${socketName}\n`);
     for (;;) {
-      // link() fails when the name exists and the content is complete at once: no reader sees a half-written owner.
+      // link() fails if the name exists, and publishes the content atomically, so no reader sees a partly written lock
+      // file.
       isTaken = await succeeds(() => link(systemPath(mine), systemPath(lockFile)), "EEXIST", lockFile);
       if (isTaken) return { socket, socketName };
       const owner = await readSmall(lockFile);
       if (owner === undefined) continue;
       if (await isAlive(lockFile, owner)) return undefined;
       const [, , ownerSocket] = owner.trim().split(" ");
-      // The owner is dead. Move its file away, and look again at what was moved: somebody else may have been faster.
+      // The owner is dead. Move its lock file aside, then re-read it: another process may have taken the lock in the
+      // meantime.
       const stale = `${mine}.stale`;
       if (!(await succeeds(() => rename(systemPath(lockFile), systemPath(stale)), "ENOENT", lockFile))) continue;
       const moved = await readSmall(stale);
@@ -181,12 +187,13 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
   }
 }
 
-/** Whether the process still runs that the text of a lock file names. */
+/** Whether the owner of a lock file is still running. `owner` is the lock file's content. */
 async function isAlive(lockFile: string, owner: string): Promise<boolean> {
   const [pid, start, socket] = owner.trim().split(" ");
   const listens = socket === undefined ? undefined : await answers(join(dirname(lockFile), socket));
   if (listens === true) return true;
-  // Without a start time the id says less than the socket: after a reboot it may be anybody's, in a container our own.
+  // Without a start time, trust the socket over the PID. After a reboot any process may have that PID, and in a
+  // container it may be our own.
   const isGone = listens === false && start === UNKNOWN_START;
   return !isGone && start !== undefined && (await processStart(Number(pid))) === start;
 }
@@ -195,18 +202,21 @@ function canBeSocket(path: string): boolean {
   return !hasRawBytes(path) && Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX;
 }
 
-/** Undefined where the file system has no sockets or the path is too long for one: then ids have to do. */
+/**
+ * Listens on a Unix socket. Resolves to undefined if the file system has no sockets or the path is too long; other
+ * processes then rely on the PID.
+ */
 function listenAt(path: string): Promise<Server | undefined> {
   if (!canBeSocket(path)) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy()).unref();
     server.on("error", () => resolve(undefined));
-    // In a worker of node:cluster it would else be the primary that answers.
+    // `exclusive`: in a node:cluster worker, the primary process would otherwise own the socket.
     server.listen({ path, exclusive: true }, () => resolve(server));
   });
 }
 
-/** Whether a process listens there, of whatever container. Undefined when there is no socket to ask. */
+/** Whether a process, in any container, listens on the socket. Undefined if there is no such socket. */
 function answers(path: string): Promise<boolean | undefined> {
   if (!canBeSocket(path)) return Promise.resolve(undefined);
   return new Promise((resolve) => {
@@ -221,20 +231,22 @@ function answers(path: string): Promise<boolean | undefined> {
   });
 }
 
-/** Closing a socket removes it, but not when its folder has another name by now, and not after a crash. */
+/**
+ * Removes a socket file. Closing a socket normally does that, but not after its directory was renamed or after a crash.
+ */
 async function removeSocket(lockFile: string, name: string): Promise<void> {
   const path = join(dirname(lockFile), name);
   await succeeds(() => unlink(systemPath(path)), "ENOENT", path);
 }
 
 /**
- * Start time of a process in clock ticks since boot (field 22 of its stat line); {@link UNKNOWN_START} without /proc;
- * undefined when there is no such process.
+ * Returns a process's start time in clock ticks since boot (field 22 of /proc/PID/stat). Returns {@link UNKNOWN_START}
+ * without /proc, and undefined if the process does not exist.
  */
 async function processStart(pid: number): Promise<string | undefined> {
   const stat = await readSmall(`/proc/${pid}/stat`);
   if (stat !== undefined) {
-    // The program name in parentheses may hold blanks: fields count from the last one.
+    // The program name in parentheses may contain spaces, so count fields from the last ")".
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     // A zombie holds no lock any more.
     return fields[0] === "Z" || fields[0] === "X" ? undefined : (fields[19] ?? UNKNOWN_START);

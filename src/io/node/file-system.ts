@@ -1,4 +1,4 @@
-/** The operating system's files behind {@link FileSystem}. See `file.ts` for what was measured. */
+/** Implements {@link FileSystem} with node:fs. See `file.ts` for measurements. */
 
 import * as fs from "node:fs";
 import { constants } from "node:fs";
@@ -23,7 +23,10 @@ import { systemPath } from "./system-path.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
-/** Directories cannot be synced there: Windows (EPERM, EISDIR), squashfs (EINVAL), some network file systems. */
+/**
+ * The errors from systems that cannot sync directories: Windows (EPERM, EISDIR), squashfs (EINVAL), some network file
+ * systems.
+ */
 const NO_DIRECTORY_SYNC: readonly (string | undefined)[] = ["EPERM", "EISDIR", "EINVAL", "ENOTSUP"];
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -65,7 +68,7 @@ export class NodeFileSystem implements FileSystem {
   list(path: string): Promise<string[]> {
     return new Promise((resolve, reject) => {
       fs.readdir(systemPath(path), (error, names) =>
-        // Code units, not the locale: the order that Go's sort.Strings gives for these names.
+        // Sort by code unit, not by locale. For our file names this matches Go's sort.Strings.
         error ? reject(fileError("list", path, error)) : resolve(names.sort()),
       );
     });
@@ -93,7 +96,7 @@ export class NodeFileSystem implements FileSystem {
 
   async makeDirectory(path: string): Promise<void> {
     mkdirForService(path, DIRECTORY_MODE);
-    // Not by `recursive`: where a folder is there but takes no other (/proc), Node tries for ever.
+    // Avoid `recursive`: if a parent exists but allows no subdirectories (as in /proc), Node retries forever.
     const parent = dirname(path);
     const above = parent === path ? undefined : await this.stat(parent);
     if (above?.isDirectory === false) throw new FileError("mkdir", parent, "ENOTDIR");
@@ -130,7 +133,7 @@ export class NodeFileSystem implements FileSystem {
   syncDirectory(path: string): Promise<void> {
     return new Promise((resolve, reject) => {
       fs.open(systemPath(path), constants.O_RDONLY, (openError, fd) => {
-        // A folder that others keep to themselves, with ours below it.
+        // EACCES: an ancestor of our directory may belong to another user and be unreadable.
         if (openError?.code === "EACCES" || NO_DIRECTORY_SYNC.includes(openError?.code)) return resolve();
         if (openError) return reject(fileError("syncDirectory", path, openError));
         fs.fsync(fd, (syncError) => {
@@ -146,8 +149,10 @@ export class NodeFileSystem implements FileSystem {
 }
 
 /**
- * Moves `to` aside and `from` into its place. A crash in between leaves the old file under {@link DISPLACED_SUFFIX}.
- * Throws FileError: with EIO if the old file could not be put back.
+ * Renames `from` over the open file `to` on Windows. Windows does not allow that directly, and the database is open
+ * during a defragmentation or a snapshot installation. It does let Node rename and delete an open file, so `to` is
+ * moved aside first. A crash in between leaves the old file with the suffix {@link DISPLACED_SUFFIX}. Throws FileError,
+ * with EIO if the old file could not be moved back.
  */
 function replaceOpenFile(from: string, to: string): void {
   const displaced = to + DISPLACED_SUFFIX;
@@ -162,7 +167,7 @@ function replaceOpenFile(from: string, to: string): void {
   try {
     fs.unlinkSync(displaced);
   } catch {
-    // The replacement has succeeded, and the next one overwrites this file.
+    // The rename has succeeded. The next replacement overwrites the leftover file.
   }
 }
 

@@ -1,10 +1,10 @@
 /**
- * One open file: node:fs callbacks, wrapped thinly (a FileHandle costs a second promise and a reference count per
- * operation).
+ * An open file, as a thin wrapper around node:fs callbacks. A FileHandle would cost a second promise and a reference
+ * count per operation.
  *
- * `writevDurable` takes one step (`durable-writes.ts`), which makes only its own range durable. So when plain writes
- * went before it, write + fdatasync is used: after writevDurable everything written to the file earlier is durable as
- * well.
+ * `writevDurable` normally does one O_DSYNC write (`durable-writes.ts`), which makes only its own range durable. If
+ * unsynced plain writes precede it, it uses write + fdatasync instead. So after `writevDurable`, all earlier writes to
+ * the file are durable too.
  */
 
 import * as fs from "node:fs";
@@ -22,33 +22,33 @@ import { systemPath } from "./system-path.ts";
 import { UncachedReader } from "./uncached-reader.ts";
 import { writeAll } from "./write-all.ts";
 
-/** What the files of one file system share. */
+/** The settings and resources that all files of one file system share. */
 export interface FileEnvironment {
   readonly log: Logger;
-  /** Name or path of flock(1); null: use the fallback. */
+  /** The name or path of flock(1). Null selects the lock file fallback. */
   readonly flockProgram: string | null;
-  /** Name or path of fallocate(1); null: write zeros. */
+  /** The name or path of fallocate(1). Null means that space is preallocated by writing zeros. */
   readonly fallocateProgram: string | null;
-  /** Starts flock and fallocate when this process is large. */
+  /** The worker thread that spawns flock and fallocate when this process uses much memory. */
   readonly programThread: ProgramThread;
   readonly alignedMemory: AlignedMemory;
   /**
-   * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is
-   * enough. Both take a child and 10 ms each.
+   * True if no other process uses the files. Locks then succeed without a system call, and space is not preallocated
+   * while enough is free. Each would cost a child process and 10 ms.
    */
   readonly isPrivate: boolean;
 }
 
 /**
- * A piece of zeros: large enough to be quick, small enough that a durable write of the WAL beside it waits 1 ms and not
- * 20.
+ * The size of each write when preallocating with zeros. It is large enough to be fast, and small enough that a
+ * concurrent durable WAL write waits 1 ms instead of 20.
  */
 const ZERO_PIECE_BYTES = 1 << 20;
-/** What st_blocks counts. */
+/** The unit of st_blocks. */
 const STAT_BLOCK_BYTES = 512;
 /**
- * A number that no open file has. Reads may go on when a member stops, or its database was replaced: they are to fail
- * with EBADF, though the descriptor that the file had may be another one's by now.
+ * An invalid descriptor number that replaces `#fd` on close. Reads may continue after a member stops or its database is
+ * replaced. They must fail with EBADF, even if the old descriptor number was reused for another file.
  */
 const CLOSED_FD = 2 ** 31 - 1;
 
@@ -57,7 +57,10 @@ export class NodeFile implements File {
   #fd: number;
   readonly #environment: FileEnvironment;
   #durable: DurableWrites | undefined;
-  /** From the first durable write on. Settled from the start where there is nothing to open. */
+  /**
+   * The opening of the O_DSYNC descriptors, which the first durable write starts. Outside Linux it is already resolved
+   * to undefined.
+   */
   #durableOpening: Promise<DurableWrites | undefined> | undefined;
   /** Counts plain writes; `#syncedWrites` is its value at the start of the last datasync that succeeded. */
   #writes: number;
@@ -110,7 +113,7 @@ export class NodeFile implements File {
   }
 
   writev(parts: readonly Uint8Array[], position: number): Promise<void> {
-    // Counted at both ends: a datasync that starts in between covers the first only.
+    // Count both the start and the end, so that a datasync that starts in between does not mark this write as synced.
     this.#writes++;
     return writeAll(this.#fd, this.path, parts, position).then(() => {
       this.#writes++;
@@ -178,16 +181,19 @@ export class NodeFile implements File {
   }
 
   /**
-   * By a child `fallocate` (64 MB in 3 ms; durable writes beside it stay below 2 ms). Zeros, where there is no such
-   * program or the file system does not know the call, take 57-161 ms in pieces that are durable each; durable writes
-   * beside them stay below 13 ms, against 29 ms with one fdatasync at the end. Zeros are added from the present end
-   * only: holes below stay. On ext4 the first write to each block that was only reserved costs a journal entry, and
-   * twice the time of one that holds zeros (ADR 0036).
-   * A private file is only made longer while there is room: its start need not wait for a child.
+   * Preallocates with a `fallocate` child process: 64 MB take 3 ms, and concurrent durable writes stay below 2 ms.
+   *
+   * If the program is missing or the file system does not support it, zeros are written in durable chunks, which takes
+   * 57-161 ms. Concurrent durable writes then stay below 13 ms, against 29 ms with one fdatasync at the end. Zeros are
+   * only appended, so existing holes remain. On ext4, the first write to a block from fallocate costs a journal entry,
+   * and takes twice as long as one to a zero-filled block (ADR 0036).
+   *
+   * A private file (`isPrivate`) is only extended while there is enough free space, so that startup need not wait for a
+   * child process.
    */
   async preallocate(size: number): Promise<void> {
     const { size: before, blocks } = await this.#stat();
-    // All of it has blocks already: a start of a child less.
+    // The whole file is already allocated, so no child process is needed.
     if (before >= size && blocks * STAT_BLOCK_BYTES >= before) return;
     if (this.#environment.isPrivate && (await freeBytes(this.path)) >= size - before)
       return before < size ? this.truncate(size) : undefined;
@@ -198,7 +204,7 @@ export class NodeFile implements File {
     }
     if (before >= size) return;
     try {
-      // The child cannot tell why it failed. A full disk is not filled to the brim to find out.
+      // The child does not report why it failed. Check the free space first, instead of filling the disk to find out.
       const free = await freeBytes(this.path);
       if (free < size - before) throw new FileError("preallocate", this.path, "ENOSPC");
       const zeros = new Uint8Array(Math.min(ZERO_PIECE_BYTES, size - before));
@@ -210,7 +216,7 @@ export class NodeFile implements File {
     }
   }
 
-  /** The program that reserves so many more bytes; undefined when there is none, or no room. */
+  /** Returns the fallocate program, or undefined if it is not available or `bytes` more bytes would not fit. */
   async #reserver(bytes: number): Promise<string | undefined> {
     const { fallocateProgram } = this.#environment;
     if (fallocateProgram === null || process.platform !== "linux") return undefined;
@@ -232,7 +238,7 @@ export class NodeFile implements File {
   #lockTarget(): Omit<LockTarget, "shared" | "flockOnly" | "thread" | "next"> {
     try {
       const { dev, ino } = fs.fstatSync(this.#fd, { bigint: true });
-      // Node gives it a sign, which /proc/locks does not.
+      // Node reports the inode number as signed, and /proc/locks as unsigned.
       return { fd: this.#fd, path: this.path, device: Number(dev), inode: BigInt.asUintN(64, ino) };
     } catch (error) {
       throw fileError("lock", this.path, error as NodeJS.ErrnoException);
@@ -245,23 +251,23 @@ export class NodeFile implements File {
     const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
-    // It needs the descriptor. Its failure is told below.
+    // Releasing the lock file needs the descriptor, so wait before closing. A failure is reported below.
     await Promise.allSettled([released]);
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
-    // Each of them, also if one fails: one of them holds the lock.
+    // Close every descriptor even if one close fails, because one of them holds the lock.
     await allEnded([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
   }
 }
 
 /**
- * On FUSE and network file systems a signal can interrupt a call, such as that of a child's end. libuv repeats writes
- * and syncs then, but not reads.
+ * Whether the error is EINTR. On FUSE and network file systems, a signal such as SIGCHLD can interrupt a system call.
+ * libuv then retries writes and syncs, but not reads.
  */
 function isInterruption(error: unknown): boolean {
   return codeOf(error) === "EINTR";
 }
 
-/** Arguments of fallocate(1) for the file that it inherits. */
+/** Returns the arguments that make fallocate(1) allocate `bytes` in the file that it inherits as descriptor 3. */
 function reservation(bytes: number): string[] {
   return ["-l", String(bytes), "/proc/self/fd/3"];
 }

@@ -7,7 +7,10 @@ interface Inflated {
   readonly engine: { readonly bytesWritten: number };
 }
 
-/** Undefined if the data is invalid, is followed by other bytes, or would exceed `bytesMax`, where inflation stops. */
+/**
+ * Inflates `stream`. Returns undefined if it is invalid, has trailing bytes, or would exceed `bytesMax`, at which
+ * inflation stops.
+ */
 export function inflateBounded(stream: Uint8Array, bytesMax: number): Uint8Array | undefined {
   try {
     const { buffer, engine } = inflateRawSync(stream, { maxOutputLength: bytesMax, info: true }) as unknown as Inflated;

@@ -1,17 +1,17 @@
 /** The open log files of this process. logrotate renames them, and then sends SIGHUP to have them reopened. */
 
-/** Rejects if the path cannot be opened. Lines then go on to the old file. */
+/** Reopens a log file. Rejects if the path cannot be opened; logging then continues to the old file. */
 type Reopen = () => Promise<void>;
 
 const logFiles = new Set<Reopen>();
 
-/** Returns the function that undoes this. */
+/** Registers a log file for reopening. Returns a function that unregisters it. */
 export function trackLogFile(reopen: Reopen): () => void {
   logFiles.add(reopen);
   return () => void logFiles.delete(reopen);
 }
 
-/** Resolves to one result for each file. */
+/** Reopens all registered log files. Resolves to one result per file. */
 export function reopenLogFiles(): Promise<PromiseSettledResult<void>[]> {
   return Promise.allSettled([...logFiles].map((reopen) => reopen()));
 }

@@ -1,5 +1,6 @@
 /**
- * Where log lines go. Writing never waits: lines gather and are written at the end of the turn, off the main thread.
+ * Destinations for log lines. A write never blocks: lines are buffered, and written by the thread pool at the end of
+ * the event-loop iteration.
  */
 import { close, fstatSync, open, openSync, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
@@ -8,22 +9,22 @@ import { trackLogFile } from "./log-reopening.ts";
 import { touchForService } from "./service-owner.ts";
 
 export interface LogSink {
-  /** Takes one line; it may be written later. */
+  /** Queues one line for writing. */
   write(line: string): void;
-  /** Writes what is pending before it returns: for exits and crashes only. */
+  /** Writes the queued lines synchronously. Use it only on exit or crash. */
   flushSync(): void;
   /** Resolves when all lines are written and the file is closed (standard streams stay open). */
   close(): Promise<void>;
 }
 
-/** Lines beyond this many characters that wait for a slow reader are dropped, and counted. */
+/** The maximum number of buffered characters. Beyond it, as with a slow reader, lines are dropped and counted. */
 const PENDING_MAX = 4 << 20;
 const RETRY_MS = 5;
 const FILE_MODE = 0o666;
-/** How long an exit waits for a write that the thread pool has in hand. */
+/** How long `flushSync` waits for a write that is in flight in the thread pool. */
 export const IN_FLIGHT_WAIT_MS = 20;
 
-/** Appends to an open descriptor: 1 and 2 for the standard streams, or a file of ours. */
+/** A sink that appends to an open descriptor: stdout, stderr, or a file that we opened. */
 export class DescriptorSink implements LogSink {
   #descriptor: number;
   /** Earlier descriptors, to close once no write is in flight. */
@@ -75,7 +76,7 @@ export class DescriptorSink implements LogSink {
       try {
         at += writeSync(this.#descriptor, bytes, at);
       } catch (error) {
-        if (codeOf(error) !== "EAGAIN") return; // Nobody reads any more; there is nowhere left to complain.
+        if (codeOf(error) !== "EAGAIN") return; // The output is broken, and there is nowhere to report that.
         tries++;
         pause(RETRY_MS);
       }
@@ -138,12 +139,14 @@ export class DescriptorSink implements LogSink {
   }
 }
 
-/** A sink that appends to a file, created when absent. Throws the system's error when it cannot be opened. */
+/**
+ * Returns a sink that appends to a file, creating it if needed. Throws the system error if the file cannot be opened.
+ */
 export function fileSink(path: string): LogSink {
   touchForService(path, FILE_MODE);
   const descriptor = openSync(path, "a", FILE_MODE);
   const sink = new DescriptorSink(descriptor, true);
-  // Nobody rotates a pipe or a device, and opening one may block.
+  // Never reopen a pipe or a device: they are not rotated, and opening one may block.
   if (!fstatSync(descriptor).isFile()) return sink;
   let isClosed = false;
   const untrack = trackLogFile(async () => {
@@ -163,7 +166,7 @@ export function fileSink(path: string): LogSink {
   };
 }
 
-/** Holds the whole thread: for exits only. */
+/** Blocks the thread for `ms`. Use it only while exiting. */
 export function pause(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -1,4 +1,4 @@
-/** Memory that this process has and may have, also where Node does not say. */
+/** This process's memory usage and memory limits, with fallbacks where Node does not report them. */
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { resourceLimits } from "node:worker_threads";
@@ -7,7 +7,7 @@ import { systemText } from "./system-text.ts";
 
 const UNKNOWN: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 
-/** As `process.memoryUsage()`, which throws on a Linux without /proc; all 0 there. */
+/** Like `process.memoryUsage()`, but returns zeros where that throws, as on Linux without /proc. */
 export function memoryUsage(): NodeJS.MemoryUsage {
   try {
     return process.memoryUsage();
@@ -16,10 +16,13 @@ export function memoryUsage(): NodeJS.MemoryUsage {
   }
 }
 
-/** Read once: budgets are fixed at the start. */
+/** The cgroup's memory limit. It is read only once, because memory budgets are fixed at startup. */
 let groupLimitBytes: number | undefined;
 
-/** Memory that this process may use, in bytes: the machine's, or less in a container with a limit. */
+/**
+ * Returns the bytes of memory that this process may use: the machine's memory, or the container's limit if that is
+ * lower.
+ */
 export function memoryLimit(): number {
   groupLimitBytes ??= cgroupMemoryLimit(systemText) ?? process.constrainedMemory();
   return Math.min(totalmem(), groupLimitBytes || Number.POSITIVE_INFINITY);
@@ -28,26 +31,26 @@ export function memoryLimit(): number {
 export interface MemoryLimits {
   /** See {@link memoryLimit}. */
   readonly memoryBytes: number;
-  /** What objects that last may take of it on V8's heap. */
+  /** The V8 heap space available for long-lived objects (the old generation). */
   readonly heapBytes: number;
 }
 
 /**
- * The limit that V8 tells includes the young generation, which does not shrink with the old one: 48 MiB in Node 20, 192
- * in Node 24.
+ * Returns the memory and heap limits. V8's `heap_size_limit` alone would be too high: it includes the young generation,
+ * which does not shrink with the old one (48 MiB in Node 20, 192 MiB in Node 24).
  */
 export function memoryLimits(): MemoryLimits {
   const memoryBytes = memoryLimit();
   const chosenBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv], memoryBytes);
-  // In a worker thread too, the options of the process go first.
+  // The process's options take precedence over a worker thread's resource limits.
   const workerBytes = (resourceLimits.maxOldGenerationSizeMb ?? Number.POSITIVE_INFINITY) * 2 ** 20;
   const oldBytes = Number.isFinite(chosenBytes) ? chosenBytes : workerBytes;
   return { memoryBytes, heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
 }
 
 /**
- * Of the last `--max-old-space-size-percentage` among Node's options, or else of the last `--max-old-space-size`;
- * Infinity without one.
+ * Returns the old-space size set by Node's options: the last `--max-old-space-size-percentage`, or else the last
+ * `--max-old-space-size`. Returns Infinity if neither is set.
  */
 export function chosenOldSpaceBytes(options: readonly string[], memoryBytes: number): number {
   const last = (option: RegExp): number => Number([...options.join(" ").matchAll(option)].at(-1)?.[1]);

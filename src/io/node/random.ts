@@ -1,4 +1,6 @@
-/** The operating system's randomness behind {@link Random}, drawn in blocks so that a value costs no system call. */
+/**
+ * Implements {@link Random} with the OS's random source. Bytes are fetched in blocks, to avoid a system call per value.
+ */
 import { randomFillSync } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import type { Random } from "../random.ts";
@@ -12,7 +14,7 @@ export class NodeRandom implements Random {
 
   integer(bound: number): number {
     assert(Number.isInteger(bound) && bound > 0 && bound <= INTEGER_RANGE, "random bound is within 1..2^48");
-    // Values in the incomplete last stretch would favour small results: draw again.
+    // Rejection sampling: values at or above the last multiple of `bound` would bias the result towards small numbers.
     const fair = INTEGER_RANGE - (INTEGER_RANGE % bound);
     for (;;) {
       const value = this.#pool.readUIntLE(this.#take(6), 6);

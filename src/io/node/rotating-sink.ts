@@ -1,7 +1,7 @@
 /**
- * A log file that is set aside when it is full: `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`, old ones are
- * removed by number and age and packed on request. Source of behaviour: lumberjack v2 (what etcd uses), whose file
- * names are kept so that its settings mean the same here.
+ * A log file that rotates when it is full: `etcd.log` is renamed to `etcd-2026-01-02T15-04-05.000.log`. Rotated files
+ * are removed by count and age, and optionally gzipped. Source of behaviour: lumberjack v2, which etcd uses. We keep
+ * its file names, so that its settings mean the same here.
  */
 import {
   closeSync,
@@ -25,14 +25,14 @@ import { mkdirForService, touchForService, touchLike } from "./service-owner.ts"
 
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
-/** Such as /dev/stdout, which looks like a file when it is redirected to one. */
+/** Paths that alias a descriptor, such as /dev/stdout. They look like regular files when redirected to one. */
 const DESCRIPTOR_PATH = /^\/(dev\/(std|fd\/)|proc\/)/;
 const NEWLINE = 0x0a;
 const DAY_MS = 86_400_000;
 const PENDING_MAX = 4 << 20;
 
 export class RotatingSink implements LogSink {
-  /** Told of lines that will never reach the file. */
+  /** Called with lines that were dropped and will never be written. */
   onDropped: ((lines: readonly string[], reason: string) => void) | undefined;
   readonly #path: string;
   readonly #config: LogRotationConfig;
@@ -40,22 +40,22 @@ export class RotatingSink implements LogSink {
   readonly #wallNow: () => number;
   #pending: string[];
   #pendingLength: number;
-  /** Lines on their way to the file that the system was not given yet. */
+  /** The lines taken from `#pending` that have not yet been passed to the OS. */
   #taken: readonly string[];
   #isWriting: boolean;
   #file: FileHandle | undefined;
   #size: number;
-  /** A failed write left part of a line. */
+  /** True if a failed write left a partial line at the end of the file. */
   #isTorn: boolean;
   #rotatedMs: number;
-  /** Settles when everything written so far is on its way to the file. */
+  /** The running write loop, which settles when no lines are queued. Undefined while idle. */
   #work: Promise<void> | undefined;
   #mill: Promise<void>;
   /** Requests to reopen the file, which wait for the write in flight. */
   readonly #reopenings: (() => Promise<void>)[];
   #untrack: (() => void) | undefined;
 
-  /** `wallNow` gives the time for the names of files set aside. */
+  /** `wallNow` supplies the timestamps in the names of rotated files. */
   constructor(path: string, config: LogRotationConfig, wallNow: () => number) {
     this.onDropped = undefined;
     this.#path = path;
@@ -76,7 +76,7 @@ export class RotatingSink implements LogSink {
     this.#untrack = undefined;
   }
 
-  /** Opens the file now, to learn whether that works. Otherwise the first write does. */
+  /** Opens the file immediately, to detect errors early. Without this call, the first write opens it. */
   open(): Promise<void> {
     const opened = this.#openExisting(0);
     this.#work = opened.catch(() => undefined).then(() => this.#drain());
@@ -108,7 +108,8 @@ export class RotatingSink implements LogSink {
       writeSync(descriptor, text);
       closeSync(descriptor);
     } catch (error) {
-      // The program ends now, and in the way that it was going to: there is nowhere left to complain.
+      // Ignore system errors: the process is exiting, its exit status must not change, and there is nowhere to report
+      // them.
       if (codeOf(error) === "") throw error;
     }
   }
@@ -150,10 +151,10 @@ export class RotatingSink implements LogSink {
     });
   }
 
-  /** Keeps the old file if the path cannot be opened. */
+  /** Reopens the log file by its path. Keeps the old file if the path cannot be opened. */
   async #switchFile(): Promise<void> {
     const old = this.#file;
-    // Nobody rotates a pipe or a device, and opening one may block.
+    // Never reopen a pipe or a device: they are not rotated, and opening one may block.
     if (old === undefined || !(await old.stat()).isFile()) return;
     touchForService(this.#path, 0o600);
     this.#file = await open(this.#path, "a", 0o600);
@@ -228,7 +229,7 @@ export class RotatingSink implements LogSink {
       await rename(this.#path, backup);
       touchLike(this.#path, basename(backup));
     }
-    // Not emptied: a flush may have made it meanwhile.
+    // Append instead of truncating: `flushSync` may have created the file in the meantime.
     this.#file = await open(this.#path, "a", found === undefined ? 0o600 : found.mode & 0o777);
     this.#size = 0;
   }
@@ -245,11 +246,11 @@ export class RotatingSink implements LogSink {
   }
 
   #startMill(): void {
-    // What fails is tried again with the next rotation.
+    // A failed cleanup is retried at the next rotation.
     this.#mill = this.#mill.then(() => this.#tidy()).catch(() => undefined);
   }
 
-  /** Removes and packs files set aside. */
+  /** Removes rotated files beyond the count and age limits, and compresses the rest if configured. */
   async #tidy(): Promise<void> {
     const { maxBackups, maxAgeDays, compress } = this.#config;
     if (maxBackups === 0 && maxAgeDays === 0 && !compress) return;
@@ -288,7 +289,7 @@ export class RotatingSink implements LogSink {
   }
 }
 
-/** How many of the first lines fit into `bytes`. */
+/** Returns how many leading lines fit into `bytes`. */
 function linesWithin(lines: readonly string[], bytes: number): number {
   let total = 0;
   for (const [count, line] of lines.entries()) {
@@ -298,7 +299,7 @@ function linesWithin(lines: readonly string[], bytes: number): number {
   return lines.length;
 }
 
-/** When the file was set aside, in milliseconds (its clock read as UTC); undefined for other files. */
+/** Parses the timestamp in a rotated file's name as UTC, in milliseconds. Returns undefined for other names. */
 function stampOf(name: string, prefix: string, extension: string): number | undefined {
   if (!name.startsWith(prefix)) return undefined;
   const bare = name.endsWith(`${extension}.gz`) ? name.slice(0, -3) : name;

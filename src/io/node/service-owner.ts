@@ -1,12 +1,13 @@
 /**
- * A member that runs as a service user is sometimes started under sudo, and that user cannot open the files that root
- * creates with mode 0600. So root gives them away as it creates them. Like the umask, this is a setting of the process,
- * and its workers inherit it.
+ * Keeps file ownership correct under sudo. A member that normally runs as a service user is sometimes started as root,
+ * and the service user cannot open the files that root creates with mode 0600. So root chowns new files to the service
+ * user. Like the umask, this is a process-wide setting, which worker threads inherit.
  *
- * That user can plant links and rename entries meanwhile. So root gives away only what it has just created, by its
- * descriptor, and only in a directory where the user could have created it. This needs /proc.
+ * The service user could plant symlinks or rename entries concurrently. So root chowns only an entry that it has just
+ * created, through its descriptor, and only in a directory that the service user can write to. This needs /proc.
  *
- * These functions never fail. Where they do nothing, the caller's own call creates the entry or reports the error.
+ * These functions ignore system errors. If they do nothing, the caller's own subsequent call creates the entry or
+ * reports the error.
  */
 import * as fs from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -19,10 +20,16 @@ type Owner = Pick<fs.Stats, "uid" | "gid">;
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY, S_IWGRP, S_IWOTH } = fs.constants;
 const ROOT = 0;
 const SETTING = "etcd-ts.service-owner";
-/** CAP_CHOWN and CAP_DAC_OVERRIDE. Without the second, as in many containers, root would lock itself out. */
+/**
+ * CAP_CHOWN and CAP_DAC_OVERRIDE. Without the latter, as in many containers, root could not access a file after
+ * chowning it.
+ */
 const CAPABILITIES = 0b11n;
 
-/** From now on, new files go to the owner of `member`, or to that of the data directory if it has no member yet. */
+/**
+ * Makes new files belong to the owner of the `member` directory, or of the data directory if `member` does not exist
+ * yet.
+ */
 export function keepOwnerOf(dataDir: string): void {
   if (!mayGiveAway()) return;
   const found =
@@ -31,31 +38,39 @@ export function keepOwnerOf(dataDir: string): void {
   process.getBuiltinModule("node:worker_threads").setEnvironmentData(SETTING, owner as Owner);
 }
 
-/** Creates a file for the service's user, and returns its descriptor. Undefined if it exists, or stays root's. */
+/**
+ * Creates a file owned by the service user, and returns its descriptor. Returns undefined if the file exists or no
+ * chown applies.
+ */
 export function openForService(path: string, { flags, mode }: Record<"flags" | "mode", number>): number | undefined {
   return forService(path, (entry, owner) => createFile(entry, { flags, mode }, owner));
 }
 
-/** Creates an empty file for the service's user, unless it exists or stays root's. */
+/** Creates an empty file owned by the service user. Does nothing if the file exists or no chown applies. */
 export function touchForService(path: string, mode: number): void {
   const fd = openForService(path, { flags: O_WRONLY, mode });
   if (fd !== undefined) fs.closeSync(fd);
 }
 
-/** Creates a directory and its parents for the service's user, unless they exist or stay root's. */
+/**
+ * Creates a directory and its parents, owned by the service user. Skips those that exist or to which no chown applies.
+ */
 export function mkdirForService(path: string, mode: number): void {
   if (serviceOwner() === undefined || fs.existsSync(systemPath(path))) return;
   if (dirname(path) !== path) mkdirForService(dirname(path), mode);
   forService(path, (entry, owner) => {
     fs.mkdirSync(entry, { mode });
     withDirectory(entry, O_NOFOLLOW, (pinned, fd) => {
-      // The name may be another directory's by now.
+      // Another directory may have been renamed to this name since mkdir, so chown it only if it is empty.
       if (fs.readdirSync(pinned).length === 0) fs.fchownSync(fd, owner.uid, owner.gid);
     });
   });
 }
 
-/** Creates an empty file with the owner and mode of `sibling`, a name in the same directory. Only root does. */
+/**
+ * Creates an empty file with the owner and mode of `sibling`, a file in the same directory. Does nothing unless running
+ * as root.
+ */
 export function touchLike(path: string, sibling: string): void {
   if (!mayGiveAway()) return;
   attempt(() =>
@@ -93,7 +108,7 @@ function isWritableBy(owner: Owner, { uid, gid, mode }: fs.Stats): boolean {
   return uid === owner.uid || (mode & (gid === owner.gid ? S_IWGRP : S_IWOTH)) !== 0;
 }
 
-/** O_EXCL follows no link. */
+/** Creates a file and chowns it. O_EXCL ensures that no symlink is followed. */
 function createFile(entry: fs.PathLike, { flags, mode }: Record<"flags" | "mode", number>, owner: Owner): number {
   const fd = fs.openSync(entry, flags | O_CREAT | O_EXCL, mode);
   // Some file systems have no owners, or map root to another user.
@@ -101,7 +116,7 @@ function createFile(entry: fs.PathLike, { flags, mode }: Record<"flags" | "mode"
   return fd;
 }
 
-/** `pinned` names the open directory, whatever is renamed meanwhile. */
+/** Opens a directory and calls `use`. `pinned` is a /proc path that refers to that directory even if it is renamed. */
 function withDirectory<T>(path: fs.PathLike, flags: number, use: (pinned: string, fd: number) => T): T {
   const fd = fs.openSync(path, O_RDONLY | O_DIRECTORY | flags);
   try {

@@ -1,7 +1,13 @@
-/** Names of files are bytes. Here they are text, with those that are not UTF-8 as `base/text/raw-text.ts` says. */
+/**
+ * File names are bytes to the OS, and strings in our code. Bytes that are not valid UTF-8 are escaped as `raw-text.ts`
+ * describes.
+ */
 import { hasRawBytes, rawBytes } from "../../base/text/raw-text.ts";
 
-/** The path for node:fs, which would replace such bytes in a string. */
+/**
+ * Converts a path for node:fs. A path with escaped bytes becomes a Buffer, because node:fs would replace them in a
+ * string.
+ */
 export function systemPath(path: string): string | Buffer {
   return hasRawBytes(path) ? Buffer.from(rawBytes(path)) : path;
 }

@@ -1,7 +1,7 @@
-/** Text files of /proc and /sys, which other systems lack and sandboxes may hide. */
+/** Reads text files in /proc and /sys, which only Linux has and which a sandbox may hide. */
 import { readFileSync } from "node:fs";
 
-/** Undefined if the file cannot be read. */
+/** Returns the file's text, or undefined if it cannot be read. */
 export function systemText(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");

@@ -6,17 +6,20 @@ import { join } from "node:path";
 import { fileError } from "./file-error.ts";
 
 const SIGNALS = ["SIGHUP", "SIGINT", "SIGTERM"] as const;
-/** The last signal listener removes all directories. */
+/** The cleanup functions of all live temporary directories. The last signal listener to run calls them all. */
 const pending = new Set<() => void>();
 
-/** Removes the directory when `use` settles, the process exits, or a signal ends it. Rejects with FileError. */
+/**
+ * Calls `use` with a new temporary directory. The directory is removed when `use` settles, when the process exits, or
+ * when a signal terminates it. Rejects with FileError.
+ */
 export async function withTemporaryDirectory<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = await mkdtemp(join(tmpdir(), "etcd-ts-")).catch((error: NodeJS.ErrnoException) => {
     throw fileError("create a directory in $TMPDIR", tmpdir(), error);
   });
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const onSignal = (signal: NodeJS.Signals): void => {
-    // With another listener, the program decides whether it exits.
+    // If another listener remains, that listener decides whether the process exits.
     if (process.listenerCount(signal) > 0) return;
     for (const each of pending) each();
     process.kill(process.pid, signal);

@@ -1,14 +1,20 @@
-/** Reads a file from its disk, past the system's cache, through a second descriptor with O_DIRECT (Linux). */
+/** Reads a file directly from disk, bypassing the page cache, through a second descriptor with O_DIRECT (Linux). */
 import * as fs from "node:fs";
 import { BLOCK_BYTES, type FileReader } from "../file-system.ts";
 import { alignedBytes } from "./aligned-memory.ts";
 import { codeOf, fileError } from "./file-error.ts";
 
 const READ_BYTES = 256 * 1024;
-/** The file system refuses O_DIRECT or this alignment, or a signal interrupted the call. */
+/**
+ * The errors after which a read is retried through the page cache: the file system rejects O_DIRECT or this alignment,
+ * or a signal interrupted the call.
+ */
 const RETRIED_THROUGH_CACHE: readonly (string | undefined)[] = ["EINVAL", "EINTR"];
 
-/** Serves one read at a time. What a direct read does not deliver, as at the end of the file, comes from the cache. */
+/**
+ * An O_DIRECT reader that serves one read at a time. If a direct read returns nothing, as at the end of the file, it
+ * falls back to a cached read.
+ */
 export class UncachedReader implements FileReader {
   readonly path: string;
   readonly #cached: FileReader;
@@ -24,7 +30,10 @@ export class UncachedReader implements FileReader {
     this.#isClosed = false;
   }
 
-  /** Undefined where that is not possible. Synchronous: a turn later `fd` might belong to another file. */
+  /**
+   * Reopens `fd` with O_DIRECT, or returns undefined if that fails. It is synchronous, because `fd` could be closed and
+   * reused by the next event-loop iteration.
+   */
   static open(fd: number, cached: FileReader): UncachedReader | undefined {
     if (process.platform !== "linux") return undefined;
     try {
@@ -83,7 +92,7 @@ export class UncachedReader implements FileReader {
   close(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     this.#isClosed = true;
-    // Nothing was written, so a failure loses nothing.
+    // Ignore a close error: this descriptor was only read from.
     return new Promise((resolve) => fs.close(this.#fd, () => resolve()));
   }
 }

@@ -3,10 +3,16 @@ import { getSystemErrorName } from "node:util";
 import { FileError } from "../file-system.ts";
 import { packageRequire } from "../package-files.ts";
 
-/** `address` is a path, or `@` and an abstract name. Throws FileError, with EAGAIN if the receiver's queue is full. */
+/**
+ * Sends one datagram. `address` is a path, or `@` followed by an abstract socket name. Throws FileError, with EAGAIN if
+ * the receiver's queue is full.
+ */
 export type SendDatagram = (address: string, message: Uint8Array) => void;
 
-/** The part of the add-on that is used here. The single executable has the add-on without the package's wrapper. */
+/**
+ * The part of the `ffi-rs` native add-on that we use. The single executable embeds the add-on without its JavaScript
+ * wrapper.
+ */
 interface Ffi {
   readonly DataType: Readonly<Record<"I32" | "I64" | "U8Array", number>>;
   readonly FFITypeTag: { readonly Array: unknown };
@@ -22,12 +28,12 @@ const SOCK_CLOEXEC = 0o2000000;
 const ADDRESS_BYTES_MAX = 108;
 const LIBRARY = "etcd-ts-libc";
 
-/** Undefined where the add-on does not load. */
+/** Returns the send function, or undefined if the native add-on cannot be loaded. */
 export function loadDatagramSender(): SendDatagram | undefined {
   if (process.platform !== "linux") return undefined;
   try {
     const ffi = packageRequire(import.meta.url)("ffi-rs") as Ffi;
-    // The empty path names the symbols of this process, so glibc and musl are alike.
+    // An empty path selects the symbols already loaded in this process, which works with both glibc and musl.
     ffi.open({ library: LIBRARY, path: "" });
     return (address, message) => send(ffi, address, message);
   } catch {
@@ -54,7 +60,7 @@ function send(ffi: Ffi, address: string, message: Uint8Array): void {
   }
 }
 
-/** A `sockaddr_un` of the exact length, which is part of an abstract name. */
+/** Builds a `sockaddr_un` without padding, because trailing zeros would be part of an abstract socket name. */
 function socketAddress(address: string): Buffer {
   const name = Buffer.from(address.replace(/^@/, "\0"));
   if (name.length > ADDRESS_BYTES_MAX) throw new FileError("connect", address, "ENAMETOOLONG");

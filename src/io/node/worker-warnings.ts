@@ -8,7 +8,10 @@ export interface WorkerWarning {
   readonly code: string | undefined;
 }
 
-/** Call it in the worker. It also takes over the console, to which libraries such as the AWS SDK write warnings. */
+/**
+ * Forwards the calling worker's warnings to `port`. It also redirects the console, to which libraries such as the AWS
+ * SDK write warnings.
+ */
 export function forwardWarnings(port: MessagePort): void {
   process.removeAllListeners("warning");
   process.on("warning", ({ message, name, code }: NodeJS.ErrnoException) => {

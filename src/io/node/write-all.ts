@@ -1,10 +1,10 @@
-/** Writes of every byte: they go on after a short write. */
+/** Write functions that continue after a short write until every byte is written. */
 import * as fs from "node:fs";
 import { totalLength } from "../../base/bytes.ts";
 import { FileError } from "../file-system.ts";
 import { fileError } from "./file-error.ts";
 
-/** Rejects with FileError. */
+/** Writes all parts at `position`. Rejects with FileError. */
 export function writeAll(fd: number, path: string, parts: readonly Uint8Array[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
     let left = parts;
@@ -30,7 +30,7 @@ export function writeAll(fd: number, path: string, parts: readonly Uint8Array[],
   });
 }
 
-/** Holds the loop. Throws FileError. */
+/** Like {@link writeAll}, but blocks the event loop. Throws FileError. */
 export function writeAllSync(fd: number, path: string, parts: readonly Uint8Array[], position: number): void {
   let left = parts;
   let at = position;

@@ -1,5 +1,5 @@
 // Generated from k8s.io/api and k8s.io/apimachinery v0.38.0, v0.37.2, v0.36.0, v0.35.0 (Apache-2.0).
-// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message has one.
+// Do not edit: run `npm run generate:kubernetes`. Over 500 lines because each message takes one line.
 export const PACKAGES: Readonly<Record<string, string>> = {
   "admission.k8s.io/v1": "admission.v1",
   "admission.k8s.io/v1beta1": "admission.v1beta1",

@@ -31,14 +31,14 @@ export function sizeOfUserAddOptions(m: UserAddOptions | Init<UserAddOptions>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putUserAddOptions(m: UserAddOptions | Init<UserAddOptions>, b: Uint8Array, at: number): number {
   const v1 = m.noPassword;
   if (v1) { b[--at] = 1; b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readUserAddOptions(r: Reader, into?: UserAddOptions): UserAddOptions {
   const m = into ?? zeroUserAddOptions();
   while (r.at < r.end) {
@@ -114,7 +114,7 @@ export function sizeOfUser(m: User | Init<User>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putUser(m: User | Init<User>, b: Uint8Array, at: number): number {
   const v4 = m.options;
   if (v4 !== undefined) { const end = at; at = putUserAddOptions(v4, b, at); at = putUint32(b, at, end - at); b[--at] = 34; }
@@ -129,7 +129,7 @@ export function putUser(m: User | Init<User>, b: Uint8Array, at: number): number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readUser(r: Reader, into?: User): User {
   const m = into ?? zeroUser();
   while (r.at < r.end) {
@@ -218,7 +218,7 @@ export function sizeOfPermission(m: Permission | Init<Permission>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putPermission(m: Permission | Init<Permission>, b: Uint8Array, at: number): number {
   const v3 = m.rangeEnd;
   if (v3 !== undefined && v3.length !== 0) { at = putBytes(b, at, v3); b[--at] = 26; }
@@ -229,7 +229,7 @@ export function putPermission(m: Permission | Init<Permission>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readPermission(r: Reader, into?: Permission): Permission {
   const m = into ?? zeroPermission();
   while (r.at < r.end) {
@@ -309,7 +309,7 @@ export function sizeOfRole(m: Role | Init<Role>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRole(m: Role | Init<Role>, b: Uint8Array, at: number): number {
   const v2 = m.keyPermission;
   if (v2 !== undefined) {
@@ -320,7 +320,7 @@ export function putRole(m: Role | Init<Role>, b: Uint8Array, at: number): number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRole(r: Reader, into?: Role): Role {
   const m = into ?? zeroRole();
   while (r.at < r.end) {

@@ -30,7 +30,7 @@ export function sizeOfCampaignRequest(m: CampaignRequest | Init<CampaignRequest>
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putCampaignRequest(m: CampaignRequest | Init<CampaignRequest>, b: Uint8Array, at: number): number {
   const v3 = m.value;
   if (v3 !== undefined && v3.length !== 0) { at = putBytes(b, at, v3); b[--at] = 26; }
@@ -41,7 +41,7 @@ export function putCampaignRequest(m: CampaignRequest | Init<CampaignRequest>, b
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readCampaignRequest(r: Reader, into?: CampaignRequest): CampaignRequest {
   const m = into ?? zeroCampaignRequest();
   while (r.at < r.end) {
@@ -119,7 +119,7 @@ export function sizeOfCampaignResponse(m: CampaignResponse | Init<CampaignRespon
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putCampaignResponse(m: CampaignResponse | Init<CampaignResponse>, b: Uint8Array, at: number): number {
   const v2 = m.leader;
   if (v2 !== undefined) { const end = at; at = putLeaderKey(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -128,7 +128,7 @@ export function putCampaignResponse(m: CampaignResponse | Init<CampaignResponse>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readCampaignResponse(r: Reader, into?: CampaignResponse): CampaignResponse {
   const m = into ?? zeroCampaignResponse();
   while (r.at < r.end) {
@@ -213,7 +213,7 @@ export function sizeOfLeaderKey(m: LeaderKey | Init<LeaderKey>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaderKey(m: LeaderKey | Init<LeaderKey>, b: Uint8Array, at: number): number {
   const v4 = m.lease;
   if (v4) { at = putBig(b, at, v4); b[--at] = 32; }
@@ -226,7 +226,7 @@ export function putLeaderKey(m: LeaderKey | Init<LeaderKey>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaderKey(r: Reader, into?: LeaderKey): LeaderKey {
   const m = into ?? zeroLeaderKey();
   while (r.at < r.end) {
@@ -306,14 +306,14 @@ export function sizeOfLeaderRequest(m: LeaderRequest | Init<LeaderRequest>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaderRequest(m: LeaderRequest | Init<LeaderRequest>, b: Uint8Array, at: number): number {
   const v1 = m.name;
   if (v1 !== undefined && v1.length !== 0) { at = putBytes(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaderRequest(r: Reader, into?: LeaderRequest): LeaderRequest {
   const m = into ?? zeroLeaderRequest();
   while (r.at < r.end) {
@@ -381,7 +381,7 @@ export function sizeOfLeaderResponse(m: LeaderResponse | Init<LeaderResponse>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaderResponse(m: LeaderResponse | Init<LeaderResponse>, b: Uint8Array, at: number): number {
   const v2 = m.kv;
   if (v2 !== undefined) { const end = at; at = putKeyValue(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -390,7 +390,7 @@ export function putLeaderResponse(m: LeaderResponse | Init<LeaderResponse>, b: U
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaderResponse(r: Reader, into?: LeaderResponse): LeaderResponse {
   const m = into ?? zeroLeaderResponse();
   while (r.at < r.end) {
@@ -466,14 +466,14 @@ export function sizeOfResignRequest(m: ResignRequest | Init<ResignRequest>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putResignRequest(m: ResignRequest | Init<ResignRequest>, b: Uint8Array, at: number): number {
   const v1 = m.leader;
   if (v1 !== undefined) { const end = at; at = putLeaderKey(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readResignRequest(r: Reader, into?: ResignRequest): ResignRequest {
   const m = into ?? zeroResignRequest();
   while (r.at < r.end) {
@@ -541,14 +541,14 @@ export function sizeOfResignResponse(m: ResignResponse | Init<ResignResponse>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putResignResponse(m: ResignResponse | Init<ResignResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readResignResponse(r: Reader, into?: ResignResponse): ResignResponse {
   const m = into ?? zeroResignResponse();
   while (r.at < r.end) {
@@ -619,7 +619,7 @@ export function sizeOfProclaimRequest(m: ProclaimRequest | Init<ProclaimRequest>
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putProclaimRequest(m: ProclaimRequest | Init<ProclaimRequest>, b: Uint8Array, at: number): number {
   const v2 = m.value;
   if (v2 !== undefined && v2.length !== 0) { at = putBytes(b, at, v2); b[--at] = 18; }
@@ -628,7 +628,7 @@ export function putProclaimRequest(m: ProclaimRequest | Init<ProclaimRequest>, b
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readProclaimRequest(r: Reader, into?: ProclaimRequest): ProclaimRequest {
   const m = into ?? zeroProclaimRequest();
   while (r.at < r.end) {
@@ -701,14 +701,14 @@ export function sizeOfProclaimResponse(m: ProclaimResponse | Init<ProclaimRespon
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putProclaimResponse(m: ProclaimResponse | Init<ProclaimResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readProclaimResponse(r: Reader, into?: ProclaimResponse): ProclaimResponse {
   const m = into ?? zeroProclaimResponse();
   while (r.at < r.end) {

@@ -26,7 +26,7 @@ export function sizeOfMetadata(m: Metadata | Init<Metadata>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMetadata(m: Metadata | Init<Metadata>, b: Uint8Array, at: number): number {
   const v2 = m.clusterID;
   if (v2) { at = putBig(b, at, v2); b[--at] = 16; }
@@ -37,7 +37,7 @@ export function putMetadata(m: Metadata | Init<Metadata>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMetadata(r: Reader, into?: Metadata): Metadata {
   const m = into ?? zeroMetadata();
   while (r.at < r.end) {
@@ -128,7 +128,7 @@ export function sizeOfV2Request(m: V2Request | Init<V2Request>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putV2Request(m: V2Request | Init<V2Request>, b: Uint8Array, at: number): number {
   const v12 = m.recursive;
   if (v12) { b[--at] = 1; b[--at] = 96; }
@@ -149,7 +149,7 @@ export function putV2Request(m: V2Request | Init<V2Request>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readV2Request(r: Reader, into?: V2Request): V2Request {
   const m = into ?? zeroV2Request();
   while (r.at < r.end) {

@@ -31,14 +31,14 @@ export function sizeOfHealthCheckRequest(m: HealthCheckRequest | Init<HealthChec
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHealthCheckRequest(m: HealthCheckRequest | Init<HealthCheckRequest>, b: Uint8Array, at: number): number {
   const v1 = m.service;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHealthCheckRequest(r: Reader, into?: HealthCheckRequest): HealthCheckRequest {
   const m = into ?? zeroHealthCheckRequest();
   while (r.at < r.end) {
@@ -103,14 +103,14 @@ export function sizeOfHealthCheckResponse(m: HealthCheckResponse | Init<HealthCh
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHealthCheckResponse(m: HealthCheckResponse | Init<HealthCheckResponse>, b: Uint8Array, at: number): number {
   const v1 = m.status;
   if (v1) { at = putInt64(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHealthCheckResponse(r: Reader, into?: HealthCheckResponse): HealthCheckResponse {
   const m = into ?? zeroHealthCheckResponse();
   while (r.at < r.end) {
@@ -171,12 +171,12 @@ export function sizeOfHealthListRequest(_m: HealthListRequest | Init<HealthListR
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHealthListRequest(_m: HealthListRequest | Init<HealthListRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHealthListRequest(r: Reader, into?: HealthListRequest): HealthListRequest {
   const m = into ?? zeroHealthListRequest();
   while (r.at < r.end) {
@@ -234,7 +234,7 @@ export function sizeOfHealthListEntry(m: HealthListEntry | Init<HealthListEntry>
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHealthListEntry(m: HealthListEntry | Init<HealthListEntry>, b: Uint8Array, at: number): number {
   const v2 = m.value;
   if (v2 !== undefined) { const end = at; at = putHealthCheckResponse(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -243,7 +243,7 @@ export function putHealthListEntry(m: HealthListEntry | Init<HealthListEntry>, b
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHealthListEntry(r: Reader, into?: HealthListEntry): HealthListEntry {
   const m = into ?? zeroHealthListEntry();
   while (r.at < r.end) {
@@ -318,7 +318,7 @@ export function sizeOfHealthListResponse(m: HealthListResponse | Init<HealthList
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHealthListResponse(m: HealthListResponse | Init<HealthListResponse>, b: Uint8Array, at: number): number {
   const v1 = m.statuses;
   if (v1 !== undefined) {
@@ -327,7 +327,7 @@ export function putHealthListResponse(m: HealthListResponse | Init<HealthListRes
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHealthListResponse(r: Reader, into?: HealthListResponse): HealthListResponse {
   const m = into ?? zeroHealthListResponse();
   while (r.at < r.end) {

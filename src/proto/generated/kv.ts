@@ -45,7 +45,7 @@ export function sizeOfKeyValue(m: KeyValue | Init<KeyValue>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putKeyValue(m: KeyValue | Init<KeyValue>, b: Uint8Array, at: number): number {
   const v6 = m.lease;
   if (v6) { at = putBig(b, at, v6); b[--at] = 48; }
@@ -62,7 +62,7 @@ export function putKeyValue(m: KeyValue | Init<KeyValue>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readKeyValue(r: Reader, into?: KeyValue): KeyValue {
   const m = into ?? zeroKeyValue();
   while (r.at < r.end) {
@@ -158,7 +158,7 @@ export function sizeOfEvent(m: Event | Init<Event>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putEvent(m: Event | Init<Event>, b: Uint8Array, at: number): number {
   const v3 = m.prevKv;
   if (v3 !== undefined) { const end = at; at = putKeyValue(v3, b, at); at = putUint32(b, at, end - at); b[--at] = 26; }
@@ -169,7 +169,7 @@ export function putEvent(m: Event | Init<Event>, b: Uint8Array, at: number): num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readEvent(r: Reader, into?: Event): Event {
   const m = into ?? zeroEvent();
   while (r.at < r.end) {

@@ -28,7 +28,7 @@ export function sizeOfLease(m: Lease | Init<Lease>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLease(m: Lease | Init<Lease>, b: Uint8Array, at: number): number {
   const v3 = m.remainingTTL;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -39,7 +39,7 @@ export function putLease(m: Lease | Init<Lease>, b: Uint8Array, at: number): num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLease(r: Reader, into?: Lease): Lease {
   const m = into ?? zeroLease();
   while (r.at < r.end) {
@@ -114,14 +114,14 @@ export function sizeOfLeaseInternalRequest(m: LeaseInternalRequest | Init<LeaseI
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseInternalRequest(m: LeaseInternalRequest | Init<LeaseInternalRequest>, b: Uint8Array, at: number): number {
   const v1 = m.leaseTimeToLiveRequest;
   if (v1 !== undefined) { const end = at; at = putLeaseTimeToLiveRequest(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseInternalRequest(r: Reader, into?: LeaseInternalRequest): LeaseInternalRequest {
   const m = into ?? zeroLeaseInternalRequest();
   while (r.at < r.end) {
@@ -189,14 +189,14 @@ export function sizeOfLeaseInternalResponse(m: LeaseInternalResponse | Init<Leas
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseInternalResponse(m: LeaseInternalResponse | Init<LeaseInternalResponse>, b: Uint8Array, at: number): number {
   const v1 = m.leaseTimeToLiveResponse;
   if (v1 !== undefined) { const end = at; at = putLeaseTimeToLiveResponse(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseInternalResponse(r: Reader, into?: LeaseInternalResponse): LeaseInternalResponse {
   const m = into ?? zeroLeaseInternalResponse();
   while (r.at < r.end) {

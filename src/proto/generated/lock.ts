@@ -26,7 +26,7 @@ export function sizeOfLockRequest(m: LockRequest | Init<LockRequest>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLockRequest(m: LockRequest | Init<LockRequest>, b: Uint8Array, at: number): number {
   const v2 = m.lease;
   if (v2) { at = putBig(b, at, v2); b[--at] = 16; }
@@ -35,7 +35,7 @@ export function putLockRequest(m: LockRequest | Init<LockRequest>, b: Uint8Array
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLockRequest(r: Reader, into?: LockRequest): LockRequest {
   const m = into ?? zeroLockRequest();
   while (r.at < r.end) {
@@ -108,7 +108,7 @@ export function sizeOfLockResponse(m: LockResponse | Init<LockResponse>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLockResponse(m: LockResponse | Init<LockResponse>, b: Uint8Array, at: number): number {
   const v2 = m.key;
   if (v2 !== undefined && v2.length !== 0) { at = putBytes(b, at, v2); b[--at] = 18; }
@@ -117,7 +117,7 @@ export function putLockResponse(m: LockResponse | Init<LockResponse>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLockResponse(r: Reader, into?: LockResponse): LockResponse {
   const m = into ?? zeroLockResponse();
   while (r.at < r.end) {
@@ -190,14 +190,14 @@ export function sizeOfUnlockRequest(m: UnlockRequest | Init<UnlockRequest>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putUnlockRequest(m: UnlockRequest | Init<UnlockRequest>, b: Uint8Array, at: number): number {
   const v1 = m.key;
   if (v1 !== undefined && v1.length !== 0) { at = putBytes(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readUnlockRequest(r: Reader, into?: UnlockRequest): UnlockRequest {
   const m = into ?? zeroUnlockRequest();
   while (r.at < r.end) {
@@ -262,14 +262,14 @@ export function sizeOfUnlockResponse(m: UnlockResponse | Init<UnlockResponse>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putUnlockResponse(m: UnlockResponse | Init<UnlockResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readUnlockResponse(r: Reader, into?: UnlockResponse): UnlockResponse {
   const m = into ?? zeroUnlockResponse();
   while (r.at < r.end) {

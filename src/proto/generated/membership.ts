@@ -26,7 +26,7 @@ export function sizeOfRaftAttributes(m: RaftAttributes | Init<RaftAttributes>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRaftAttributes(m: RaftAttributes | Init<RaftAttributes>, b: Uint8Array, at: number): number {
   const v2 = m.isLearner;
   if (v2) { b[--at] = 1; b[--at] = 16; }
@@ -37,7 +37,7 @@ export function putRaftAttributes(m: RaftAttributes | Init<RaftAttributes>, b: U
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRaftAttributes(r: Reader, into?: RaftAttributes): RaftAttributes {
   const m = into ?? zeroRaftAttributes();
   while (r.at < r.end) {
@@ -112,7 +112,7 @@ export function sizeOfAttributes(m: Attributes | Init<Attributes>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAttributes(m: Attributes | Init<Attributes>, b: Uint8Array, at: number): number {
   const v2 = m.clientUrls;
   if (v2 !== undefined) {
@@ -123,7 +123,7 @@ export function putAttributes(m: Attributes | Init<Attributes>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAttributes(r: Reader, into?: Attributes): Attributes {
   const m = into ?? zeroAttributes();
   while (r.at < r.end) {
@@ -199,7 +199,7 @@ export function sizeOfMember(m: Member | Init<Member>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMember(m: Member | Init<Member>, b: Uint8Array, at: number): number {
   const v3 = m.memberAttributes;
   if (v3 !== undefined) { const end = at; at = putAttributes(v3, b, at); at = putUint32(b, at, end - at); b[--at] = 26; }
@@ -210,7 +210,7 @@ export function putMember(m: Member | Init<Member>, b: Uint8Array, at: number): 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMember(r: Reader, into?: Member): Member {
   const m = into ?? zeroMember();
   while (r.at < r.end) {
@@ -291,14 +291,14 @@ export function sizeOfClusterVersionSetRequest(m: ClusterVersionSetRequest | Ini
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putClusterVersionSetRequest(m: ClusterVersionSetRequest | Init<ClusterVersionSetRequest>, b: Uint8Array, at: number): number {
   const v1 = m.ver;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readClusterVersionSetRequest(r: Reader, into?: ClusterVersionSetRequest): ClusterVersionSetRequest {
   const m = into ?? zeroClusterVersionSetRequest();
   while (r.at < r.end) {
@@ -366,7 +366,7 @@ export function sizeOfClusterMemberAttrSetRequest(m: ClusterMemberAttrSetRequest
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putClusterMemberAttrSetRequest(m: ClusterMemberAttrSetRequest | Init<ClusterMemberAttrSetRequest>, b: Uint8Array, at: number): number {
   const v2 = m.memberAttributes;
   if (v2 !== undefined) { const end = at; at = putAttributes(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -375,7 +375,7 @@ export function putClusterMemberAttrSetRequest(m: ClusterMemberAttrSetRequest | 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readClusterMemberAttrSetRequest(r: Reader, into?: ClusterMemberAttrSetRequest): ClusterMemberAttrSetRequest {
   const m = into ?? zeroClusterMemberAttrSetRequest();
   while (r.at < r.end) {
@@ -451,7 +451,7 @@ export function sizeOfDowngradeInfoSetRequest(m: DowngradeInfoSetRequest | Init<
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDowngradeInfoSetRequest(m: DowngradeInfoSetRequest | Init<DowngradeInfoSetRequest>, b: Uint8Array, at: number): number {
   const v2 = m.ver;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -460,7 +460,7 @@ export function putDowngradeInfoSetRequest(m: DowngradeInfoSetRequest | Init<Dow
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDowngradeInfoSetRequest(r: Reader, into?: DowngradeInfoSetRequest): DowngradeInfoSetRequest {
   const m = into ?? zeroDowngradeInfoSetRequest();
   while (r.at < r.end) {

@@ -55,7 +55,7 @@ export function sizeOfProfile(m: Profile | Init<Profile>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putProfile(m: Profile | Init<Profile>, b: Uint8Array, at: number): number {
   const v12 = m.period;
   if (v12) { at = putInt64(b, at, v12); b[--at] = 96; }
@@ -88,7 +88,7 @@ export function putProfile(m: Profile | Init<Profile>, b: Uint8Array, at: number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readProfile(r: Reader, into?: Profile): Profile {
   const m = into ?? zeroProfile();
   while (r.at < r.end) {
@@ -211,7 +211,7 @@ export function sizeOfValueType(m: ValueType | Init<ValueType>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putValueType(m: ValueType | Init<ValueType>, b: Uint8Array, at: number): number {
   const v2 = m.unit;
   if (v2) { at = putInt64(b, at, v2); b[--at] = 16; }
@@ -220,7 +220,7 @@ export function putValueType(m: ValueType | Init<ValueType>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readValueType(r: Reader, into?: ValueType): ValueType {
   const m = into ?? zeroValueType();
   while (r.at < r.end) {
@@ -301,7 +301,7 @@ export function sizeOfSample(m: Sample | Init<Sample>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSample(m: Sample | Init<Sample>, b: Uint8Array, at: number): number {
   const v2 = m.value;
   if (v2 !== undefined && v2.length !== 0) {
@@ -318,7 +318,7 @@ export function putSample(m: Sample | Init<Sample>, b: Uint8Array, at: number): 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSample(r: Reader, into?: Sample): Sample {
   const m = into ?? zeroSample();
   while (r.at < r.end) {
@@ -405,7 +405,7 @@ export function sizeOfLocation(m: Location | Init<Location>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLocation(m: Location | Init<Location>, b: Uint8Array, at: number): number {
   const v4 = m.line;
   if (v4 !== undefined) {
@@ -416,7 +416,7 @@ export function putLocation(m: Location | Init<Location>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLocation(r: Reader, into?: Location): Location {
   const m = into ?? zeroLocation();
   while (r.at < r.end) {
@@ -492,7 +492,7 @@ export function sizeOfLine(m: Line | Init<Line>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLine(m: Line | Init<Line>, b: Uint8Array, at: number): number {
   const v2 = m.line;
   if (v2) { at = putInt64(b, at, v2); b[--at] = 16; }
@@ -501,7 +501,7 @@ export function putLine(m: Line | Init<Line>, b: Uint8Array, at: number): number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLine(r: Reader, into?: Line): Line {
   const m = into ?? zeroLine();
   while (r.at < r.end) {
@@ -583,7 +583,7 @@ export function sizeOfFunction(m: Function | Init<Function>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putFunction(m: Function | Init<Function>, b: Uint8Array, at: number): number {
   const v5 = m.startLine;
   if (v5) { at = putInt64(b, at, v5); b[--at] = 40; }
@@ -598,7 +598,7 @@ export function putFunction(m: Function | Init<Function>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readFunction(r: Reader, into?: Function): Function {
   const m = into ?? zeroFunction();
   while (r.at < r.end) {

@@ -29,7 +29,7 @@ export function sizeOfRequestHeader(m: RequestHeader | Init<RequestHeader>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRequestHeader(m: RequestHeader | Init<RequestHeader>, b: Uint8Array, at: number): number {
   const v3 = m.authRevision;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -40,7 +40,7 @@ export function putRequestHeader(m: RequestHeader | Init<RequestHeader>, b: Uint
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRequestHeader(r: Reader, into?: RequestHeader): RequestHeader {
   const m = into ?? zeroRequestHeader();
   while (r.at < r.end) {
@@ -208,7 +208,7 @@ export function sizeOfInternalRaftRequest(m: InternalRaftRequest | Init<Internal
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putInternalRaftRequest(m: InternalRaftRequest | Init<InternalRaftRequest>, b: Uint8Array, at: number): number {
   const v9900 = m.downgradeVersionTest;
   if (v9900 !== undefined) { const end = at; at = putDowngradeVersionTestRequest(v9900, b, at); at = putUint32(b, at, end - at); b[--at] = 4; b[--at] = 234; b[--at] = 226; }
@@ -277,7 +277,7 @@ export function putInternalRaftRequest(m: InternalRaftRequest | Init<InternalRaf
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readInternalRaftRequest(r: Reader, into?: InternalRaftRequest): InternalRaftRequest {
   const m = into ?? zeroInternalRaftRequest();
   while (r.at < r.end) {
@@ -586,12 +586,12 @@ export function sizeOfEmptyResponse(_m: EmptyResponse | Init<EmptyResponse>): nu
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putEmptyResponse(_m: EmptyResponse | Init<EmptyResponse>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readEmptyResponse(r: Reader, into?: EmptyResponse): EmptyResponse {
   const m = into ?? zeroEmptyResponse();
   while (r.at < r.end) {
@@ -652,7 +652,7 @@ export function sizeOfInternalAuthenticateRequest(m: InternalAuthenticateRequest
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putInternalAuthenticateRequest(m: InternalAuthenticateRequest | Init<InternalAuthenticateRequest>, b: Uint8Array, at: number): number {
   const v3 = m.simpleToken;
   if (v3) { at = putText(b, at, v3); b[--at] = 26; }
@@ -663,7 +663,7 @@ export function putInternalAuthenticateRequest(m: InternalAuthenticateRequest | 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readInternalAuthenticateRequest(r: Reader, into?: InternalAuthenticateRequest): InternalAuthenticateRequest {
   const m = into ?? zeroInternalAuthenticateRequest();
   while (r.at < r.end) {

@@ -89,7 +89,7 @@ export function sizeOfEntry(m: Entry | Init<Entry>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putEntry(m: Entry | Init<Entry>, b: Uint8Array, at: number): number {
   const v4 = m.data;
   if (v4 !== undefined && v4.length !== 0) { at = putBytes(b, at, v4); b[--at] = 34; }
@@ -102,7 +102,7 @@ export function putEntry(m: Entry | Init<Entry>, b: Uint8Array, at: number): num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readEntry(r: Reader, into?: Entry): Entry {
   const m = into ?? zeroEntry();
   while (r.at < r.end) {
@@ -190,7 +190,7 @@ export function sizeOfSnapshotMetadata(m: SnapshotMetadata | Init<SnapshotMetada
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshotMetadata(m: SnapshotMetadata | Init<SnapshotMetadata>, b: Uint8Array, at: number): number {
   const v3 = m.term;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -203,7 +203,7 @@ export function putSnapshotMetadata(m: SnapshotMetadata | Init<SnapshotMetadata>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshotMetadata(r: Reader, into?: SnapshotMetadata): SnapshotMetadata {
   const m = into ?? zeroSnapshotMetadata();
   while (r.at < r.end) {
@@ -284,7 +284,7 @@ export function sizeOfSnapshot(m: Snapshot | Init<Snapshot>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: number): number {
   const v2 = m.metadata;
   if (v2 !== undefined) { const end = at; at = putSnapshotMetadata(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -293,7 +293,7 @@ export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshot(r: Reader, into?: Snapshot): Snapshot {
   const m = into ?? zeroSnapshot();
   while (r.at < r.end) {
@@ -414,7 +414,7 @@ export function sizeOfMessage(m: Message | Init<Message>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMessage(m: Message | Init<Message>, b: Uint8Array, at: number): number {
   const v14 = m.responses;
   if (v14 !== undefined) {
@@ -456,7 +456,7 @@ export function putMessage(m: Message | Init<Message>, b: Uint8Array, at: number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMessage(r: Reader, into?: Message): Message {
   const m = into ?? zeroMessage();
   while (r.at < r.end) {
@@ -604,7 +604,7 @@ export function sizeOfHardState(m: HardState | Init<HardState>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHardState(m: HardState | Init<HardState>, b: Uint8Array, at: number): number {
   const v3 = m.commit;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -618,7 +618,7 @@ export function putHardState(m: HardState | Init<HardState>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHardState(r: Reader, into?: HardState): HardState {
   const m = into ?? zeroHardState();
   while (r.at < r.end) {
@@ -713,7 +713,7 @@ export function sizeOfConfState(m: ConfState | Init<ConfState>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putConfState(m: ConfState | Init<ConfState>, b: Uint8Array, at: number): number {
   const v5 = m.autoLeave;
   b[--at] = v5 ? 1 : 0; b[--at] = 40;
@@ -736,7 +736,7 @@ export function putConfState(m: ConfState | Init<ConfState>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readConfState(r: Reader, into?: ConfState): ConfState {
   const m = into ?? zeroConfState();
   while (r.at < r.end) {
@@ -856,7 +856,7 @@ export function sizeOfConfChange(m: ConfChange | Init<ConfChange>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putConfChange(m: ConfChange | Init<ConfChange>, b: Uint8Array, at: number): number {
   const v4 = m.context;
   if (v4 !== undefined && v4.length !== 0) { at = putBytes(b, at, v4); b[--at] = 34; }
@@ -871,7 +871,7 @@ export function putConfChange(m: ConfChange | Init<ConfChange>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readConfChange(r: Reader, into?: ConfChange): ConfChange {
   const m = into ?? zeroConfChange();
   while (r.at < r.end) {
@@ -956,7 +956,7 @@ export function sizeOfConfChangeSingle(m: ConfChangeSingle | Init<ConfChangeSing
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putConfChangeSingle(m: ConfChangeSingle | Init<ConfChangeSingle>, b: Uint8Array, at: number): number {
   const v2 = m.nodeId;
   if (v2) { at = putBig(b, at, v2); b[--at] = 16; }
@@ -967,7 +967,7 @@ export function putConfChangeSingle(m: ConfChangeSingle | Init<ConfChangeSingle>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readConfChangeSingle(r: Reader, into?: ConfChangeSingle): ConfChangeSingle {
   const m = into ?? zeroConfChangeSingle();
   while (r.at < r.end) {
@@ -1045,7 +1045,7 @@ export function sizeOfConfChangeV2(m: ConfChangeV2 | Init<ConfChangeV2>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putConfChangeV2(m: ConfChangeV2 | Init<ConfChangeV2>, b: Uint8Array, at: number): number {
   const v3 = m.context;
   if (v3 !== undefined && v3.length !== 0) { at = putBytes(b, at, v3); b[--at] = 26; }
@@ -1058,7 +1058,7 @@ export function putConfChangeV2(m: ConfChangeV2 | Init<ConfChangeV2>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readConfChangeV2(r: Reader, into?: ConfChangeV2): ConfChangeV2 {
   const m = into ?? zeroConfChangeV2();
   while (r.at < r.end) {

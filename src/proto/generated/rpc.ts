@@ -109,7 +109,7 @@ export function sizeOfResponseHeader(m: ResponseHeader | Init<ResponseHeader>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putResponseHeader(m: ResponseHeader | Init<ResponseHeader>, b: Uint8Array, at: number): number {
   const v4 = m.raftTerm;
   if (v4) { at = putInt64(b, at, v4); b[--at] = 32; }
@@ -122,7 +122,7 @@ export function putResponseHeader(m: ResponseHeader | Init<ResponseHeader>, b: U
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readResponseHeader(r: Reader, into?: ResponseHeader): ResponseHeader {
   const m = into ?? zeroResponseHeader();
   while (r.at < r.end) {
@@ -238,7 +238,7 @@ export function sizeOfRangeRequest(m: RangeRequest | Init<RangeRequest>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRangeRequest(m: RangeRequest | Init<RangeRequest>, b: Uint8Array, at: number): number {
   const v13 = m.maxCreateRevision;
   if (v13) { at = putInt64(b, at, v13); b[--at] = 104; }
@@ -269,7 +269,7 @@ export function putRangeRequest(m: RangeRequest | Init<RangeRequest>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRangeRequest(r: Reader, into?: RangeRequest): RangeRequest {
   const m = into ?? zeroRangeRequest();
   while (r.at < r.end) {
@@ -405,7 +405,7 @@ export function sizeOfRangeResponse(m: RangeResponse | Init<RangeResponse>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRangeResponse(m: RangeResponse | Init<RangeResponse>, b: Uint8Array, at: number): number {
   const v4 = m.count;
   if (v4) { at = putInt64(b, at, v4); b[--at] = 32; }
@@ -420,7 +420,7 @@ export function putRangeResponse(m: RangeResponse | Init<RangeResponse>, b: Uint
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRangeResponse(r: Reader, into?: RangeResponse): RangeResponse {
   const m = into ?? zeroRangeResponse();
   while (r.at < r.end) {
@@ -521,7 +521,7 @@ export function sizeOfPutRequest(m: PutRequest | Init<PutRequest>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putPutRequest(m: PutRequest | Init<PutRequest>, b: Uint8Array, at: number): number {
   const v6 = m.ignoreLease;
   if (v6) { b[--at] = 1; b[--at] = 48; }
@@ -538,7 +538,7 @@ export function putPutRequest(m: PutRequest | Init<PutRequest>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readPutRequest(r: Reader, into?: PutRequest): PutRequest {
   const m = into ?? zeroPutRequest();
   while (r.at < r.end) {
@@ -631,7 +631,7 @@ export function sizeOfPutResponse(m: PutResponse | Init<PutResponse>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putPutResponse(m: PutResponse | Init<PutResponse>, b: Uint8Array, at: number): number {
   const v2 = m.prevKv;
   if (v2 !== undefined) { const end = at; at = putKeyValue(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -640,7 +640,7 @@ export function putPutResponse(m: PutResponse | Init<PutResponse>, b: Uint8Array
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readPutResponse(r: Reader, into?: PutResponse): PutResponse {
   const m = into ?? zeroPutResponse();
   while (r.at < r.end) {
@@ -722,7 +722,7 @@ export function sizeOfDeleteRangeRequest(m: DeleteRangeRequest | Init<DeleteRang
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDeleteRangeRequest(m: DeleteRangeRequest | Init<DeleteRangeRequest>, b: Uint8Array, at: number): number {
   const v3 = m.prevKv;
   if (v3) { b[--at] = 1; b[--at] = 24; }
@@ -733,7 +733,7 @@ export function putDeleteRangeRequest(m: DeleteRangeRequest | Init<DeleteRangeRe
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDeleteRangeRequest(r: Reader, into?: DeleteRangeRequest): DeleteRangeRequest {
   const m = into ?? zeroDeleteRangeRequest();
   while (r.at < r.end) {
@@ -816,7 +816,7 @@ export function sizeOfDeleteRangeResponse(m: DeleteRangeResponse | Init<DeleteRa
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDeleteRangeResponse(m: DeleteRangeResponse | Init<DeleteRangeResponse>, b: Uint8Array, at: number): number {
   const v3 = m.prevKvs;
   if (v3 !== undefined) {
@@ -829,7 +829,7 @@ export function putDeleteRangeResponse(m: DeleteRangeResponse | Init<DeleteRange
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDeleteRangeResponse(r: Reader, into?: DeleteRangeResponse): DeleteRangeResponse {
   const m = into ?? zeroDeleteRangeResponse();
   while (r.at < r.end) {
@@ -919,7 +919,7 @@ export function sizeOfRequestOp(m: RequestOp | Init<RequestOp>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRequestOp(m: RequestOp | Init<RequestOp>, b: Uint8Array, at: number): number {
   const v4 = m.requestTxn;
   if (v4 !== undefined) { const end = at; at = putTxnRequest(v4, b, at); at = putUint32(b, at, end - at); b[--at] = 34; }
@@ -932,7 +932,7 @@ export function putRequestOp(m: RequestOp | Init<RequestOp>, b: Uint8Array, at: 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRequestOp(r: Reader, into?: RequestOp): RequestOp {
   const m = into ?? zeroRequestOp();
   while (r.at < r.end) {
@@ -1037,7 +1037,7 @@ export function sizeOfResponseOp(m: ResponseOp | Init<ResponseOp>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putResponseOp(m: ResponseOp | Init<ResponseOp>, b: Uint8Array, at: number): number {
   const v4 = m.responseTxn;
   if (v4 !== undefined) { const end = at; at = putTxnResponse(v4, b, at); at = putUint32(b, at, end - at); b[--at] = 34; }
@@ -1050,7 +1050,7 @@ export function putResponseOp(m: ResponseOp | Init<ResponseOp>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readResponseOp(r: Reader, into?: ResponseOp): ResponseOp {
   const m = into ?? zeroResponseOp();
   while (r.at < r.end) {
@@ -1170,7 +1170,7 @@ export function sizeOfCompare(m: Compare | Init<Compare>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putCompare(m: Compare | Init<Compare>, b: Uint8Array, at: number): number {
   const v8 = m.lease;
   if (v8 !== undefined) { at = putBig(b, at, v8); b[--at] = 64; }
@@ -1193,7 +1193,7 @@ export function putCompare(m: Compare | Init<Compare>, b: Uint8Array, at: number
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readCompare(r: Reader, into?: Compare): Compare {
   const m = into ?? zeroCompare();
   while (r.at < r.end) {
@@ -1315,7 +1315,7 @@ export function sizeOfTxnRequest(m: TxnRequest | Init<TxnRequest>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putTxnRequest(m: TxnRequest | Init<TxnRequest>, b: Uint8Array, at: number): number {
   const v3 = m.failure;
   if (v3 !== undefined) {
@@ -1332,7 +1332,7 @@ export function putTxnRequest(m: TxnRequest | Init<TxnRequest>, b: Uint8Array, a
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readTxnRequest(r: Reader, into?: TxnRequest): TxnRequest {
   const m = into ?? zeroTxnRequest();
   while (r.at < r.end) {
@@ -1424,7 +1424,7 @@ export function sizeOfTxnResponse(m: TxnResponse | Init<TxnResponse>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putTxnResponse(m: TxnResponse | Init<TxnResponse>, b: Uint8Array, at: number): number {
   const v3 = m.responses;
   if (v3 !== undefined) {
@@ -1437,7 +1437,7 @@ export function putTxnResponse(m: TxnResponse | Init<TxnResponse>, b: Uint8Array
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readTxnResponse(r: Reader, into?: TxnResponse): TxnResponse {
   const m = into ?? zeroTxnResponse();
   while (r.at < r.end) {
@@ -1521,7 +1521,7 @@ export function sizeOfCompactionRequest(m: CompactionRequest | Init<CompactionRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putCompactionRequest(m: CompactionRequest | Init<CompactionRequest>, b: Uint8Array, at: number): number {
   const v2 = m.physical;
   if (v2) { b[--at] = 1; b[--at] = 16; }
@@ -1530,7 +1530,7 @@ export function putCompactionRequest(m: CompactionRequest | Init<CompactionReque
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readCompactionRequest(r: Reader, into?: CompactionRequest): CompactionRequest {
   const m = into ?? zeroCompactionRequest();
   while (r.at < r.end) {
@@ -1600,14 +1600,14 @@ export function sizeOfCompactionResponse(m: CompactionResponse | Init<Compaction
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putCompactionResponse(m: CompactionResponse | Init<CompactionResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readCompactionResponse(r: Reader, into?: CompactionResponse): CompactionResponse {
   const m = into ?? zeroCompactionResponse();
   while (r.at < r.end) {
@@ -1671,12 +1671,12 @@ export function sizeOfHashRequest(_m: HashRequest | Init<HashRequest>): number {
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHashRequest(_m: HashRequest | Init<HashRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHashRequest(r: Reader, into?: HashRequest): HashRequest {
   const m = into ?? zeroHashRequest();
   while (r.at < r.end) {
@@ -1731,14 +1731,14 @@ export function sizeOfHashKVRequest(m: HashKVRequest | Init<HashKVRequest>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHashKVRequest(m: HashKVRequest | Init<HashKVRequest>, b: Uint8Array, at: number): number {
   const v1 = m.revision;
   if (v1) { at = putInt64(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHashKVRequest(r: Reader, into?: HashKVRequest): HashKVRequest {
   const m = into ?? zeroHashKVRequest();
   while (r.at < r.end) {
@@ -1812,7 +1812,7 @@ export function sizeOfHashKVResponse(m: HashKVResponse | Init<HashKVResponse>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHashKVResponse(m: HashKVResponse | Init<HashKVResponse>, b: Uint8Array, at: number): number {
   const v4 = m.hashRevision;
   if (v4) { at = putInt64(b, at, v4); b[--at] = 32; }
@@ -1825,7 +1825,7 @@ export function putHashKVResponse(m: HashKVResponse | Init<HashKVResponse>, b: U
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHashKVResponse(r: Reader, into?: HashKVResponse): HashKVResponse {
   const m = into ?? zeroHashKVResponse();
   while (r.at < r.end) {
@@ -1911,7 +1911,7 @@ export function sizeOfHashResponse(m: HashResponse | Init<HashResponse>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putHashResponse(m: HashResponse | Init<HashResponse>, b: Uint8Array, at: number): number {
   const v2 = m.hash;
   if (v2) { at = putUint32(b, at, v2); b[--at] = 16; }
@@ -1920,7 +1920,7 @@ export function putHashResponse(m: HashResponse | Init<HashResponse>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readHashResponse(r: Reader, into?: HashResponse): HashResponse {
   const m = into ?? zeroHashResponse();
   while (r.at < r.end) {
@@ -1989,12 +1989,12 @@ export function sizeOfSnapshotRequest(_m: SnapshotRequest | Init<SnapshotRequest
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshotRequest(_m: SnapshotRequest | Init<SnapshotRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshotRequest(r: Reader, into?: SnapshotRequest): SnapshotRequest {
   const m = into ?? zeroSnapshotRequest();
   while (r.at < r.end) {
@@ -2058,7 +2058,7 @@ export function sizeOfSnapshotResponse(m: SnapshotResponse | Init<SnapshotRespon
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshotResponse(m: SnapshotResponse | Init<SnapshotResponse>, b: Uint8Array, at: number): number {
   const v4 = m.version;
   if (v4) { at = putText(b, at, v4); b[--at] = 34; }
@@ -2071,7 +2071,7 @@ export function putSnapshotResponse(m: SnapshotResponse | Init<SnapshotResponse>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshotResponse(r: Reader, into?: SnapshotResponse): SnapshotResponse {
   const m = into ?? zeroSnapshotResponse();
   while (r.at < r.end) {
@@ -2160,7 +2160,7 @@ export function sizeOfWatchRequest(m: WatchRequest | Init<WatchRequest>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putWatchRequest(m: WatchRequest | Init<WatchRequest>, b: Uint8Array, at: number): number {
   const v3 = m.progressRequest;
   if (v3 !== undefined) { const end = at; at = putWatchProgressRequest(v3, b, at); at = putUint32(b, at, end - at); b[--at] = 26; }
@@ -2171,7 +2171,7 @@ export function putWatchRequest(m: WatchRequest | Init<WatchRequest>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readWatchRequest(r: Reader, into?: WatchRequest): WatchRequest {
   const m = into ?? zeroWatchRequest();
   while (r.at < r.end) {
@@ -2283,7 +2283,7 @@ export function sizeOfWatchCreateRequest(m: WatchCreateRequest | Init<WatchCreat
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putWatchCreateRequest(m: WatchCreateRequest | Init<WatchCreateRequest>, b: Uint8Array, at: number): number {
   const v8 = m.fragment;
   if (v8) { b[--at] = 1; b[--at] = 64; }
@@ -2308,7 +2308,7 @@ export function putWatchCreateRequest(m: WatchCreateRequest | Init<WatchCreateRe
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readWatchCreateRequest(r: Reader, into?: WatchCreateRequest): WatchCreateRequest {
   const m = into ?? zeroWatchCreateRequest();
   while (r.at < r.end) {
@@ -2414,14 +2414,14 @@ export function sizeOfWatchCancelRequest(m: WatchCancelRequest | Init<WatchCance
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putWatchCancelRequest(m: WatchCancelRequest | Init<WatchCancelRequest>, b: Uint8Array, at: number): number {
   const v1 = m.watchId;
   if (v1) { at = putInt64(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readWatchCancelRequest(r: Reader, into?: WatchCancelRequest): WatchCancelRequest {
   const m = into ?? zeroWatchCancelRequest();
   while (r.at < r.end) {
@@ -2482,12 +2482,12 @@ export function sizeOfWatchProgressRequest(_m: WatchProgressRequest | Init<Watch
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putWatchProgressRequest(_m: WatchProgressRequest | Init<WatchProgressRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readWatchProgressRequest(r: Reader, into?: WatchProgressRequest): WatchProgressRequest {
   const m = into ?? zeroWatchProgressRequest();
   while (r.at < r.end) {
@@ -2565,7 +2565,7 @@ export function sizeOfWatchResponse(m: WatchResponse | Init<WatchResponse>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putWatchResponse(m: WatchResponse | Init<WatchResponse>, b: Uint8Array, at: number): number {
   const v11 = m.events;
   if (v11 !== undefined) {
@@ -2588,7 +2588,7 @@ export function putWatchResponse(m: WatchResponse | Init<WatchResponse>, b: Uint
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readWatchResponse(r: Reader, into?: WatchResponse): WatchResponse {
   const m = into ?? zeroWatchResponse();
   while (r.at < r.end) {
@@ -2697,7 +2697,7 @@ export function sizeOfLeaseGrantRequest(m: LeaseGrantRequest | Init<LeaseGrantRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseGrantRequest(m: LeaseGrantRequest | Init<LeaseGrantRequest>, b: Uint8Array, at: number): number {
   const v2 = m.id;
   if (v2) { at = putBig(b, at, v2); b[--at] = 16; }
@@ -2706,7 +2706,7 @@ export function putLeaseGrantRequest(m: LeaseGrantRequest | Init<LeaseGrantReque
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseGrantRequest(r: Reader, into?: LeaseGrantRequest): LeaseGrantRequest {
   const m = into ?? zeroLeaseGrantRequest();
   while (r.at < r.end) {
@@ -2785,7 +2785,7 @@ export function sizeOfLeaseGrantResponse(m: LeaseGrantResponse | Init<LeaseGrant
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseGrantResponse(m: LeaseGrantResponse | Init<LeaseGrantResponse>, b: Uint8Array, at: number): number {
   const v4 = m.error;
   if (v4) { at = putText(b, at, v4); b[--at] = 34; }
@@ -2798,7 +2798,7 @@ export function putLeaseGrantResponse(m: LeaseGrantResponse | Init<LeaseGrantRes
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseGrantResponse(r: Reader, into?: LeaseGrantResponse): LeaseGrantResponse {
   const m = into ?? zeroLeaseGrantResponse();
   while (r.at < r.end) {
@@ -2881,14 +2881,14 @@ export function sizeOfLeaseRevokeRequest(m: LeaseRevokeRequest | Init<LeaseRevok
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseRevokeRequest(m: LeaseRevokeRequest | Init<LeaseRevokeRequest>, b: Uint8Array, at: number): number {
   const v1 = m.id;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseRevokeRequest(r: Reader, into?: LeaseRevokeRequest): LeaseRevokeRequest {
   const m = into ?? zeroLeaseRevokeRequest();
   while (r.at < r.end) {
@@ -2953,14 +2953,14 @@ export function sizeOfLeaseRevokeResponse(m: LeaseRevokeResponse | Init<LeaseRev
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseRevokeResponse(m: LeaseRevokeResponse | Init<LeaseRevokeResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseRevokeResponse(r: Reader, into?: LeaseRevokeResponse): LeaseRevokeResponse {
   const m = into ?? zeroLeaseRevokeResponse();
   while (r.at < r.end) {
@@ -3031,7 +3031,7 @@ export function sizeOfLeaseCheckpoint(m: LeaseCheckpoint | Init<LeaseCheckpoint>
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseCheckpoint(m: LeaseCheckpoint | Init<LeaseCheckpoint>, b: Uint8Array, at: number): number {
   const v2 = m.remainingTTL;
   if (v2) { at = putInt64(b, at, v2); b[--at] = 16; }
@@ -3040,7 +3040,7 @@ export function putLeaseCheckpoint(m: LeaseCheckpoint | Init<LeaseCheckpoint>, b
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseCheckpoint(r: Reader, into?: LeaseCheckpoint): LeaseCheckpoint {
   const m = into ?? zeroLeaseCheckpoint();
   while (r.at < r.end) {
@@ -3112,7 +3112,7 @@ export function sizeOfLeaseCheckpointRequest(m: LeaseCheckpointRequest | Init<Le
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseCheckpointRequest(m: LeaseCheckpointRequest | Init<LeaseCheckpointRequest>, b: Uint8Array, at: number): number {
   const v1 = m.checkpoints;
   if (v1 !== undefined) {
@@ -3121,7 +3121,7 @@ export function putLeaseCheckpointRequest(m: LeaseCheckpointRequest | Init<Lease
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseCheckpointRequest(r: Reader, into?: LeaseCheckpointRequest): LeaseCheckpointRequest {
   const m = into ?? zeroLeaseCheckpointRequest();
   while (r.at < r.end) {
@@ -3189,14 +3189,14 @@ export function sizeOfLeaseCheckpointResponse(m: LeaseCheckpointResponse | Init<
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseCheckpointResponse(m: LeaseCheckpointResponse | Init<LeaseCheckpointResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseCheckpointResponse(r: Reader, into?: LeaseCheckpointResponse): LeaseCheckpointResponse {
   const m = into ?? zeroLeaseCheckpointResponse();
   while (r.at < r.end) {
@@ -3264,14 +3264,14 @@ export function sizeOfLeaseKeepAliveRequest(m: LeaseKeepAliveRequest | Init<Leas
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseKeepAliveRequest(m: LeaseKeepAliveRequest | Init<LeaseKeepAliveRequest>, b: Uint8Array, at: number): number {
   const v1 = m.id;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseKeepAliveRequest(r: Reader, into?: LeaseKeepAliveRequest): LeaseKeepAliveRequest {
   const m = into ?? zeroLeaseKeepAliveRequest();
   while (r.at < r.end) {
@@ -3342,7 +3342,7 @@ export function sizeOfLeaseKeepAliveResponse(m: LeaseKeepAliveResponse | Init<Le
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseKeepAliveResponse(m: LeaseKeepAliveResponse | Init<LeaseKeepAliveResponse>, b: Uint8Array, at: number): number {
   const v3 = m.ttl;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -3353,7 +3353,7 @@ export function putLeaseKeepAliveResponse(m: LeaseKeepAliveResponse | Init<Lease
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseKeepAliveResponse(r: Reader, into?: LeaseKeepAliveResponse): LeaseKeepAliveResponse {
   const m = into ?? zeroLeaseKeepAliveResponse();
   while (r.at < r.end) {
@@ -3434,7 +3434,7 @@ export function sizeOfLeaseTimeToLiveRequest(m: LeaseTimeToLiveRequest | Init<Le
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseTimeToLiveRequest(m: LeaseTimeToLiveRequest | Init<LeaseTimeToLiveRequest>, b: Uint8Array, at: number): number {
   const v2 = m.keys;
   if (v2) { b[--at] = 1; b[--at] = 16; }
@@ -3443,7 +3443,7 @@ export function putLeaseTimeToLiveRequest(m: LeaseTimeToLiveRequest | Init<Lease
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseTimeToLiveRequest(r: Reader, into?: LeaseTimeToLiveRequest): LeaseTimeToLiveRequest {
   const m = into ?? zeroLeaseTimeToLiveRequest();
   while (r.at < r.end) {
@@ -3527,7 +3527,7 @@ export function sizeOfLeaseTimeToLiveResponse(m: LeaseTimeToLiveResponse | Init<
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseTimeToLiveResponse(m: LeaseTimeToLiveResponse | Init<LeaseTimeToLiveResponse>, b: Uint8Array, at: number): number {
   const v5 = m.keys;
   if (v5 !== undefined) {
@@ -3544,7 +3544,7 @@ export function putLeaseTimeToLiveResponse(m: LeaseTimeToLiveResponse | Init<Lea
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseTimeToLiveResponse(r: Reader, into?: LeaseTimeToLiveResponse): LeaseTimeToLiveResponse {
   const m = into ?? zeroLeaseTimeToLiveResponse();
   while (r.at < r.end) {
@@ -3628,12 +3628,12 @@ export function sizeOfLeaseLeasesRequest(_m: LeaseLeasesRequest | Init<LeaseLeas
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseLeasesRequest(_m: LeaseLeasesRequest | Init<LeaseLeasesRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseLeasesRequest(r: Reader, into?: LeaseLeasesRequest): LeaseLeasesRequest {
   const m = into ?? zeroLeaseLeasesRequest();
   while (r.at < r.end) {
@@ -3688,14 +3688,14 @@ export function sizeOfLeaseStatus(m: LeaseStatus | Init<LeaseStatus>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseStatus(m: LeaseStatus | Init<LeaseStatus>, b: Uint8Array, at: number): number {
   const v1 = m.id;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseStatus(r: Reader, into?: LeaseStatus): LeaseStatus {
   const m = into ?? zeroLeaseStatus();
   while (r.at < r.end) {
@@ -3765,7 +3765,7 @@ export function sizeOfLeaseLeasesResponse(m: LeaseLeasesResponse | Init<LeaseLea
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putLeaseLeasesResponse(m: LeaseLeasesResponse | Init<LeaseLeasesResponse>, b: Uint8Array, at: number): number {
   const v2 = m.leases;
   if (v2 !== undefined) {
@@ -3776,7 +3776,7 @@ export function putLeaseLeasesResponse(m: LeaseLeasesResponse | Init<LeaseLeases
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readLeaseLeasesResponse(r: Reader, into?: LeaseLeasesResponse): LeaseLeasesResponse {
   const m = into ?? zeroLeaseLeasesResponse();
   while (r.at < r.end) {
@@ -3868,7 +3868,7 @@ export function sizeOfMember(m: Member | Init<Member>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMember(m: Member | Init<Member>, b: Uint8Array, at: number): number {
   const v5 = m.isLearner;
   if (v5) { b[--at] = 1; b[--at] = 40; }
@@ -3887,7 +3887,7 @@ export function putMember(m: Member | Init<Member>, b: Uint8Array, at: number): 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMember(r: Reader, into?: Member): Member {
   const m = into ?? zeroMember();
   while (r.at < r.end) {
@@ -3977,7 +3977,7 @@ export function sizeOfMemberAddRequest(m: MemberAddRequest | Init<MemberAddReque
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberAddRequest(m: MemberAddRequest | Init<MemberAddRequest>, b: Uint8Array, at: number): number {
   const v2 = m.isLearner;
   if (v2) { b[--at] = 1; b[--at] = 16; }
@@ -3988,7 +3988,7 @@ export function putMemberAddRequest(m: MemberAddRequest | Init<MemberAddRequest>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberAddRequest(r: Reader, into?: MemberAddRequest): MemberAddRequest {
   const m = into ?? zeroMemberAddRequest();
   while (r.at < r.end) {
@@ -4066,7 +4066,7 @@ export function sizeOfMemberAddResponse(m: MemberAddResponse | Init<MemberAddRes
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberAddResponse(m: MemberAddResponse | Init<MemberAddResponse>, b: Uint8Array, at: number): number {
   const v3 = m.members;
   if (v3 !== undefined) {
@@ -4079,7 +4079,7 @@ export function putMemberAddResponse(m: MemberAddResponse | Init<MemberAddRespon
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberAddResponse(r: Reader, into?: MemberAddResponse): MemberAddResponse {
   const m = into ?? zeroMemberAddResponse();
   while (r.at < r.end) {
@@ -4163,14 +4163,14 @@ export function sizeOfMemberRemoveRequest(m: MemberRemoveRequest | Init<MemberRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberRemoveRequest(m: MemberRemoveRequest | Init<MemberRemoveRequest>, b: Uint8Array, at: number): number {
   const v1 = m.id;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberRemoveRequest(r: Reader, into?: MemberRemoveRequest): MemberRemoveRequest {
   const m = into ?? zeroMemberRemoveRequest();
   while (r.at < r.end) {
@@ -4240,7 +4240,7 @@ export function sizeOfMemberRemoveResponse(m: MemberRemoveResponse | Init<Member
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberRemoveResponse(m: MemberRemoveResponse | Init<MemberRemoveResponse>, b: Uint8Array, at: number): number {
   const v2 = m.members;
   if (v2 !== undefined) {
@@ -4251,7 +4251,7 @@ export function putMemberRemoveResponse(m: MemberRemoveResponse | Init<MemberRem
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberRemoveResponse(r: Reader, into?: MemberRemoveResponse): MemberRemoveResponse {
   const m = into ?? zeroMemberRemoveResponse();
   while (r.at < r.end) {
@@ -4332,7 +4332,7 @@ export function sizeOfMemberUpdateRequest(m: MemberUpdateRequest | Init<MemberUp
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberUpdateRequest(m: MemberUpdateRequest | Init<MemberUpdateRequest>, b: Uint8Array, at: number): number {
   const v2 = m.peerURLs;
   if (v2 !== undefined) {
@@ -4343,7 +4343,7 @@ export function putMemberUpdateRequest(m: MemberUpdateRequest | Init<MemberUpdat
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberUpdateRequest(r: Reader, into?: MemberUpdateRequest): MemberUpdateRequest {
   const m = into ?? zeroMemberUpdateRequest();
   while (r.at < r.end) {
@@ -4418,7 +4418,7 @@ export function sizeOfMemberUpdateResponse(m: MemberUpdateResponse | Init<Member
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberUpdateResponse(m: MemberUpdateResponse | Init<MemberUpdateResponse>, b: Uint8Array, at: number): number {
   const v2 = m.members;
   if (v2 !== undefined) {
@@ -4429,7 +4429,7 @@ export function putMemberUpdateResponse(m: MemberUpdateResponse | Init<MemberUpd
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberUpdateResponse(r: Reader, into?: MemberUpdateResponse): MemberUpdateResponse {
   const m = into ?? zeroMemberUpdateResponse();
   while (r.at < r.end) {
@@ -4505,14 +4505,14 @@ export function sizeOfMemberListRequest(m: MemberListRequest | Init<MemberListRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberListRequest(m: MemberListRequest | Init<MemberListRequest>, b: Uint8Array, at: number): number {
   const v1 = m.linearizable;
   if (v1) { b[--at] = 1; b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberListRequest(r: Reader, into?: MemberListRequest): MemberListRequest {
   const m = into ?? zeroMemberListRequest();
   while (r.at < r.end) {
@@ -4582,7 +4582,7 @@ export function sizeOfMemberListResponse(m: MemberListResponse | Init<MemberList
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberListResponse(m: MemberListResponse | Init<MemberListResponse>, b: Uint8Array, at: number): number {
   const v2 = m.members;
   if (v2 !== undefined) {
@@ -4593,7 +4593,7 @@ export function putMemberListResponse(m: MemberListResponse | Init<MemberListRes
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberListResponse(r: Reader, into?: MemberListResponse): MemberListResponse {
   const m = into ?? zeroMemberListResponse();
   while (r.at < r.end) {
@@ -4669,14 +4669,14 @@ export function sizeOfMemberPromoteRequest(m: MemberPromoteRequest | Init<Member
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberPromoteRequest(m: MemberPromoteRequest | Init<MemberPromoteRequest>, b: Uint8Array, at: number): number {
   const v1 = m.id;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberPromoteRequest(r: Reader, into?: MemberPromoteRequest): MemberPromoteRequest {
   const m = into ?? zeroMemberPromoteRequest();
   while (r.at < r.end) {
@@ -4746,7 +4746,7 @@ export function sizeOfMemberPromoteResponse(m: MemberPromoteResponse | Init<Memb
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMemberPromoteResponse(m: MemberPromoteResponse | Init<MemberPromoteResponse>, b: Uint8Array, at: number): number {
   const v2 = m.members;
   if (v2 !== undefined) {
@@ -4757,7 +4757,7 @@ export function putMemberPromoteResponse(m: MemberPromoteResponse | Init<MemberP
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMemberPromoteResponse(r: Reader, into?: MemberPromoteResponse): MemberPromoteResponse {
   const m = into ?? zeroMemberPromoteResponse();
   while (r.at < r.end) {
@@ -4829,12 +4829,12 @@ export function sizeOfDefragmentRequest(_m: DefragmentRequest | Init<DefragmentR
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDefragmentRequest(_m: DefragmentRequest | Init<DefragmentRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDefragmentRequest(r: Reader, into?: DefragmentRequest): DefragmentRequest {
   const m = into ?? zeroDefragmentRequest();
   while (r.at < r.end) {
@@ -4889,14 +4889,14 @@ export function sizeOfDefragmentResponse(m: DefragmentResponse | Init<Defragment
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDefragmentResponse(m: DefragmentResponse | Init<DefragmentResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDefragmentResponse(r: Reader, into?: DefragmentResponse): DefragmentResponse {
   const m = into ?? zeroDefragmentResponse();
   while (r.at < r.end) {
@@ -4964,14 +4964,14 @@ export function sizeOfMoveLeaderRequest(m: MoveLeaderRequest | Init<MoveLeaderRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMoveLeaderRequest(m: MoveLeaderRequest | Init<MoveLeaderRequest>, b: Uint8Array, at: number): number {
   const v1 = m.targetID;
   if (v1) { at = putBig(b, at, v1); b[--at] = 8; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMoveLeaderRequest(r: Reader, into?: MoveLeaderRequest): MoveLeaderRequest {
   const m = into ?? zeroMoveLeaderRequest();
   while (r.at < r.end) {
@@ -5036,14 +5036,14 @@ export function sizeOfMoveLeaderResponse(m: MoveLeaderResponse | Init<MoveLeader
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putMoveLeaderResponse(m: MoveLeaderResponse | Init<MoveLeaderResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readMoveLeaderResponse(r: Reader, into?: MoveLeaderResponse): MoveLeaderResponse {
   const m = into ?? zeroMoveLeaderResponse();
   while (r.at < r.end) {
@@ -5117,7 +5117,7 @@ export function sizeOfAlarmRequest(m: AlarmRequest | Init<AlarmRequest>): number
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAlarmRequest(m: AlarmRequest | Init<AlarmRequest>, b: Uint8Array, at: number): number {
   const v3 = m.alarm;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -5128,7 +5128,7 @@ export function putAlarmRequest(m: AlarmRequest | Init<AlarmRequest>, b: Uint8Ar
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAlarmRequest(r: Reader, into?: AlarmRequest): AlarmRequest {
   const m = into ?? zeroAlarmRequest();
   while (r.at < r.end) {
@@ -5206,7 +5206,7 @@ export function sizeOfAlarmMember(m: AlarmMember | Init<AlarmMember>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAlarmMember(m: AlarmMember | Init<AlarmMember>, b: Uint8Array, at: number): number {
   const v2 = m.alarm;
   if (v2) { at = putInt64(b, at, v2); b[--at] = 16; }
@@ -5215,7 +5215,7 @@ export function putAlarmMember(m: AlarmMember | Init<AlarmMember>, b: Uint8Array
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAlarmMember(r: Reader, into?: AlarmMember): AlarmMember {
   const m = into ?? zeroAlarmMember();
   while (r.at < r.end) {
@@ -5290,7 +5290,7 @@ export function sizeOfAlarmResponse(m: AlarmResponse | Init<AlarmResponse>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAlarmResponse(m: AlarmResponse | Init<AlarmResponse>, b: Uint8Array, at: number): number {
   const v2 = m.alarms;
   if (v2 !== undefined) {
@@ -5301,7 +5301,7 @@ export function putAlarmResponse(m: AlarmResponse | Init<AlarmResponse>, b: Uint
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAlarmResponse(r: Reader, into?: AlarmResponse): AlarmResponse {
   const m = into ?? zeroAlarmResponse();
   while (r.at < r.end) {
@@ -5380,7 +5380,7 @@ export function sizeOfDowngradeRequest(m: DowngradeRequest | Init<DowngradeReque
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDowngradeRequest(m: DowngradeRequest | Init<DowngradeRequest>, b: Uint8Array, at: number): number {
   const v2 = m.version;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -5389,7 +5389,7 @@ export function putDowngradeRequest(m: DowngradeRequest | Init<DowngradeRequest>
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDowngradeRequest(r: Reader, into?: DowngradeRequest): DowngradeRequest {
   const m = into ?? zeroDowngradeRequest();
   while (r.at < r.end) {
@@ -5462,7 +5462,7 @@ export function sizeOfDowngradeResponse(m: DowngradeResponse | Init<DowngradeRes
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDowngradeResponse(m: DowngradeResponse | Init<DowngradeResponse>, b: Uint8Array, at: number): number {
   const v2 = m.version;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -5471,7 +5471,7 @@ export function putDowngradeResponse(m: DowngradeResponse | Init<DowngradeRespon
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDowngradeResponse(r: Reader, into?: DowngradeResponse): DowngradeResponse {
   const m = into ?? zeroDowngradeResponse();
   while (r.at < r.end) {
@@ -5544,14 +5544,14 @@ export function sizeOfDowngradeVersionTestRequest(m: DowngradeVersionTestRequest
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDowngradeVersionTestRequest(m: DowngradeVersionTestRequest | Init<DowngradeVersionTestRequest>, b: Uint8Array, at: number): number {
   const v1 = m.ver;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDowngradeVersionTestRequest(r: Reader, into?: DowngradeVersionTestRequest): DowngradeVersionTestRequest {
   const m = into ?? zeroDowngradeVersionTestRequest();
   while (r.at < r.end) {
@@ -5612,12 +5612,12 @@ export function sizeOfStatusRequest(_m: StatusRequest | Init<StatusRequest>): nu
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putStatusRequest(_m: StatusRequest | Init<StatusRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readStatusRequest(r: Reader, into?: StatusRequest): StatusRequest {
   const m = into ?? zeroStatusRequest();
   while (r.at < r.end) {
@@ -5710,7 +5710,7 @@ export function sizeOfStatusResponse(m: StatusResponse | Init<StatusResponse>): 
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putStatusResponse(m: StatusResponse | Init<StatusResponse>, b: Uint8Array, at: number): number {
   const v13 = m.downgradeInfo;
   if (v13 !== undefined) { const end = at; at = putDowngradeInfo(v13, b, at); at = putUint32(b, at, end - at); b[--at] = 106; }
@@ -5743,7 +5743,7 @@ export function putStatusResponse(m: StatusResponse | Init<StatusResponse>, b: U
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readStatusResponse(r: Reader, into?: StatusResponse): StatusResponse {
   const m = into ?? zeroStatusResponse();
   while (r.at < r.end) {
@@ -5877,7 +5877,7 @@ export function sizeOfDowngradeInfo(m: DowngradeInfo | Init<DowngradeInfo>): num
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putDowngradeInfo(m: DowngradeInfo | Init<DowngradeInfo>, b: Uint8Array, at: number): number {
   const v2 = m.targetVersion;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -5886,7 +5886,7 @@ export function putDowngradeInfo(m: DowngradeInfo | Init<DowngradeInfo>, b: Uint
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readDowngradeInfo(r: Reader, into?: DowngradeInfo): DowngradeInfo {
   const m = into ?? zeroDowngradeInfo();
   while (r.at < r.end) {
@@ -5952,12 +5952,12 @@ export function sizeOfAuthEnableRequest(_m: AuthEnableRequest | Init<AuthEnableR
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthEnableRequest(_m: AuthEnableRequest | Init<AuthEnableRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthEnableRequest(r: Reader, into?: AuthEnableRequest): AuthEnableRequest {
   const m = into ?? zeroAuthEnableRequest();
   while (r.at < r.end) {
@@ -6008,12 +6008,12 @@ export function sizeOfAuthDisableRequest(_m: AuthDisableRequest | Init<AuthDisab
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthDisableRequest(_m: AuthDisableRequest | Init<AuthDisableRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthDisableRequest(r: Reader, into?: AuthDisableRequest): AuthDisableRequest {
   const m = into ?? zeroAuthDisableRequest();
   while (r.at < r.end) {
@@ -6064,12 +6064,12 @@ export function sizeOfAuthStatusRequest(_m: AuthStatusRequest | Init<AuthStatusR
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthStatusRequest(_m: AuthStatusRequest | Init<AuthStatusRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthStatusRequest(r: Reader, into?: AuthStatusRequest): AuthStatusRequest {
   const m = into ?? zeroAuthStatusRequest();
   while (r.at < r.end) {
@@ -6127,7 +6127,7 @@ export function sizeOfAuthenticateRequest(m: AuthenticateRequest | Init<Authenti
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthenticateRequest(m: AuthenticateRequest | Init<AuthenticateRequest>, b: Uint8Array, at: number): number {
   const v2 = m.password;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -6136,7 +6136,7 @@ export function putAuthenticateRequest(m: AuthenticateRequest | Init<Authenticat
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthenticateRequest(r: Reader, into?: AuthenticateRequest): AuthenticateRequest {
   const m = into ?? zeroAuthenticateRequest();
   while (r.at < r.end) {
@@ -6215,7 +6215,7 @@ export function sizeOfAuthUserAddRequest(m: AuthUserAddRequest | Init<AuthUserAd
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserAddRequest(m: AuthUserAddRequest | Init<AuthUserAddRequest>, b: Uint8Array, at: number): number {
   const v4 = m.hashedPassword;
   if (v4) { at = putText(b, at, v4); b[--at] = 34; }
@@ -6228,7 +6228,7 @@ export function putAuthUserAddRequest(m: AuthUserAddRequest | Init<AuthUserAddRe
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserAddRequest(r: Reader, into?: AuthUserAddRequest): AuthUserAddRequest {
   const m = into ?? zeroAuthUserAddRequest();
   while (r.at < r.end) {
@@ -6311,14 +6311,14 @@ export function sizeOfAuthUserGetRequest(m: AuthUserGetRequest | Init<AuthUserGe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserGetRequest(m: AuthUserGetRequest | Init<AuthUserGetRequest>, b: Uint8Array, at: number): number {
   const v1 = m.name;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserGetRequest(r: Reader, into?: AuthUserGetRequest): AuthUserGetRequest {
   const m = into ?? zeroAuthUserGetRequest();
   while (r.at < r.end) {
@@ -6383,14 +6383,14 @@ export function sizeOfAuthUserDeleteRequest(m: AuthUserDeleteRequest | Init<Auth
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserDeleteRequest(m: AuthUserDeleteRequest | Init<AuthUserDeleteRequest>, b: Uint8Array, at: number): number {
   const v1 = m.name;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserDeleteRequest(r: Reader, into?: AuthUserDeleteRequest): AuthUserDeleteRequest {
   const m = into ?? zeroAuthUserDeleteRequest();
   while (r.at < r.end) {
@@ -6461,7 +6461,7 @@ export function sizeOfAuthUserChangePasswordRequest(m: AuthUserChangePasswordReq
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserChangePasswordRequest(m: AuthUserChangePasswordRequest | Init<AuthUserChangePasswordRequest>, b: Uint8Array, at: number): number {
   const v3 = m.hashedPassword;
   if (v3) { at = putText(b, at, v3); b[--at] = 26; }
@@ -6472,7 +6472,7 @@ export function putAuthUserChangePasswordRequest(m: AuthUserChangePasswordReques
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserChangePasswordRequest(r: Reader, into?: AuthUserChangePasswordRequest): AuthUserChangePasswordRequest {
   const m = into ?? zeroAuthUserChangePasswordRequest();
   while (r.at < r.end) {
@@ -6550,7 +6550,7 @@ export function sizeOfAuthUserGrantRoleRequest(m: AuthUserGrantRoleRequest | Ini
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserGrantRoleRequest(m: AuthUserGrantRoleRequest | Init<AuthUserGrantRoleRequest>, b: Uint8Array, at: number): number {
   const v2 = m.role;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -6559,7 +6559,7 @@ export function putAuthUserGrantRoleRequest(m: AuthUserGrantRoleRequest | Init<A
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserGrantRoleRequest(r: Reader, into?: AuthUserGrantRoleRequest): AuthUserGrantRoleRequest {
   const m = into ?? zeroAuthUserGrantRoleRequest();
   while (r.at < r.end) {
@@ -6632,7 +6632,7 @@ export function sizeOfAuthUserRevokeRoleRequest(m: AuthUserRevokeRoleRequest | I
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserRevokeRoleRequest(m: AuthUserRevokeRoleRequest | Init<AuthUserRevokeRoleRequest>, b: Uint8Array, at: number): number {
   const v2 = m.role;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -6641,7 +6641,7 @@ export function putAuthUserRevokeRoleRequest(m: AuthUserRevokeRoleRequest | Init
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserRevokeRoleRequest(r: Reader, into?: AuthUserRevokeRoleRequest): AuthUserRevokeRoleRequest {
   const m = into ?? zeroAuthUserRevokeRoleRequest();
   while (r.at < r.end) {
@@ -6711,14 +6711,14 @@ export function sizeOfAuthRoleAddRequest(m: AuthRoleAddRequest | Init<AuthRoleAd
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleAddRequest(m: AuthRoleAddRequest | Init<AuthRoleAddRequest>, b: Uint8Array, at: number): number {
   const v1 = m.name;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleAddRequest(r: Reader, into?: AuthRoleAddRequest): AuthRoleAddRequest {
   const m = into ?? zeroAuthRoleAddRequest();
   while (r.at < r.end) {
@@ -6783,14 +6783,14 @@ export function sizeOfAuthRoleGetRequest(m: AuthRoleGetRequest | Init<AuthRoleGe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleGetRequest(m: AuthRoleGetRequest | Init<AuthRoleGetRequest>, b: Uint8Array, at: number): number {
   const v1 = m.role;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleGetRequest(r: Reader, into?: AuthRoleGetRequest): AuthRoleGetRequest {
   const m = into ?? zeroAuthRoleGetRequest();
   while (r.at < r.end) {
@@ -6851,12 +6851,12 @@ export function sizeOfAuthUserListRequest(_m: AuthUserListRequest | Init<AuthUse
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserListRequest(_m: AuthUserListRequest | Init<AuthUserListRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserListRequest(r: Reader, into?: AuthUserListRequest): AuthUserListRequest {
   const m = into ?? zeroAuthUserListRequest();
   while (r.at < r.end) {
@@ -6907,12 +6907,12 @@ export function sizeOfAuthRoleListRequest(_m: AuthRoleListRequest | Init<AuthRol
   return 0;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleListRequest(_m: AuthRoleListRequest | Init<AuthRoleListRequest>, _b: Uint8Array, at: number): number {
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleListRequest(r: Reader, into?: AuthRoleListRequest): AuthRoleListRequest {
   const m = into ?? zeroAuthRoleListRequest();
   while (r.at < r.end) {
@@ -6967,14 +6967,14 @@ export function sizeOfAuthRoleDeleteRequest(m: AuthRoleDeleteRequest | Init<Auth
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleDeleteRequest(m: AuthRoleDeleteRequest | Init<AuthRoleDeleteRequest>, b: Uint8Array, at: number): number {
   const v1 = m.role;
   if (v1) { at = putText(b, at, v1); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleDeleteRequest(r: Reader, into?: AuthRoleDeleteRequest): AuthRoleDeleteRequest {
   const m = into ?? zeroAuthRoleDeleteRequest();
   while (r.at < r.end) {
@@ -7042,7 +7042,7 @@ export function sizeOfAuthRoleGrantPermissionRequest(m: AuthRoleGrantPermissionR
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleGrantPermissionRequest(m: AuthRoleGrantPermissionRequest | Init<AuthRoleGrantPermissionRequest>, b: Uint8Array, at: number): number {
   const v2 = m.perm;
   if (v2 !== undefined) { const end = at; at = putPermission(v2, b, at); at = putUint32(b, at, end - at); b[--at] = 18; }
@@ -7051,7 +7051,7 @@ export function putAuthRoleGrantPermissionRequest(m: AuthRoleGrantPermissionRequ
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleGrantPermissionRequest(r: Reader, into?: AuthRoleGrantPermissionRequest): AuthRoleGrantPermissionRequest {
   const m = into ?? zeroAuthRoleGrantPermissionRequest();
   while (r.at < r.end) {
@@ -7130,7 +7130,7 @@ export function sizeOfAuthRoleRevokePermissionRequest(m: AuthRoleRevokePermissio
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleRevokePermissionRequest(m: AuthRoleRevokePermissionRequest | Init<AuthRoleRevokePermissionRequest>, b: Uint8Array, at: number): number {
   const v3 = m.rangeEnd;
   if (v3 !== undefined && v3.length !== 0) { at = putBytes(b, at, v3); b[--at] = 26; }
@@ -7141,7 +7141,7 @@ export function putAuthRoleRevokePermissionRequest(m: AuthRoleRevokePermissionRe
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleRevokePermissionRequest(r: Reader, into?: AuthRoleRevokePermissionRequest): AuthRoleRevokePermissionRequest {
   const m = into ?? zeroAuthRoleRevokePermissionRequest();
   while (r.at < r.end) {
@@ -7216,14 +7216,14 @@ export function sizeOfAuthEnableResponse(m: AuthEnableResponse | Init<AuthEnable
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthEnableResponse(m: AuthEnableResponse | Init<AuthEnableResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthEnableResponse(r: Reader, into?: AuthEnableResponse): AuthEnableResponse {
   const m = into ?? zeroAuthEnableResponse();
   while (r.at < r.end) {
@@ -7291,14 +7291,14 @@ export function sizeOfAuthDisableResponse(m: AuthDisableResponse | Init<AuthDisa
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthDisableResponse(m: AuthDisableResponse | Init<AuthDisableResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthDisableResponse(r: Reader, into?: AuthDisableResponse): AuthDisableResponse {
   const m = into ?? zeroAuthDisableResponse();
   while (r.at < r.end) {
@@ -7372,7 +7372,7 @@ export function sizeOfAuthStatusResponse(m: AuthStatusResponse | Init<AuthStatus
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthStatusResponse(m: AuthStatusResponse | Init<AuthStatusResponse>, b: Uint8Array, at: number): number {
   const v3 = m.authRevision;
   if (v3) { at = putInt64(b, at, v3); b[--at] = 24; }
@@ -7383,7 +7383,7 @@ export function putAuthStatusResponse(m: AuthStatusResponse | Init<AuthStatusRes
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthStatusResponse(r: Reader, into?: AuthStatusResponse): AuthStatusResponse {
   const m = into ?? zeroAuthStatusResponse();
   while (r.at < r.end) {
@@ -7464,7 +7464,7 @@ export function sizeOfAuthenticateResponse(m: AuthenticateResponse | Init<Authen
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthenticateResponse(m: AuthenticateResponse | Init<AuthenticateResponse>, b: Uint8Array, at: number): number {
   const v2 = m.token;
   if (v2) { at = putText(b, at, v2); b[--at] = 18; }
@@ -7473,7 +7473,7 @@ export function putAuthenticateResponse(m: AuthenticateResponse | Init<Authentic
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthenticateResponse(r: Reader, into?: AuthenticateResponse): AuthenticateResponse {
   const m = into ?? zeroAuthenticateResponse();
   while (r.at < r.end) {
@@ -7546,14 +7546,14 @@ export function sizeOfAuthUserAddResponse(m: AuthUserAddResponse | Init<AuthUser
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserAddResponse(m: AuthUserAddResponse | Init<AuthUserAddResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserAddResponse(r: Reader, into?: AuthUserAddResponse): AuthUserAddResponse {
   const m = into ?? zeroAuthUserAddResponse();
   while (r.at < r.end) {
@@ -7626,7 +7626,7 @@ export function sizeOfAuthUserGetResponse(m: AuthUserGetResponse | Init<AuthUser
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserGetResponse(m: AuthUserGetResponse | Init<AuthUserGetResponse>, b: Uint8Array, at: number): number {
   const v2 = m.roles;
   if (v2 !== undefined) {
@@ -7637,7 +7637,7 @@ export function putAuthUserGetResponse(m: AuthUserGetResponse | Init<AuthUserGet
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserGetResponse(r: Reader, into?: AuthUserGetResponse): AuthUserGetResponse {
   const m = into ?? zeroAuthUserGetResponse();
   while (r.at < r.end) {
@@ -7710,14 +7710,14 @@ export function sizeOfAuthUserDeleteResponse(m: AuthUserDeleteResponse | Init<Au
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserDeleteResponse(m: AuthUserDeleteResponse | Init<AuthUserDeleteResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserDeleteResponse(r: Reader, into?: AuthUserDeleteResponse): AuthUserDeleteResponse {
   const m = into ?? zeroAuthUserDeleteResponse();
   while (r.at < r.end) {
@@ -7785,14 +7785,14 @@ export function sizeOfAuthUserChangePasswordResponse(m: AuthUserChangePasswordRe
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserChangePasswordResponse(m: AuthUserChangePasswordResponse | Init<AuthUserChangePasswordResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserChangePasswordResponse(r: Reader, into?: AuthUserChangePasswordResponse): AuthUserChangePasswordResponse {
   const m = into ?? zeroAuthUserChangePasswordResponse();
   while (r.at < r.end) {
@@ -7860,14 +7860,14 @@ export function sizeOfAuthUserGrantRoleResponse(m: AuthUserGrantRoleResponse | I
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserGrantRoleResponse(m: AuthUserGrantRoleResponse | Init<AuthUserGrantRoleResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserGrantRoleResponse(r: Reader, into?: AuthUserGrantRoleResponse): AuthUserGrantRoleResponse {
   const m = into ?? zeroAuthUserGrantRoleResponse();
   while (r.at < r.end) {
@@ -7935,14 +7935,14 @@ export function sizeOfAuthUserRevokeRoleResponse(m: AuthUserRevokeRoleResponse |
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserRevokeRoleResponse(m: AuthUserRevokeRoleResponse | Init<AuthUserRevokeRoleResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserRevokeRoleResponse(r: Reader, into?: AuthUserRevokeRoleResponse): AuthUserRevokeRoleResponse {
   const m = into ?? zeroAuthUserRevokeRoleResponse();
   while (r.at < r.end) {
@@ -8010,14 +8010,14 @@ export function sizeOfAuthRoleAddResponse(m: AuthRoleAddResponse | Init<AuthRole
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleAddResponse(m: AuthRoleAddResponse | Init<AuthRoleAddResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleAddResponse(r: Reader, into?: AuthRoleAddResponse): AuthRoleAddResponse {
   const m = into ?? zeroAuthRoleAddResponse();
   while (r.at < r.end) {
@@ -8090,7 +8090,7 @@ export function sizeOfAuthRoleGetResponse(m: AuthRoleGetResponse | Init<AuthRole
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleGetResponse(m: AuthRoleGetResponse | Init<AuthRoleGetResponse>, b: Uint8Array, at: number): number {
   const v2 = m.perm;
   if (v2 !== undefined) {
@@ -8101,7 +8101,7 @@ export function putAuthRoleGetResponse(m: AuthRoleGetResponse | Init<AuthRoleGet
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleGetResponse(r: Reader, into?: AuthRoleGetResponse): AuthRoleGetResponse {
   const m = into ?? zeroAuthRoleGetResponse();
   while (r.at < r.end) {
@@ -8182,7 +8182,7 @@ export function sizeOfAuthRoleListResponse(m: AuthRoleListResponse | Init<AuthRo
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleListResponse(m: AuthRoleListResponse | Init<AuthRoleListResponse>, b: Uint8Array, at: number): number {
   const v2 = m.roles;
   if (v2 !== undefined) {
@@ -8193,7 +8193,7 @@ export function putAuthRoleListResponse(m: AuthRoleListResponse | Init<AuthRoleL
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleListResponse(r: Reader, into?: AuthRoleListResponse): AuthRoleListResponse {
   const m = into ?? zeroAuthRoleListResponse();
   while (r.at < r.end) {
@@ -8271,7 +8271,7 @@ export function sizeOfAuthUserListResponse(m: AuthUserListResponse | Init<AuthUs
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthUserListResponse(m: AuthUserListResponse | Init<AuthUserListResponse>, b: Uint8Array, at: number): number {
   const v2 = m.users;
   if (v2 !== undefined) {
@@ -8282,7 +8282,7 @@ export function putAuthUserListResponse(m: AuthUserListResponse | Init<AuthUserL
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthUserListResponse(r: Reader, into?: AuthUserListResponse): AuthUserListResponse {
   const m = into ?? zeroAuthUserListResponse();
   while (r.at < r.end) {
@@ -8355,14 +8355,14 @@ export function sizeOfAuthRoleDeleteResponse(m: AuthRoleDeleteResponse | Init<Au
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleDeleteResponse(m: AuthRoleDeleteResponse | Init<AuthRoleDeleteResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleDeleteResponse(r: Reader, into?: AuthRoleDeleteResponse): AuthRoleDeleteResponse {
   const m = into ?? zeroAuthRoleDeleteResponse();
   while (r.at < r.end) {
@@ -8430,14 +8430,14 @@ export function sizeOfAuthRoleGrantPermissionResponse(m: AuthRoleGrantPermission
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleGrantPermissionResponse(m: AuthRoleGrantPermissionResponse | Init<AuthRoleGrantPermissionResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleGrantPermissionResponse(r: Reader, into?: AuthRoleGrantPermissionResponse): AuthRoleGrantPermissionResponse {
   const m = into ?? zeroAuthRoleGrantPermissionResponse();
   while (r.at < r.end) {
@@ -8505,14 +8505,14 @@ export function sizeOfAuthRoleRevokePermissionResponse(m: AuthRoleRevokePermissi
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putAuthRoleRevokePermissionResponse(m: AuthRoleRevokePermissionResponse | Init<AuthRoleRevokePermissionResponse>, b: Uint8Array, at: number): number {
   const v1 = m.header;
   if (v1 !== undefined) { const end = at; at = putResponseHeader(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readAuthRoleRevokePermissionResponse(r: Reader, into?: AuthRoleRevokePermissionResponse): AuthRoleRevokePermissionResponse {
   const m = into ?? zeroAuthRoleRevokePermissionResponse();
   while (r.at < r.end) {
@@ -8580,14 +8580,14 @@ export function sizeOfRangeStreamResponse(m: RangeStreamResponse | Init<RangeStr
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRangeStreamResponse(m: RangeStreamResponse | Init<RangeStreamResponse>, b: Uint8Array, at: number): number {
   const v1 = m.rangeResponse;
   if (v1 !== undefined) { const end = at; at = putRangeResponse(v1, b, at); at = putUint32(b, at, end - at); b[--at] = 10; }
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRangeStreamResponse(r: Reader, into?: RangeStreamResponse): RangeStreamResponse {
   const m = into ?? zeroRangeStreamResponse();
   while (r.at < r.end) {

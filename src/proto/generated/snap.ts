@@ -27,7 +27,7 @@ export function sizeOfSnapshot(m: Snapshot | Init<Snapshot>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: number): number {
   const v2 = m.data;
   if (v2 !== undefined && v2.length !== 0) { at = putBytes(b, at, v2); b[--at] = 18; }
@@ -38,7 +38,7 @@ export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshot(r: Reader, into?: Snapshot): Snapshot {
   const m = into ?? zeroSnapshot();
   while (r.at < r.end) {

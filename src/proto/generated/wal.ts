@@ -31,7 +31,7 @@ export function sizeOfRecord(m: Record | Init<Record>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putRecord(m: Record | Init<Record>, b: Uint8Array, at: number): number {
   const v3 = m.data;
   if (v3 !== undefined && v3.length !== 0) { at = putBytes(b, at, v3); b[--at] = 26; }
@@ -44,7 +44,7 @@ export function putRecord(m: Record | Init<Record>, b: Uint8Array, at: number): 
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readRecord(r: Reader, into?: Record): Record {
   const m = into ?? zeroRecord();
   while (r.at < r.end) {
@@ -127,7 +127,7 @@ export function sizeOfSnapshot(m: Snapshot | Init<Snapshot>): number {
   return n;
 }
 
-/** Writes the message so that it ends before `at`; returns where it starts. */
+/** Writes the message back to front, ending before `at`. Returns its start offset. */
 export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: number): number {
   const v3 = m.confState;
   if (v3 !== undefined) { const end = at; at = putConfState(v3, b, at); at = putUint32(b, at, end - at); b[--at] = 26; }
@@ -140,7 +140,7 @@ export function putSnapshot(m: Snapshot | Init<Snapshot>, b: Uint8Array, at: num
   return at;
 }
 
-/** Reads up to the reader's end, into the given message if there is one. */
+/** Decodes fields up to the end of the reader. If a message is given, the fields are merged into it. */
 export function readSnapshot(r: Reader, into?: Snapshot): Snapshot {
   const m = into ?? zeroSnapshot();
   while (r.at < r.end) {
