@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { utf8 } from "../base/bytes.ts";
 import { crc32c } from "./crc32c.ts";
 
-/** The definition, bit by bit. */
+/** A bit-by-bit reference implementation of CRC32C. */
 function naive(bytes: Uint8Array, seed: number): number {
   let crc = ~seed;
   for (const byte of bytes) {
@@ -13,7 +13,7 @@ function naive(bytes: Uint8Array, seed: number): number {
   return ~crc >>> 0;
 }
 
-test("crc32c() gives the check values of RFC 3720 B.4", () => {
+test("crc32c() returns the check values of RFC 3720 B.4", () => {
   assert.equal(crc32c(new Uint8Array(32)), 0x8a9136aa);
   assert.equal(crc32c(new Uint8Array(32).fill(0xff)), 0x62a8ab43);
   assert.equal(crc32c(Uint8Array.from({ length: 32 }, (_, i) => i)), 0x46dd794e);

@@ -12,14 +12,14 @@ function refusal(value: Uint8Array, inflate = inflateBounded): string {
   return result.ok ? "accepted" : result.reason;
 }
 
-test("a stored and a deflated frame give the object, up to the API server's limit", () => {
+test("unframe() extracts the object from stored and deflated frames, up to the API server's size limit", () => {
   const largest = Buffer.alloc(INFLATED_BYTES_MAX, "x");
   assert.deepEqual(unframe(frame(0, OBJECT), inflateBounded), { ok: true, bytes: OBJECT });
   assert.deepEqual(unframe(compressed(OBJECT), inflateBounded), { ok: true, bytes: OBJECT });
   assert.deepEqual(unframe(compressed(largest), inflateBounded), { ok: true, bytes: largest });
 });
 
-test("a frame that the API server rejects is refused with the cause", () => {
+test("unframe() rejects, with a reason, each frame that the API server rejects", () => {
   const stream = deflateRawSync(OBJECT);
   const length = Uint8Array.of(OBJECT.length);
   for (const [value, cause] of [
@@ -37,7 +37,7 @@ test("a frame that the API server rejects is refused with the cause", () => {
     assert.match(refusal(value), cause);
 });
 
-test("no flipped bit and no truncation is accepted", () => {
+test("unframe() rejects every bit flip and every truncation", () => {
   const good = compressed(OBJECT);
   for (let bit = 0; bit < 8 * good.length; bit++) {
     const flipped = good.map((byte, i) => (i === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
@@ -46,7 +46,7 @@ test("no flipped bit and no truncation is accepted", () => {
   for (let length = 4; length < good.length; length++) assert.match(refusal(good.subarray(0, length)), /^damaged/);
 });
 
-test("a bomb is not inflated if it declares its size, and only to the declared size if it lies", () => {
+test("a decompression bomb is rejected if it declares its size, and inflated only up to the declared size otherwise", () => {
   const inflate = mock.fn(inflateBounded);
   const bomb = Buffer.alloc(16 << 20);
   assert.match(refusal(compressed(bomb), inflate), /from 16777216 bytes, over Kubernetes' limit/);

@@ -15,7 +15,7 @@ function withSubject(...sets: Uint8Array[][]): Uint8Array {
   return new OddCertificate("issuer", { encoded: { subject } }).raw;
 }
 
-test("each kind of string reads as OpenSSL reads it", () => {
+test("commonName() decodes each ASN.1 string type as OpenSSL does", () => {
   for (const value of [
     ...["bär", "root\nCN=other, O=x", "root\0x", "\ufeffroot"].map(text),
     der(DerTag.NumericString, utf8("12")),
@@ -29,23 +29,23 @@ test("each kind of string reads as OpenSSL reads it", () => {
   }
 });
 
-test("a string of UTF-16 may end with a zero, as in Go", () => {
+test("a UTF-16 name may have a terminating zero, as in Go", () => {
   assert.equal(commonName(withSubject([name(der(DerTag.BmpString, Uint8Array.of(0, 0x61, 0, 0)))])), "a");
 });
 
-test("the last common name counts, also if it shares its set", () => {
+test("commonName() returns the last common name, even if it shares a SET with other attributes", () => {
   assert.equal(commonName(withSubject([name(text("a"))], [ORGANIZATION, name(text("b"))], [ORGANIZATION])), "b");
 });
 
-test("a certificate of version 1 has its subject's name, not its issuer's", () => {
+test("commonName() returns the subject's name, not the issuer's, for a version 1 certificate", () => {
   assert.equal(commonName(new OddCertificate("a", { issuer: new OddCertificate("b"), extensions: null }).raw), "a");
 });
 
-test("a name that is missing or malformed is empty", () => {
+test("commonName() returns an empty string for a missing or malformed name", () => {
   for (const raw of [
     withSubject(),
     withSubject([ORGANIZATION]),
-    // Of indefinite length, which OpenSSL reads.
+    // Elements with BER's indefinite length, which OpenSSL accepts.
     withSubject([name(text("root"))], [Uint8Array.of(0x30, 0x80, ...name(text("guest")).subarray(2), 0, 0)]),
     withSubject([name(text("root"))], [name(Uint8Array.of(0x2c, 0x80, ...text("guest"), 0, 0))]),
     withSubject([name(text("root"))], [name(derSequence())]),

@@ -5,7 +5,7 @@ import { AcceptingTurns } from "./accepting-turns.ts";
 
 const ACCEPT_MS = 0.25;
 
-/** A loop with work that never ends, and takes so long in each of its turns but the first two. */
+/** Simulates a busy event loop. Each iteration has `workMs` of work, except the first two, which have `firstWorkMs`. */
 function busyLoop(workMs: number, firstWorkMs = workMs) {
   const { clock, pass, nextTurn } = steppedClock();
   const turns = new AcceptingTurns(clock);
@@ -26,20 +26,20 @@ function busyLoop(workMs: number, firstWorkMs = workMs) {
   return { clock: turns.clock, workedAt, accept, nextTurn };
 }
 
-test("a thousand connections do not wait for a thousand long turns, and the work for 8 ms at a time", () => {
+test("a thousand connections do not wait for a thousand long iterations, and work is deferred by at most 8 ms at a time", () => {
   const { accept, workedAt } = busyLoop(20);
   accept(1000);
   assert.ok(workedAt.length > 25 && workedAt.length < 40, `${workedAt.length} long turns`);
   for (let i = 1; i < workedAt.length; i++) assert.ok(workedAt[i]! - workedAt[i - 1]! <= 20 + 8 + 2 * ACCEPT_MS);
 });
 
-test("under a flood of connections, the work is put off for about as long as it takes", () => {
+test("under a flood of connections, work is deferred for about as long as it takes to run", () => {
   const { accept, clock, workedAt } = busyLoop(4);
   accept(1000);
   assert.ok((workedAt.length * 4) / clock.now() > 0.4);
 });
 
-test("neither short turns nor single connections put anything off", () => {
+test("no work is deferred after short iterations or for single connections", () => {
   const short = busyLoop(2);
   short.accept(100);
   assert.equal(short.workedAt.length, 100);
@@ -51,13 +51,13 @@ test("neither short turns nor single connections put anything off", () => {
   assert.equal(single.workedAt.length, 100);
 });
 
-test("one long turn does not slow the short ones after it", () => {
+test("one long iteration does not slow down the short ones after it", () => {
   const { accept, workedAt } = busyLoop(1, 20);
   accept(1000);
   assert.ok(workedAt.length > 950, `${workedAt.length} turns`);
 });
 
-test("whenever connections stop coming, all work is done once and in order, and none is put off any more", () => {
+test("when connections stop arriving, all deferred work runs once and in order, and deferring stops", () => {
   for (let connections = 1; connections < 80; connections++) {
     const { accept, clock, nextTurn } = busyLoop(5);
     const done: number[] = [];

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { type Settlement, settlement } from "../base/settlement.ts";
 import { IncrementalSync } from "./incremental-sync.ts";
 
-/** With steps of ten bytes, and syncs that end when the test says so. */
+/** Creates an IncrementalSync with a step of ten bytes, whose syncs the test completes by hand. */
 function heldSyncs(): { syncs: IncrementalSync; begun: Settlement<void>[] } {
   const begun: Settlement<void>[] = [];
   const sync = (): Promise<void> => {
@@ -17,7 +17,7 @@ function heldSyncs(): { syncs: IncrementalSync; begun: Settlement<void>[] } {
 const waits = (promise: Promise<void>): Promise<boolean> =>
   Promise.race([promise.then(() => false), setImmediate(true)]);
 
-test("a writer gets one step ahead of the disk, and no further", async () => {
+test("a writer gets at most one step ahead of the syncs", async () => {
   const { syncs, begun } = heldSyncs();
   assert.deepEqual([await waits(syncs.wrote(9)), begun.length], [false, 0]);
   assert.deepEqual([await waits(syncs.wrote(1)), begun.length], [false, 1]);
@@ -31,7 +31,7 @@ test("a writer gets one step ahead of the disk, and no further", async () => {
   assert.equal(await waits(syncs.close()), false);
 });
 
-test("a sync that fails while nobody waits is told later, and is the last", async () => {
+test("a background sync failure surfaces later, and no further sync starts", async () => {
   const { syncs, begun } = heldSyncs();
   const lost = new Error("lost pages");
   await syncs.wrote(10);

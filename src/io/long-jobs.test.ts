@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { steppedClock } from "../../test/support/stepped-clock.ts";
 import { LongJobs } from "./long-jobs.ts";
 
-test("long jobs share a slice, and their pieces are done in order", async () => {
+test("long jobs share a time slice, and their tasks run in order", async () => {
   const { clock, pass, nextTurn } = steppedClock();
   const jobs = new LongJobs(clock);
   let pieces = 0;
@@ -20,7 +20,7 @@ test("long jobs share a slice, and their pieces are done in order", async () => 
   assert.deepEqual(await Promise.all(results), [1, 2, 3]);
 });
 
-test("a job hears of the error of its piece, and the others go on", async () => {
+test("a task's error rejects only its own job, and the other jobs continue", async () => {
   const { clock, nextTurn } = steppedClock();
   const jobs = new LongJobs(clock);
   const failure = jobs.run(() => {
@@ -33,7 +33,7 @@ test("a job hears of the error of its piece, and the others go on", async () => 
   assert.equal(await other, 1);
 });
 
-test("short steps are repeated until the slice is over, and go on in the next one", async () => {
+test("repeat() runs steps until the slice is over, and continues in the next slice", async () => {
   const { clock, pass, nextTurn } = steppedClock();
   let steps = 0;
   const done = new LongJobs(clock).repeat(() => {

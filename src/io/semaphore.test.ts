@@ -13,7 +13,7 @@ function jobsOf(semaphore: Semaphore) {
   return { begun, run };
 }
 
-test("jobs begin in order as others end, also as they fail", async () => {
+test("queued jobs start in order as running jobs finish or fail", async () => {
   const { begun, run } = jobsOf(new Semaphore({ activeMax: 2 }));
   const outcomes = ["a", "b", "c", "d"].map((name) => run(name));
   await nextTurn();
@@ -31,7 +31,7 @@ test("jobs begin in order as others end, also as they fail", async () => {
   assert.equal(begun.size, 6);
 });
 
-test("who goes away gives up the place in the queue, but not a job that has begun", async () => {
+test("cancelling removes a queued job, but does not stop a running one", async () => {
   const { begun, run } = jobsOf(new Semaphore({ activeMax: 1, waitingMax: 1 }));
   const [leaving, late] = [new FakeCall(), new FakeCall()];
   void run("first");
@@ -55,7 +55,7 @@ const from = (remoteAddress: string): Asker => ({
   connection: { remoteAddress },
 });
 
-test("hosts take turns, from however many ports they ask", async () => {
+test("hosts are served round-robin, however many ports each one uses", async () => {
   const semaphore = new Semaphore({ activeMax: 1 });
   const addresses = ["a:1", "a:2", "a:3", "a:4", "[::1]:1", "[::1]:2", "b:1"];
   const order: string[] = [];
@@ -63,7 +63,7 @@ test("hosts take turns, from however many ports they ask", async () => {
   assert.deepEqual(order, ["a:1", "a:2", "[::1]:1", "b:1", "a:3", "[::1]:2", "a:4"]);
 });
 
-test("a full queue refuses the host that has most of it, until the shares are even", async () => {
+test("a full queue rejects jobs of the host with the most queued jobs, until the hosts' shares are even", async () => {
   const semaphore = new Semaphore({ activeMax: 1, waitingMax: 4 });
   const addresses = ["a:0", "a:1", "a:2", "a:3", "a:4", "a:5", "b:1", "b:2", "b:3"];
   const outcomes = await Promise.allSettled(addresses.map((address) => semaphore.run(nextTurn, from(address))));

@@ -18,7 +18,7 @@ function sharedJobs() {
   return { started, run };
 }
 
-test("equal keys share an outcome while their job runs", async () => {
+test("callers with the same key share one result while the job runs", async () => {
   const { started, run } = sharedJobs();
   const outcomes = [run("a"), run("b"), run("a"), run("b")];
   started[0]!.resolve("value");
@@ -28,7 +28,7 @@ test("equal keys share an outcome while their job runs", async () => {
   assert.equal(started.length, 3);
 });
 
-test("a job is cancelled with its last asker, and its late end does not touch the next one", async () => {
+test("a job is cancelled when its last caller cancels, and its late completion does not affect the next job", async () => {
   const { started, run } = sharedJobs();
   const calls = [new FakeCall(), new FakeCall()];
   const outcomes = calls.map((call) => run("a", call));

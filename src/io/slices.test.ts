@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { steppedClock } from "../../test/support/stepped-clock.ts";
 import { Slices } from "./slices.ts";
 
-test("a request that arrives during a slice is handled before the next one", () => {
+test("a request that arrives during a slice is handled before the next slice", () => {
   const { clock, pass, nextTurn } = steppedClock();
   const slices = new Slices(clock);
   const done: string[] = [];
@@ -11,7 +11,7 @@ test("a request that arrives during a slice is handled before the next one", () 
   pass(1);
   assert.equal(slices.isOver, true);
   slices.onNext(() => done.push("slice"));
-  // The loop reads the request, which is to go to the log at the end of the turn.
+  // The event loop reads a request, and schedules its WAL write for the end of the iteration.
   clock.nextTurn(() => done.push("request"));
   nextTurn();
   nextTurn();
@@ -19,7 +19,7 @@ test("a request that arrives during a slice is handled before the next one", () 
   assert.equal(slices.isOver, false);
 });
 
-test("on a busy loop each turn has a slice, of a fifth of the time but at most 4 ms", () => {
+test("on a busy event loop, each iteration has a slice of a fifth of the time, but at most 4 ms", () => {
   const { clock, pass, nextTurn } = steppedClock();
   const slices = new Slices(clock);
   const lengthsMs: number[] = [];

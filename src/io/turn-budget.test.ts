@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { steppedClock } from "../../test/support/stepped-clock.ts";
 import { TurnBudget } from "./turn-budget.ts";
 
-test("pieces beyond the time of a turn are done in later ones, in order", () => {
+test("tasks that exceed an iteration's budget run in later iterations, in order", () => {
   const { clock, nextTurn } = steppedClock();
   const budget = new TurnBudget(clock);
   const done: number[] = [];
@@ -26,7 +26,7 @@ test("pieces beyond the time of a turn are done in later ones, in order", () => 
   assert.equal(budget.isSpent, false);
 });
 
-test("with a minimum, pieces get half of what the rest of a turn takes, up to 4 ms", () => {
+test("with a minimum budget, tasks get half the time that other work takes, up to 4 ms", () => {
   const { clock, nextTurn, pass } = steppedClock();
   const budget = new TurnBudget(clock, 1);
   for (let i = 0; i < 100; i++) budget.run(() => pass(0.5));

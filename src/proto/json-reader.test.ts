@@ -1,5 +1,5 @@
 /**
- * Texts of refusals are those of Go's protojson: test/real/http-surface.test.ts and test/real/parity.test.ts compare
+ * The error messages are those of Go's protojson. test/real/http-surface.test.ts and test/real/parity.test.ts compare
  * them with a real etcd's.
  */
 import assert from "node:assert/strict";
@@ -17,7 +17,7 @@ const refused = (codec: MessageCodec<object>, text: string | Uint8Array, message
   assert.throws(() => messageFromJson(codec, bytes), { name: "ProtoError", message });
 };
 
-test("messageFromJson takes both names of a field, passes over unknown ones and nulls", () => {
+test("messageFromJson accepts both names of a field, and skips unknown fields and nulls", () => {
   const want = RangeRequest.create({ key: Uint8Array.of(97), rangeEnd: Uint8Array.of(98), limit: 5 });
   const unknown = '"nope":{"a":[1,"]}",{}],"nope":[]},"__proto__":{"limit":7}';
   assert.deepEqual(read(RangeRequest, `{"key":"YQ==", "range_end":"Yg==",${unknown},"limit":"5"}`), want);
@@ -25,14 +25,14 @@ test("messageFromJson takes both names of a field, passes over unknown ones and 
   assert.deepEqual(read(RangeRequest, "{}"), RangeRequest.create());
 });
 
-test("messageFromJson refuses a field given twice, under either name", () => {
+test("messageFromJson rejects a duplicate field, under either name", () => {
   refused(RangeRequest, '{"range_end":"","rangeEnd":""}', 'proto: (line 1:17): duplicate field "rangeEnd"');
   refused(RangeRequest, '{"limit":null,\n "limit":1}', 'proto: (line 2:2): duplicate field "limit"');
   const twice = 'error parsing "value", oneof etcdserverpb.Compare.target_union is already set';
   refused(Compare, '{"version":1,"value":""}', `proto: (line 1:14): ${twice}`);
 });
 
-test("messageFromJson takes enums by name and number; a name that nobody knows counts as absent", () => {
+test("messageFromJson accepts enums by name and by number, and treats an unknown name as absent", () => {
   assert.equal(read(RangeRequest, '{"sort_order":"DESCEND"}').sortOrder, SortOrder.DESCEND);
   assert.equal(read(RangeRequest, '{"sort_order":2}').sortOrder, SortOrder.DESCEND);
   assert.equal(read(RangeRequest, '{"sort_order":"2"}').sortOrder, SortOrder.NONE);
@@ -44,7 +44,7 @@ test("messageFromJson takes enums by name and number; a name that nobody knows c
     );
 });
 
-test("messageFromJson takes integers as numbers or text, with fraction and exponent when they are whole", () => {
+test("messageFromJson accepts integers as numbers or strings, with a fraction or exponent if the value is whole", () => {
   for (const limit of ["1200", '"1200"', "1.2e3", '"12E2"', "120000e-2", "1200.00", '"1200, or so"', '"1200]"'])
     assert.equal(read(RangeRequest, `{"limit":${limit}}`).limit, 1200, limit);
   for (const zero of ["-0", "0.00", '"0e9999"', "0e-5"])
@@ -58,7 +58,7 @@ test("messageFromJson takes integers as numbers or text, with fraction and expon
     refused(PutRequest, `{"lease":${value}}`, `proto: (line 1:10): invalid value for int64 field lease: ${value}`);
 });
 
-test("messageFromJson tells of the first fault in the order of the text", () => {
+test("messageFromJson reports the first error in input order", () => {
   refused(PutRequest, '{"lease":"x","key":1}', 'proto: (line 1:10): invalid value for int64 field lease: "x"');
   refused(PutRequest, '{"key":1,"lease":"x"}', "proto: (line 1:8): invalid value for bytes field key: 1");
   refused(PutRequest, '{"\u00e4\u20ac":1,"key":"Y"}', 'proto: (line 1:15): invalid value for bytes field key: "Y"');
@@ -68,7 +68,7 @@ test("messageFromJson tells of the first fault in the order of the text", () => 
   refused(TxnRequest, "[]", "proto: syntax error (line 1:1): unexpected token [");
 });
 
-test("messageFromJson takes text that is UTF-8 with whole pairs of surrogates", () => {
+test("messageFromJson accepts only valid UTF-8 and complete surrogate pairs", () => {
   const name = (text: string): string => read(AuthUserAddRequest, `{"name":${text}}`).name;
   assert.equal(name('"\u00e4\\u00e4\\n\\"\\\\ud800 \\ud83d\\ude00"'), '\u00e4\u00e4\n"\\ud800 \u{1f600}');
   const codec = AuthUserAddRequest;
@@ -81,19 +81,19 @@ test("messageFromJson takes text that is UTF-8 with whole pairs of surrogates", 
   refused(codec, '{"name":"\\ud83d"}', "proto: unexpected EOF");
 });
 
-test("messageFromJson bounds the nesting, of unknown fields by the memory only", () => {
+test("messageFromJson limits the nesting of messages, but not that of unknown fields", () => {
   const nested = (n: number): string => `${'{"success":[{"request_txn":'.repeat(n)}{}${"}]}".repeat(n)}`;
   assert.equal(read(TxnRequest, nested(100)).success.length, 1);
   refused(TxnRequest, nested(600), "proto: exceeded max recursion depth");
   assert.deepEqual(read(RangeRequest, `{"a":${"[".repeat(5000)}${"]".repeat(5000)}}`), RangeRequest.create());
 });
 
-test("messageFromJson reads a value of megabytes", () => {
+test("messageFromJson reads a value of several megabytes", () => {
   const value = Buffer.alloc(3_000_000, 7).toString("base64");
   assert.equal(read(PutRequest, `{"value":"${value}"}`).value.length, 3_000_000);
 });
 
-test("a number with fifty thousand zeros in it is read at once", () => {
+test("a number with fifty thousand zeros is parsed quickly", () => {
   const zeros = "0".repeat(50_000);
   const startMs = cpuMs();
   assert.equal(read(RangeRequest, `{"limit":7.${zeros}}`).limit, 7);
@@ -101,14 +101,14 @@ test("a number with fifty thousand zeros in it is read at once", () => {
   assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });
 
-test("the place of a fault behind megabytes of letters that are not ASCII is told at once", () => {
+test("the position of an error after megabytes of non-ASCII text is computed quickly", () => {
   const json = utf8(`{\n\n"x":"${"é".repeat(3_000_000)}","key":1}`);
   const startMs = cpuMs();
   refused(RangeRequest, json, "proto: (line 3:3000014): invalid value for bytes field key: 1");
   assert.ok(cpuMs() - startMs < 800, "a replacement for each letter");
 });
 
-test("an escaped backslash begins no surrogate, and a pair ends where the next one may begin", () => {
+test("an escaped backslash does not start a surrogate escape, and surrogate pairs may be adjacent", () => {
   const name = (text: string): string => read(AuthUserAddRequest, `{"name":"${text}"}`).name;
   assert.equal(name(String.raw`\\ud800\ud7ff\uD83D\uDE00\ud83d\ude00\ue000`), "\\ud800\ud7ff😀😀\ue000");
   assert.throws(() => name(String.raw`\ud83d\ude00\ude00 and more`), /invalid escape code/);

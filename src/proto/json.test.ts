@@ -5,7 +5,7 @@ import { base64, base64Bytes } from "./base64.ts";
 import { HealthCheckResponse, ServingStatus } from "./generated/health.ts";
 import { Compare, PutRequest, RangeRequest, RequestOp, TxnRequest, WatchResponse } from "./generated/rpc.ts";
 
-test("toJson leaves out what is zero, and writes zero members of a oneof and empty messages that are there", () => {
+test("toJson omits zero fields, but writes zero oneof members and empty messages that are set", () => {
   assert.deepEqual(RangeRequest.toJson(RangeRequest.create()), {});
   assert.deepEqual(Compare.toJson(Compare.create({ version: 0 })), { version: "0" });
   assert.deepEqual(Compare.toJson(Compare.create({ value: new Uint8Array(0) })), { value: "" });
@@ -13,14 +13,14 @@ test("toJson leaves out what is zero, and writes zero members of a oneof and emp
   assert.deepEqual(TxnRequest.toJson(TxnRequest.create({ success })), { success: [{ request_put: {} }, {}] });
 });
 
-test("toJson writes 64-bit numbers as decimal text, also beyond 2^53", () => {
+test("toJson writes 64-bit integers as decimal strings, even beyond 2^53", () => {
   assert.deepEqual(WatchResponse.toJson(WatchResponse.create({ watchId: -1, compactRevision: 2 ** 62 })), {
     watch_id: "-1",
     compact_revision: "4611686018427387904",
   });
 });
 
-test("toJson writes the greatest int64 as the wire has it, not as the double beyond it", () => {
+test("toJson writes the maximum int64 exactly, not rounded up to 2^63", () => {
   const response = WatchResponse.create({ watchId: Number(2n ** 63n - 1n) });
   assert.deepEqual(WatchResponse.toJson(response), { watch_id: "9223372036854775807" });
 });
@@ -30,7 +30,7 @@ test("toJson writes an enum value that has no name as a number", () => {
   assert.deepEqual(HealthCheckResponse.toJson({ status: ServingStatus.SERVING }), { status: "SERVING" });
 });
 
-test("base64 is Node's, in both alphabets, with full padding or none", () => {
+test("base64 matches Node's, and decodes both alphabets with full padding or none", () => {
   for (let length = 0; length < 70; length++) {
     const bytes = Uint8Array.from({ length }, (_, i) => (i * 151 + length * 7) & 255);
     const standard = Buffer.from(bytes).toString("base64");
@@ -42,11 +42,11 @@ test("base64 is Node's, in both alphabets, with full padding or none", () => {
   assert.equal(base64(large), Buffer.from(large).toString("base64"));
   for (const text of ["Y", "YQ=", "YQ===", "Y=Q=", "YQ==YQ==", "=", "====", "Y*==", "+-==", "é"])
     assert.equal(base64Bytes(text), undefined, text);
-  assert.deepEqual(base64Bytes("Y\nQ=="), undefined); // five characters: no padding is wanted then
+  assert.deepEqual(base64Bytes("Y\nQ=="), undefined); // The length is five, so padding is not allowed.
   assert.deepEqual(base64Bytes("Y\nWFhYQ"), Uint8Array.of(97, 97, 97, 97));
 });
 
-test("the end of a long text in base64 is read, or refused, as it would be alone", () => {
+test("the end of a long base64 text is accepted or rejected as it would be on its own", () => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(..."AQRw+/-_==\n !Ł".split("")), { maxLength: 8 }), (characters) => {
       const end = characters.join("");

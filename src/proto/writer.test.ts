@@ -1,11 +1,11 @@
-/** Sizes and varints at every border between two lengths. */
+/** Tests varint sizes and encodings at every boundary between two lengths. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sizeOfVarintField, writeVarintField } from "./field.ts";
 import { LeaseGrantRequest } from "./generated/rpc.ts";
 import { putInt64, putUint32, sizeOfInt64, sizeOfUint32 } from "./writer.ts";
 
-test("a varint has one byte for every seven bits begun", () => {
+test("a varint takes one byte per seven bits, rounded up", () => {
   for (let bits = 0; bits < 53; bits++) {
     for (const value of [2 ** bits - 1, 2 ** bits]) {
       const expected = Math.max(1, Math.ceil(value.toString(2).length / 7));
@@ -20,7 +20,7 @@ test("a varint has one byte for every seven bits begun", () => {
   assert.equal(sizeOfInt64(-1), 10);
 });
 
-test("the greatest int64 goes through a message as it came, not as the least one", () => {
+test("the maximum int64 round-trips through a message without wrapping to the minimum", () => {
   const greatest = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
   const received = LeaseGrantRequest.decode(Uint8Array.from([8, ...greatest]));
   assert.deepEqual([...LeaseGrantRequest.encode(received)], [8, ...greatest]);

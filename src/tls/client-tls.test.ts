@@ -7,13 +7,13 @@ import { keyPairRefusal } from "./client-tls.ts";
 const authority = new CertificateAuthority("the CA");
 const { cert, key } = authority.issue();
 
-test("keyPairRefusal() is content with a pair, and with what stands around it", () => {
+test("keyPairRefusal() accepts a matching pair, even with surrounding text or blocks", () => {
   assert.equal(keyPairRefusal(cert, key), undefined);
   assert.equal(keyPairRefusal(`the leaf\n${cert}${authority.cert}`, key), undefined);
   assert.equal(keyPairRefusal(cert + key, cert + key), undefined);
 });
 
-test("keyPairRefusal() says what is wrong in Go's words", () => {
+test("keyPairRefusal() returns Go's error messages", () => {
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey;
   const rsaKey = rsa.export({ type: "pkcs8", format: "pem" }).toString();
   const garbage = "-----BEGIN PRIVATE KEY-----\nMAMCAQA=\n-----END PRIVATE KEY-----\n";
@@ -31,7 +31,7 @@ test("keyPairRefusal() says what is wrong in Go's words", () => {
   for (const [certificate, own, refusal] of cases) assert.match(keyPairRefusal(certificate, own)!, refusal);
 });
 
-test("a key that a passphrase encrypts is found, and cannot be parsed", () => {
+test("keyPairRefusal() reports a passphrase-encrypted key as unparsable, not as missing", () => {
   const encrypted = createPrivateKey(key).export({ type: "sec1", format: "pem", cipher: "aes128", passphrase: "word" });
   assert.equal(keyPairRefusal(cert, encrypted.toString()), "tls: failed to parse private key");
 });

@@ -1,6 +1,6 @@
 /**
- * Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in
- * `test/real/go-trust.test.ts`.
+ * Tests certificates that OpenSSL rejects, on real connections between a listener and its clients.
+ * `test/real/go-trust.test.ts` compares random chains with Go.
  */
 import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
@@ -89,7 +89,7 @@ async function serve(t: TestContext, tls: ServerTls): Promise<number> {
   return (await listenAll(transport, [url], tls.peer, { reusePort: false }))[0]!.port;
 }
 
-/** Whether a connection comes about: as between peers, and as of a gRPC client. */
+/** Returns whether a connection succeeds, first with the peer dialer and then with a gRPC client. */
 async function connects(port: number, { dialPeers }: ServerTls, host = "localhost"): Promise<boolean[]> {
   const dialer = new NodeDialer({ clock, dialTimeoutMs: 20_000, tls: dialPeers });
   const { response } = dialer.dial({ url: `https://${host}:${port}/`, method: "GET", headers: {}, body: undefined });
@@ -100,9 +100,9 @@ async function connects(port: number, { dialPeers }: ServerTls, host = "localhos
 }
 
 const root = authority("root");
-/** OpenSSL wants a client's key to be one for signatures. */
+/** OpenSSL rejects this for a client, whose key usage must allow signatures. */
 const FROM_KUBERNETES_MANUAL = [keyUsage("keyEncipherment", "dataEncipherment"), extendedKeyUsage("server", "client")];
-/** Refused by OpenSSL for servers too. */
+/** A key usage that OpenSSL rejects for servers too. */
 const ODD = [keyUsage("dataEncipherment")];
 const namesake = authority("member");
 const nextRoot = authority("root");
@@ -134,18 +134,18 @@ for (const [what, party] of Object.entries(TRUSTED))
     assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
   });
 
-test("a certificate that Go trusts must still have the dialled name", async (t) => {
+test("a certificate that Go trusts must still match the dialed host name", async (t) => {
   const tls = tlsOf(t, { trusts: [namesake], shows: [leaf(namesake)] });
   assert.deepEqual(await connects(await serve(t, tls), tls, "127.0.0.1"), [false, false]);
 });
 
-test("neither side takes a certificate of another authority, or of one that was removed from its file", async (t) => {
+test("neither side accepts a certificate from another CA, or from a CA that was removed from its file", async (t) => {
   const trusted = tlsOf(t, { trusts: [root, nextRoot], shows: [leaf(root, { extensions: ODD })] });
   const other = tlsOf(t, { trusts: [root], shows: [leaf(nextRoot, { extensions: ODD }), nextRoot] });
   const [trustedPort, otherPort] = [await serve(t, trusted), await serve(t, other)];
   const bothWays = async () => [...(await connects(trustedPort, other)), ...(await connects(otherPort, trusted))];
   assert.deepEqual(await bothWays(), [true, true, true, true]);
-  // As the proxies do.
+  // Keep the verifier across a reload, as the proxies do.
   const { secondOpinion } = trusted.dialPeers();
   writeFileSync(trusted.trustedCaFile, root.cert);
   assert.deepEqual(await bothWays(), [false, false, false, false]);
@@ -164,7 +164,7 @@ const LONG_PURPOSE = extension(
 );
 const NO_TEXT = derSequence(der(DerTag.Set, derSequence(derObjectId("2.5.4.3"), derSequence())));
 
-/** Some version of Node aborts or hangs when it is asked about each of these. */
+/** Each of these certificates makes some version of Node abort or hang when its fields are read. */
 const HOSTILE: Readonly<Record<string, Party>> = {
   "an issuer whose key is the point at infinity": { trusts: [root], shows: [leaf(atInfinity), atInfinity] },
   "such an issuer that the authority has signed": { trusts: [root], shows: [leaf(signedAtInfinity), signedAtInfinity] },
@@ -174,7 +174,7 @@ const HOSTILE: Readonly<Record<string, Party>> = {
 };
 
 for (const [what, { trusts, shows }] of Object.entries(HOSTILE))
-  test(`both sides refuse a stranger with ${what}, and go on`, async (t) => {
+  test(`both sides reject an untrusted certificate with ${what}, and keep running`, async (t) => {
     const tls = tlsOf(t, { trusts, shows: [leaf(root)] });
     const port = await serve(t, tls);
     const stranger = { cert: pemOf(shows), key: shows[0]!.key, ciphers: "DEFAULT@SECLEVEL=0" };
@@ -198,19 +198,19 @@ for (const [what, options] of Object.entries({
   "a very long purpose": { extensions: [LONG_PURPOSE] },
   "a name that is no text": { encoded: { subject: NO_TEXT } },
 }))
-  test(`both sides outlive a trusted certificate with ${what}`, async (t) => {
+  test(`both sides keep running after a trusted certificate with ${what}`, async (t) => {
     const tls = tlsOf(t, { trusts: [root], shows: [leaf(root, options)] });
     assert.deepEqual(await connects(await serve(t, tls), tls), [true, true]);
   });
 
-test("alternative names that Node cannot print stand for no host", async (t) => {
+test("alternative names that Node cannot format match no host", async (t) => {
   const nameless = new OddCertificate("member", { issuer: root, extensions: [extension("2.5.29.17", derSequence())] });
   const tls = tlsOf(t, { trusts: [root], shows: [nameless] });
   assert.deepEqual(await connects(await serve(t, tls), tls), [false, false]);
   assert.ok(refuseNames(new X509Certificate(nameless.raw), { allowedCNs: [], allowedHostnames: ["localhost"] }));
 });
 
-test("issuers that are not needed are not read: Node would never free them", async (t) => {
+test("unneeded issuers are not read, because Node would leak them", async (t) => {
   const { mock } = t.mock.method(TLSSocket.prototype, "getPeerX509Certificate");
   for (const shows of [
     [leaf(middle), middle],
@@ -222,7 +222,7 @@ test("issuers that are not needed are not read: Node would never free them", asy
   assert.equal(mock.callCount(), 0);
 });
 
-/** A leaf below an authority with these options, which stands below the root. */
+/** Builds a chain of a leaf and an intermediate CA with these options, which the root has signed. */
 function below(options: OddOptions, above = root): OddCertificate[] {
   const between = new OddCertificate("between", { issuer: above, ...options });
   return [leaf(between), between];
@@ -264,7 +264,7 @@ const REFUSED: Readonly<Record<string, readonly OddCertificate[]>> = {
   "too long a path": [...below({ extensions: [CA] }, bounded), bounded],
 };
 
-test("no second opinion is in favour of what Go refuses, or of what is not understood", () => {
+test("the second opinion rejects chains that Go rejects, and chains with unsupported extensions", () => {
   const opinion = goTrust([root.cert], "client", clock);
   const isTrusted = (chain: readonly OddCertificate[]): boolean => opinion(offered(chain));
   assert.ok(isTrusted(below({ extensions: [CA] })) && isTrusted([leaf(bounded), bounded]));
@@ -274,7 +274,7 @@ test("no second opinion is in favour of what Go refuses, or of what is not under
   );
 });
 
-test("what is in the CA file vouches only if it is an authority with a strong key, and as far down as it may", () => {
+test("a certificate in the CA file is an issuer only if it is a CA with a strong key, and within its path length", () => {
   const trusts = (top: OddCertificate, links: number): boolean => {
     const chain: OddCertificate[] = [];
     for (let i = 0; i < links; i++) chain.unshift(authority(`link ${i}`, { issuer: chain[0] ?? top }));
@@ -289,7 +289,7 @@ test("what is in the CA file vouches only if it is an authority with a strong ke
   assert.equal(trusts(authority("top", { privateKey: newEcKey("secp256k1") }), 0), false);
 });
 
-test("a certificate with any bit changed is refused, and nothing is thrown", () => {
+test("a certificate with any bit flipped is rejected without throwing", () => {
   const opinion = goTrust([root.cert], "client", clock);
   const { raw } = leaf(root, { extensions: FROM_KUBERNETES_MANUAL });
   const changed = Array.from({ length: raw.length * 8 }, (_, bit) =>
@@ -301,7 +301,7 @@ test("a certificate with any bit changed is refused, and nothing is thrown", () 
   );
 });
 
-test("strangers' issuers are read up to a limit, which spares certificates that were trusted or need none", (t) => {
+test("reading the issuers of untrusted clients is limited, without affecting certificates that were trusted or need no issuer", (t) => {
   const opinion = goTrust([root.cert], "client", clock);
   const known = offered([leaf(middle), middle]);
   assert.ok(opinion(known));

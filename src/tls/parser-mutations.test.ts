@@ -1,4 +1,4 @@
-/** Damaged input for the DER, PEM and CRL parsers: none throws, and no damage earns trust. */
+/** Fuzzes the DER, PEM and CRL parsers: none may throw, and no corrupted certificate may be trusted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fuzzRounds } from "../../test/support/fuzz-rounds.ts";
@@ -30,7 +30,7 @@ function mutateBytes(random: Prng, bytes: Uint8Array): Uint8Array {
   return Buffer.concat([bytes.subarray(0, at), Uint8Array.from(inserted), bytes.subarray(at + removed)]);
 }
 
-/** Corrects the enclosing lengths, so that the damage gets past the outer checks. */
+/** Fixes up the enclosing lengths, so that the mutation gets past the outer checks. */
 function mutateDer(random: Prng, bytes: Uint8Array): Uint8Array {
   const elements = readDer(bytes) ?? [];
   if (elements.length === 0 || random.chance(0.15)) return mutateBytes(random, bytes);
@@ -70,7 +70,7 @@ function assertWithinBounds(bytes: Uint8Array): void {
   assert.equal(end, bytes.byteOffset + bytes.length);
 }
 
-test(`DER elements cover their input exactly, or the input is refused (SEED=${seed})`, () => {
+test(`DER elements cover their input exactly, or the input is rejected (SEED=${seed})`, () => {
   forMutants(leaf.raw, mutateDer, 2000, (mutant) => {
     assertWithinBounds(mutant);
     assert.ok(commonName(mutant).length <= mutant.length);
@@ -79,7 +79,7 @@ test(`DER elements cover their input exactly, or the input is refused (SEED=${se
     assert.equal(readDer(leaf.raw.subarray(0, length)), undefined);
 });
 
-test(`no chain is trusted whose signed bytes were changed (SEED=${seed})`, () => {
+test(`a chain whose signed bytes were changed is never trusted (SEED=${seed})`, () => {
   const isTrusted = goTrust([root.cert], "client", { wallNow: Date.now });
   assert.ok(isTrusted(offered([leaf, middle])));
   for (const target of [leaf, middle]) {
@@ -110,7 +110,7 @@ function revocationList(entriesTag: number = DerTag.Sequence): Uint8Array {
   return derSequence(signed, algorithm, der(DerTag.BitString, new Uint8Array(9)));
 }
 
-test(`a damaged CRL yields serial numbers or is refused, as DER and as PEM (SEED=${seed})`, () => {
+test(`a damaged CRL yields serial numbers or is rejected, as DER and as PEM (SEED=${seed})`, () => {
   const list = revocationList();
   assert.deepEqual(revokedSerials(list), new Set(["1", "2", "c8"]));
   const check = (mutant: Buffer): void => {
@@ -123,7 +123,7 @@ test(`a damaged CRL yields serial numbers or is refused, as DER and as PEM (SEED
   });
 });
 
-test("a CRL whose entries have a damaged tag is refused, not taken for empty", () => {
+test("a CRL whose entries have a damaged tag is rejected, not treated as empty", () => {
   for (let tag = 0; tag < 256; tag++)
     if (tag !== DerTag.Sequence) assert.equal(revokedSerials(revocationList(tag)), undefined, `tag ${tag}`);
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { SERVER_CERTIFICATE, SERVER_KEY } from "../../test/support/test-certificates.ts";
 import { missingBlock, pemCertificates, pemText, plainAuthorities, plainPem } from "./pem-blocks.ts";
 
-/** How a PEM file looks once editors, mail programs and other tools had it; etcd takes each. */
+/** The ways in which editors, mail programs and other tools mangle a PEM file. etcd accepts each of them. */
 const FORMS: Record<string, (pem: string) => string> = {
   "as it was": (pem) => pem,
   "from Windows": (pem) => pem.replaceAll("\n", "\r\n"),
@@ -27,13 +27,13 @@ for (const [name, form] of Object.entries(FORMS)) {
   });
 }
 
-test("a key that a passphrase encrypts keeps the fields that say how", () => {
+test("a passphrase-encrypted key keeps its encryption headers", () => {
   const key =
     "-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END EC PRIVATE KEY-----\n";
   assert.equal(plainPem(key), key);
 });
 
-test("a file without the wanted block is refused in the words of etcd 3.7.1", () => {
+test("a file without the wanted block is rejected with the error message of etcd 3.7.1", () => {
   const file = (...labels: string[]): string => labels.map((label) => pemText(label, Uint8Array.of(1))).join("");
   const skipped = "input after skipping PEM blocks of the following types:";
   assert.equal(
@@ -46,7 +46,7 @@ test("a file without the wanted block is refused in the words of etcd 3.7.1", ()
   );
 });
 
-test("a trusted certificate with rules behind it is no authority: they may say what it is not trusted for", () => {
+test("a TRUSTED CERTIFICATE with trust settings is not used as a CA, because the settings may restrict it", () => {
   const authorities = (...der: number[]): number =>
     pemCertificates(plainAuthorities(pemText("TRUSTED CERTIFICATE", Uint8Array.from(der)))).length;
   assert.deepEqual([authorities(0x30, 0), authorities(0x30, 0, 0x30, 0)], [1, 0]);

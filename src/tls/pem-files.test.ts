@@ -1,4 +1,4 @@
-/** PEM files that etcd takes and OpenSSL alone would not, as a member and as etcdctl read them. */
+/** Tests that a member and etcdctl read the PEM files that etcd accepts but OpenSSL alone would reject. */
 
 import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
@@ -40,7 +40,7 @@ function write(name: string, content: string | Uint8Array): string {
   return join(folder, name);
 }
 
-/** Throws when one of the two programs cannot use the files. Returns the authorities that the member trusts. */
+/** Loads the files as a member and as etcdctl, and throws if either fails. Returns the CAs that the member trusts. */
 function use(texts: Partial<Record<"cert" | "key" | "ca", string | Uint8Array>>): string[] {
   const certFile = write("cert", texts.cert ?? cert);
   const keyFile = write("key", texts.key ?? key);
@@ -54,30 +54,30 @@ function use(texts: Partial<Record<"cert" | "key" | "ca", string | Uint8Array>>)
 
 const labelled = (pem: string, label: string): string => pem.replace(/(BEGIN|END) [A-Z ]+/g, `$1 ${label}`);
 
-test("a block whose first line is commented out does not count", () => {
+test("a block whose first line is commented out is ignored", () => {
   assert.deepEqual(use({ ca: `#${retired.cert}${authority.cert}` }), [authority.cert]);
   use({ cert: `# ${old.cert}${cert}`, key: `# ${old.key}${key}` });
 });
 
-test("blocks behind a byte order mark, indented, or on the end line of another one count", () => {
+test("blocks are found after a byte order mark, when indented, or on another block's END line", () => {
   for (const form of [(pem: string) => `\ufeff${pem}`, (pem: string) => pem.replace(/^(?=.)/gm, "  ")])
     assert.deepEqual(use({ cert: form(cert), key: form(key), ca: form(authority.cert) }), [authority.cert]);
   assert.deepEqual(use({ ca: retired.cert.trim() + authority.cert }), [retired.cert, authority.cert]);
 });
 
-test("what is cut off or no base64 hides nothing, before or behind a block", () => {
+test("a truncated or non-base64 block does not hide a valid block before or after it", () => {
   const forms = [
     (pem: string) => `${pem.slice(0, 100)}\n${pem}`,
     (pem: string) => `${pem}${pem.slice(0, 100)}`,
     (pem: string) => `${pem.replace(/\n./, "\n")}${pem}${pem.replace(/\n./, "\n*")}`,
-    // A template wrote the first and last line around a secret that had its own.
+    // A template wrapped BEGIN and END lines around a secret that already had them.
     (pem: string) => pem.replace(/^-----.*\n/gm, "$&$&"),
   ];
   for (const form of forms)
     assert.deepEqual(use({ cert: form(cert), key: form(key), ca: form(authority.cert) }), [authority.cert]);
 });
 
-test("a key is what its bytes say, whatever its label", () => {
+test("a key's format is detected from its bytes, regardless of its label", () => {
   const sec1 = createPrivateKey(key).export({ type: "sec1", format: "pem" }).toString();
   for (const label of ["PRIVATE KEY", "RSA PRIVATE KEY", "ECDSA PRIVATE KEY"])
     for (const pem of [key, sec1]) use({ key: labelled(pem, label) });
@@ -109,21 +109,21 @@ for (const [name, save] of Object.entries(SAVED_PEM_FORMS))
     for (const pem of pems.map(String)) assert.equal(pemOf(save(pem)), pem);
   });
 
-test("a bundle that was joined from files in any two forms has both certificates", () => {
+test("a bundle concatenated from files in any two formats yields both certificates", () => {
   for (const [first, saveFirst] of Object.entries(SAVED_PEM_FORMS))
     for (const [second, saveSecond] of Object.entries(SAVED_PEM_FORMS)) {
-      // DER cannot be told from other binary data after free text.
+      // After free text, DER cannot be distinguished from other binary data.
       if (first === "PEM within other text" && second === "DER") continue;
       const bundle = Buffer.concat([saveFirst(retired.cert), saveSecond(authority.cert), Buffer.from("\n")]);
       assert.equal(pemOf(bundle), retired.cert + authority.cert, `${first}, then ${second}`);
     }
 });
 
-test("the parts of a DER certificate that is cut off are not read as blocks", () => {
+test("the parts of a truncated DER certificate are not read as blocks", () => {
   assert.equal(pemOf(SAVED_PEM_FORMS["DER"]!(authority.cert).subarray(0, -10)), "");
 });
 
-test("a format that is not taken is named", () => {
+test("the error for an unsupported format names that format", () => {
   const encrypted = { type: "pkcs8", cipher: "aes-128-cbc", passphrase: "word" } as const;
   const data = derObjectId("1.2.840.113549.1.7.1");
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
@@ -144,21 +144,21 @@ test("a format that is not taken is named", () => {
   }
 });
 
-test("an authority counts under OpenSSL's other labels too", () => {
+test("a CA is also accepted under OpenSSL's other PEM labels", () => {
   for (const label of ["TRUSTED CERTIFICATE", "X509 CERTIFICATE"]) {
     assert.deepEqual(use({ ca: labelled(authority.cert, label) }), [authority.cert]);
     assert.deepEqual(use({ ca: retired.cert + labelled(authority.cert, label) }), [retired.cert, authority.cert]);
   }
 });
 
-test("in a member's certificate file a block with such a label is passed over, as by Go", () => {
+test("in a member's certificate file, a block with one of OpenSSL's other labels is skipped, as in Go", () => {
   const certFile = write("cert", labelled(retired.cert, "TRUSTED CERTIFICATE") + cert);
   const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile: write("key", key) };
   const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
   assert.equal(serverMaterial(settings, outside).current().cert, cert.trim());
 });
 
-test("in the machine's bundle a broken block does not hide the authorities behind it", () => {
+test("in the system's CA bundle, a broken block does not hide the CAs after it", () => {
   const bundle = write("bundle", `${retired.cert.slice(0, 100)}\n${authority.cert}`);
   assert.deepEqual(systemAuthorities({ SSL_CERT_FILE: bundle, SSL_CERT_DIR: join(folder, "none") }), [authority.cert]);
 });

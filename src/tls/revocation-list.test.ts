@@ -19,21 +19,21 @@ function listOf(serial: Uint8Array): Uint8Array {
   return derSequence(derSequence(unread, unread, derTime(0), derSequence(derSequence(serial))), unread, unread);
 }
 
-test("all lists of a PEM file count, and a broken one makes it unusable", () => {
+test("all CRLs in a PEM file apply, and one broken CRL makes the file unusable", () => {
   const pem = ["01", "02"].map((hex) => pemText("X509 CRL", listOf(integer(hex)))).join("");
   assert.deepEqual(revokedSerials(utf8(pem)), new Set(["1", "2"]));
   assert.equal(revokedSerials(utf8(pem.slice(0, -35))), undefined);
   assert.equal(revokedSerials(utf8(pem.slice(0, pem.indexOf("-----END")))), undefined);
 });
 
-test("a serial number is found whatever its sign", () => {
+test("a revoked serial number is found whether it is positive or negative", () => {
   for (const hex of ["00", "0a", "00ff", "ff", "ff01", "8000"]) {
     const { serialNumber } = new X509Certificate(new OddCertificate("a", { encoded: { serial: integer(hex) } }).raw);
     assert.ok(revokedSerials(listOf(integer(hex)))?.has(serialKey(serialNumber)), hex);
   }
 });
 
-test("a list that could not be read is tried again though its file has not changed", (t) => {
+test("a CRL that failed to load is retried even if its file is unchanged", (t) => {
   const chain = [new X509Certificate(new OddCertificate("a").raw)];
   const revoked = new RevokedCertificates("absent.crl", SILENT_LOGGER);
   assert.match(revoked.refuse(chain)!, /absent.crl/);

@@ -1,7 +1,4 @@
-/**
- * Node never frees the issuers that are read of a connection: a client that connects again and again must not have them
- * read each time.
- */
+/** Node leaks the issuers that are read from a connection, so they must not be read each time a client reconnects. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -42,7 +39,7 @@ function listener(t: TestContext) {
   };
   const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
   const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", outside), outside, false)!;
-  /** What becomes of the client when it comes with this issuer. */
+  /** Returns the outcome of verifying the client when it presents this issuer. */
   const verdict = (issuer: CertificateAuthority | undefined): string => {
     const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
     const { mock } = t.mock.method(chain, "issuers", () =>
@@ -54,16 +51,16 @@ function listener(t: TestContext) {
   return { verdict, write, clock: outside.clock };
 }
 
-test("the issuers of a certificate are read until none of them is revoked, and then no more", (t) => {
+test("a certificate's issuers are read until a chain without revoked issuers is seen, and not after that", (t) => {
   const { verdict } = listener(t);
   assert.deepEqual([revoked, revoked, middle, middle].map(verdict), ["refused", "refused", "read", "known"]);
 });
 
-test("a certificate that came alone is not spared the look at issuers that it brings later", (t) => {
+test("a certificate that was first presented without issuers still has its later issuers checked", (t) => {
   assert.deepEqual([undefined, revoked].map(listener(t).verdict), ["read", "refused"]);
 });
 
-test("they are read again when the list or the authorities change, or one of them expires", (t) => {
+test("issuers are read again when the CRL or the CA file changes, or when an issuer expires", (t) => {
   const { verdict, write, clock } = listener(t);
   verdict(middle);
   write("ca", root.cert + revoked.cert);
@@ -74,7 +71,7 @@ test("they are read again when the list or the authorities change, or one of the
   assert.equal(verdict(middle), "refused");
 });
 
-test("a client that keeps coming with a revoked issuer is heard again only after a pause, or when the list changes", (t) => {
+test("a client that keeps presenting a revoked issuer is rechecked only after a pause, or when the CRL changes", (t) => {
   const { verdict, write, clock } = listener(t);
   const now = t.mock.method(clock, "now", () => 0);
   const verdicts = [revoked, revoked, revoked, revoked, middle].map(verdict);
@@ -85,7 +82,7 @@ test("a client that keeps coming with a revoked issuer is heard again only after
   assert.deepEqual([revoked, revoked].map(verdict), ["read", "known"]);
 });
 
-test("no more than ten thousand certificates are remembered, of those that passed and of those that were refused", () => {
+test("the caches of accepted and of rejected certificates each hold at most ten thousand entries", () => {
   for (const reason of [undefined, "revoked"]) {
     const list = { refuse: () => reason } as unknown as RevokedCertificates;
     const known = new RevokedIssuers(list, new FollowedFiles([]), new NodeClock());

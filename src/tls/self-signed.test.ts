@@ -1,4 +1,4 @@
-/** The certificate that --auto-tls makes, and the DER below it. */
+/** Tests the certificate that --auto-tls generates, and the underlying DER encoding. */
 import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import fs, { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -33,7 +33,7 @@ const make = (directory: string, validityYears = 1, urls = URLS) =>
     logger: SILENT_LOGGER,
   });
 
-test("a self-signed certificate is made for the hosts, on P-521, and its key is for the owner only", () => {
+test("a self-signed P-521 certificate is generated for the hosts, and only its owner can read the key", () => {
   const paths = make("fixtures/client", 3);
   const certificate = new X509Certificate(readFileSync(paths.certFile));
   assert.equal(certificate.subject, "O=etcd");
@@ -50,7 +50,7 @@ test("a self-signed certificate is made for the hosts, on P-521, and its key is 
   assert.equal(statSync(paths.keyFile).mode & 0o777, 0o600);
 });
 
-test("a socket of the form host:port is named by its host, as clients expect, and a path by nothing", () => {
+test("the certificate names the host of a Unix socket called host:port, and nothing for a socket path", () => {
   const hosts = ["localhost:2379", "etcd.sock", "", "[::ffff:1.2.3.4]:2379"];
   const { certFile } = make(
     "sockets",
@@ -63,13 +63,13 @@ test("a socket of the form host:port is named by its host, as clients expect, an
   );
 });
 
-test("a pair is synced before anybody uses it: a power failure would leave two empty files, which count as a pair", (t) => {
+test("a new key pair is synced before use, so that a power failure cannot leave two empty files", (t) => {
   const synced = t.mock.method(fs, "fsyncSync");
   make("synced");
   assert.equal(synced.mock.callCount(), 2);
 });
 
-test("a pair that a full disk has cut short is made anew, also beside the key of an older one", (t) => {
+test("a key pair that a full disk truncated is regenerated, even if an older key exists", (t) => {
   const { writeSync } = fs;
   for (const failing of [1, 2]) {
     const directory = `cut-${failing}`;
@@ -86,13 +86,13 @@ test("a pair that a full disk has cut short is made anew, also beside the key of
   }
 });
 
-test("a pair that is there is kept, a validity of 0 is refused", () => {
+test("an existing key pair is reused, and a validity of 0 is rejected", () => {
   const before = readFileSync(make("kept").certFile, "utf8");
   assert.equal(readFileSync(make("kept").certFile, "utf8"), before);
   assert.throws(() => make("never", 0), /selfSignedCertValidity is invalid/);
 });
 
-test("a revocation list is read in DER and PEM, and nothing else is taken for one", () => {
+test("a CRL is read in DER and PEM, and other data is rejected", () => {
   const authority = new CertificateAuthority("revoking");
   const [one, two] = [authority.issue(), authority.issue()];
   const expected = [one, two].map((c) => serialKey(new X509Certificate(c.cert).serialNumber));
@@ -107,7 +107,7 @@ test("a revocation list is read in DER and PEM, and nothing else is taken for on
   assert.equal(revokedSerials(certificate), undefined);
 });
 
-test("DER forms: integers stay positive, long lengths, object identifiers, times of both centuries", () => {
+test("the DER encoder handles positive integers, long lengths, object identifiers and both time formats", () => {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   assert.equal(hex(derInteger(Uint8Array.of(0, 0, 0x80))), "02020080");
   assert.equal(hex(derInteger(Uint8Array.of(0))), "020100");

@@ -1,4 +1,6 @@
-/** Listeners over real sockets: who gets in with which certificate, and what changes without a restart. */
+/**
+ * Tests listeners over real sockets: which client certificates are accepted, and which changes apply without a restart.
+ */
 import assert from "node:assert/strict";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -33,7 +35,7 @@ import { listenAll } from "../server/cluster/listeners.ts";
 import { refuseAddress, refuseNames } from "./peer-names.ts";
 import { prepareTls } from "./server-tls.ts";
 
-test("clients without a certificate, of another CA, or with an expired one are refused, and the log says why", async () => {
+test("clients with no certificate, one from another CA, or an expired one are rejected, and the reason is logged", async () => {
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside));
   assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
   assert.equal(await ask(port), undefined);
@@ -48,7 +50,7 @@ test("clients without a certificate, of another CA, or with an expired one are r
   const weak = authority.issue({ key: generateKeyPairSync("rsa", { modulusLength: 768 }).privateKey });
   assert.equal(await ask(port, { ...own(weak), ciphers: "ALL@SECLEVEL=0" }), undefined);
   const reasons = logged.filter((line) => line.startsWith("rejected connection on client endpoint"));
-  // In the words of Go, which operators of etcd look for.
+  // The messages are Go's, which etcd operators search for.
   const words = [
     "tls: client didn't provide a certificate",
     "tls: failed to verify certificate: x509: certificate signed by unknown authority",
@@ -66,7 +68,7 @@ test("clients without a certificate, of another CA, or with an expired one are r
   assert.equal(await ask(port, own(authority.issue({ commonName: "bob" }))), "bob", "the server goes on");
 });
 
-test("a peer whose certificate is refused is logged once, with its address; one that refuses ours is told apart", async () => {
+test("a peer with a rejected certificate is logged once with its address, and differently from a peer that rejects ours", async () => {
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside), "peer");
   const expired = authority.issue({ notAfterMs: Date.now() - 1000 });
   assert.equal(await ask(port, own(expired)), undefined);
@@ -80,7 +82,7 @@ test("a peer whose certificate is refused is logged once, with its address; one 
   assert.match(reasons[1]!, /"remote-addr":"127\.0\.0\.1:\d+".*closed by the peer during the TLS handshake/);
 });
 
-test("a revoked certificate, or one of a revoked authority, is refused on every listener, without a restart", async () => {
+test("a revoked certificate, or one from a revoked CA, is rejected on every listener, without a restart", async () => {
   const intermediate = new CertificateAuthority("intermediate", authority);
   const [alice, bob, carol] = [authority.issue(), authority.issue(), intermediate.issue()];
   const throughIntermediate = { cert: carol.cert + intermediate.cert, key: carol.key };
@@ -102,12 +104,12 @@ test("a revoked certificate, or one of a revoked authority, is refused on every 
   assert.equal(await ask(port, own(alice)), undefined, "an unreadable list lets nobody in");
   rmSync(crlFile);
   assert.equal(await ask(port, own(alice)), undefined, "nor does a missing one");
-  // A file that may not be looked at, as behind a directory of somebody else's.
+  // Simulates a file for which stat fails, as in another user's directory.
   symlinkSync(crlFile, crlFile);
   assert.equal(await ask(port, own(alice)), undefined);
 });
 
-test("an authority below a root is trusted without it, also after the files changed", async () => {
+test("an intermediate CA is trusted without its root, also after a reload", async () => {
   const intermediate = new CertificateAuthority("intermediate", authority);
   const trustedCaFile = write(intermediate.cert);
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile, clientCertAuth: true }), outside));
@@ -119,7 +121,7 @@ test("an authority below a root is trusted without it, also after the files chan
   assert.equal(await ask(port, own(stranger.issue({ commonName: "bob" }))), "bob");
 });
 
-test("without a CA file the machine's authorities vouch for clients and for dialed peers, as for Go", async (t) => {
+test("without a CA file, the system's CAs verify clients and dialed peers, as in Go", async (t) => {
   const { SSL_CERT_FILE: before } = process.env;
   t.after(() => {
     if (before === undefined) delete process.env["SSL_CERT_FILE"];
@@ -133,7 +135,7 @@ test("without a CA file the machine's authorities vouch for clients and for dial
   assert.equal(await ask(port, tls.dialPeers()), "server");
 });
 
-test("a session is not resumed where certificates are asked for: it would outlive its revocation", async () => {
+test("sessions are not resumed if client certificates are required, because a session would outlive a revocation", async () => {
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside));
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
     let session: Buffer | undefined;
@@ -152,7 +154,7 @@ test("a session is not resumed where certificates are asked for: it would outliv
   }
 });
 
-test("certificates and CA bundles are taken from their files at each handshake, broken ones leave the last in use", async () => {
+test("certificates and CA bundles are reloaded at each handshake, and a broken file leaves the last good one in use", async () => {
   const paths = { certFile: write(server.cert), keyFile: write(server.key), trustedCaFile: write(authority.cert) };
   const port = await serve(prepareTls(configOf(paths), outside));
   const visitor = stranger.issue({ commonName: "visitor" });
@@ -182,7 +184,7 @@ test("certificates and CA bundles are taken from their files at each handshake, 
   assert.equal(await ask(port, own(visitor)), undefined, "its CA is no longer known");
 });
 
-test("blocks of a PEM file that were cut off or are no base64 are passed over, as by Go", async () => {
+test("truncated or non-base64 blocks in a PEM file are skipped, as in Go", async () => {
   const cutOff = stranger.cert.slice(0, 300);
   const certFile = write(
     `${cutOff}\n${server.cert}-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n${cutOff}`,
@@ -192,7 +194,7 @@ test("blocks of a PEM file that were cut off or are no base64 are passed over, a
   assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
 });
 
-test("only allowed common names, or allowed hostnames, get in", async () => {
+test("only certificates with an allowed common name or host name are accepted", async () => {
   const names = await serve(prepareTls(configOf({ ...SERVER_FILES, allowedCNs: ["alice", "bob"] }), outside), "peer");
   assert.equal(await ask(names, own(authority.issue({ commonName: "bob" }))), "bob");
   assert.equal(await ask(names, own(authority.issue({ commonName: "mallory" }))), undefined);
@@ -202,7 +204,7 @@ test("only allowed common names, or allowed hostnames, get in", async () => {
   assert.equal(await ask(hosts, own(authority.issue({ hosts: ["other"], commonName: "etcd.local" }))), undefined);
 });
 
-test("peers must come from where their certificate says, unless that check is switched off; clients may come from anywhere", async () => {
+test("peers must connect from a host in their certificate unless that check is disabled; clients may connect from anywhere", async () => {
   const elsewhere = own(authority.issue({ hosts: ["10.9.9.9"], commonName: "x" }));
   const tls = prepareTls(configOf(SERVER_FILES), outside);
   assert.equal(await ask(await serve(tls, "peer"), elsewhere), undefined);
@@ -213,7 +215,7 @@ test("peers must come from where their certificate says, unless that check is sw
   assert.equal(await ask(await serve(lax, "peer"), elsewhere), "x");
 });
 
-test("an address is looked up among the names of a certificate, backwards and forwards", async () => {
+test("an address is matched against a certificate's DNS names by reverse and forward lookups", async () => {
   const dns = {
     reverse: (address: string) =>
       address === "10.0.0.1" ? Promise.resolve(["a.pod.example."]) : Promise.reject(new Error("no such host")),
@@ -234,7 +236,7 @@ test("an address is looked up among the names of a certificate, backwards and fo
   );
 });
 
-test("odd characters do not make a certificate pass for another name", () => {
+test("special characters cannot make a certificate match another name", () => {
   const odd = new X509Certificate(authority.issue({ hosts: ["a.example", "10.1.2.3", 'x", DNS:evil'] }).cert);
   assert.equal(
     refuseNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
@@ -244,7 +246,7 @@ test("odd characters do not make a certificate pass for another name", () => {
   assert.equal(commonName(tricky.raw), "root\nCN=other, O=x");
 });
 
-test("TLS and plaintext share an address when its URLs say both", async () => {
+test("TLS and plaintext share an address that is listed with both schemes", async () => {
   const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside);
   const probe = await serve(tls);
   const transport = transports.pop()!;
@@ -273,7 +275,7 @@ test("TLS and plaintext share an address when its URLs say both", async () => {
   assert.equal(both.metrics.connectionsTotal, 3, "each socket is counted once");
 });
 
-test("a unix socket speaks TLS when its scheme says so", async () => {
+test("a Unix socket uses TLS if its scheme is unixs", async () => {
   const transport = new Transport({ clock: outside.clock, logger, http: (e) => e.respond(200, {}, "unix") });
   transports.push(transport);
   const path = join(folder, "sock");

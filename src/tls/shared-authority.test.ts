@@ -34,7 +34,7 @@ function isShared(...given: Parameters<typeof run>): boolean {
   return sharedAuthority(command.config, readFile) !== undefined;
 }
 
-test("a client's certificate passes as a peer's if a CA of the peers vouches for its CA", () => {
+test("a client's certificate is reported as valid for peers if a peer CA has signed the client CA", () => {
   assert.equal(isShared([root], [root]), true, "one CA in two files");
   assert.equal(isShared([root], [other, root]), true, "bundles that overlap");
   assert.equal(isShared([middle], [root]), true, "an intermediate under the peers' CA");
@@ -47,10 +47,10 @@ test("a client's certificate passes as a peer's if a CA of the peers vouches for
   assert.equal(isShared([root], [root], "--trusted-ca-file="), false, "clients have no certificates");
 });
 
-test("--check-config fails on a shared CA only if the settings imply users", () => {
+test("--check-config fails on a shared CA only if the settings imply that authentication is used", () => {
   const check = (...flags: string[]) => run([root], [root], "--check-config", ...flags);
   const kubeadm = check();
-  // The files exist only for `readFile`, so the check that loads them reports errors.
+  // The files exist only in the fake `readFile`, so the check that loads them from disk reports errors.
   assert.doesNotMatch(kubeadm.stderr, /warning/);
   assert.match(kubeadm.stdout, /\n# If authentication is enabled, a client's certificate would pass as a peer's/);
   const { stderr } = check("--join-cert=client-cert", "--join-key=client-key");

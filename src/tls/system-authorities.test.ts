@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 
-test("the machine's authorities are those of its bundle and of every file in its folders, each once", (t) => {
+test("the system's CAs come from its bundle and from every file in its CA directories, without duplicates", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "system-authorities-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [a, b, mounted] = ["a", "b", "mounted"].map((name) => new CertificateAuthority(name).cert);

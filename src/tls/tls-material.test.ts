@@ -1,4 +1,7 @@
-/** Which files and names count, and when files are read again. With handshakes: server-tls.test.ts. */
+/**
+ * Tests which files and names apply, and when files are reloaded. server-tls.test.ts has the tests with real
+ * handshakes.
+ */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import fs, { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +34,7 @@ function peerSettings(files: Partial<TlsConfig>, discoverySrv = ""): TlsSettings
   return tlsSettings({ ...DEFAULT_SERVER_CONFIG, dataDir: folder, discoverySrv, peerTls }, "peer", outside);
 }
 
-test("peers that were found through DNS must prove its domain, or with a CA file of the cluster the dialed name", () => {
+test("peers found by DNS discovery are verified against the discovery domain, or against the dialed name if a CA file is set", () => {
   const proofs = (files: Partial<TlsConfig>): unknown[] => {
     const { servername, checkServerIdentity } = dialTls(peerSettings(files, "our.domain"), outside)();
     const passes = (host: string): boolean => {
@@ -44,18 +47,18 @@ test("peers that were found through DNS must prove its domain, or with a CA file
   assert.deepEqual(proofs({ trustedCaFile: write("ca", authority.cert) }), [undefined, ["dialed.host"]]);
 });
 
-test("with auto-TLS a CA file is not read and nobody is asked for a certificate", () => {
+test("with auto-TLS, the CA file is not read and no client certificate is requested", () => {
   const settings = peerSettings({ autoTls: true, clientCertAuth: true, trustedCaFile: join(folder, "absent") });
   assert.equal(listenerTls(settings, outside, false)!.requestCert, false);
   assert.equal(dialTls(settings, outside)().rejectUnauthorized, false);
 });
 
-test("a proxy that is told to verify nobody still refuses a CA file that it cannot read", () => {
+test("a proxy that skips verification still rejects an unreadable CA file", () => {
   const settings = { ...peerSettings({ trustedCaFile: join(folder, "absent") }), isSelfSigned: true };
   assert.throws(() => dialTls(settings, outside), /absent: no such file/);
 });
 
-test("files that failed to load are tried again without another change, until it works, and told of once", (t) => {
+test("files that failed to load are retried without a further change, and the failure is logged once", (t) => {
   const outcomes = ["old", undefined, undefined, "new"];
   const load = (): string => outcomes.shift() ?? assert.fail("too many open files");
   const warn = t.mock.fn();
@@ -66,7 +69,7 @@ test("files that failed to load are tried again without another change, until it
   assert.deepEqual([value.current(), warn.mock.callCount()], ["new", 1]);
 });
 
-test("a revocation list that could not be read keeps all out only until it can, though it has not changed", (t) => {
+test("an unreadable CRL rejects all certificates only until it can be read, even if it is unchanged", (t) => {
   const path = write("crl", authority.revocationList([]));
   const chain = [new X509Certificate(authority.cert)];
   const { mock } = t.mock.method(fs, "readFileSync", () => assert.fail("too many open files"));

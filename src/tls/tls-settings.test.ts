@@ -1,7 +1,4 @@
-/**
- * What is asked of those whom a program dials, which ciphers are used, and what is refused at the start with which
- * words.
- */
+/** Tests how dialed servers are verified, which ciphers are used, and the errors for invalid settings at startup. */
 import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { once } from "node:events";
@@ -31,7 +28,7 @@ import { newEcKey } from "./ec-key.ts";
 import { prepareTls } from "./server-tls.ts";
 import { tlsSettings } from "./tls-settings.ts";
 
-test("dialed peers must prove the dialed name, with a certificate of the CA that is not revoked", async () => {
+test("a dialed peer needs an unrevoked certificate from the CA that matches the dialed name", async () => {
   const crlFile = write(authority.revocationList([]), "peer.crl");
   const tls = prepareTls(configOf({ ...SERVER_FILES, crlFile }), outside);
   const port = await serve(tls, "peer");
@@ -61,7 +58,7 @@ test("dialed peers must prove the dialed name, with a certificate of the CA that
   assert.equal(prepareTls(auto, outside).dialPeers().rejectUnauthorized, false);
 });
 
-test("a dialed peer's certificate must be meant for servers", async () => {
+test("a dialed peer's certificate must allow server authentication", async () => {
   const forClients = authority.issue({ serverAuth: false });
   const port = await serve(
     prepareTls(configOf({ certFile: write(forClients.cert), keyFile: write(forClients.key) }), outside),
@@ -78,7 +75,7 @@ test("a dialed peer's certificate must be meant for servers", async () => {
   );
 });
 
-test("the programs' own clients want the server's name and authority, unless they are told to take anybody", async () => {
+test("the command-line clients verify the server's name and CA, unless verification is disabled", async () => {
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside));
   const flags = { cert: "", key: "", cacert: SERVER_FILES.trustedCaFile, serverName: "", insecureSkipVerify: false };
   const asking = (more: Partial<ClientTlsFlags>) => ask(port, clientTls({ ...flags, ...more }, outside.clock));
@@ -95,7 +92,7 @@ function encrypted(type: "pkcs8" | "sec1"): string {
     .toString();
 }
 
-test("files and settings that cannot be used are refused at the start, by name", () => {
+test("unusable files and settings are rejected at startup with an error that names them", () => {
   const other = authority.issue();
   const refused: [Partial<TlsConfig>, Partial<ServerConfig>, RegExp][] = [
     [{ certFile: SERVER_FILES.certFile }, {}, /KeyFile and CertFile must both be present/],
@@ -153,7 +150,7 @@ test("files and settings that cannot be used are refused at the start, by name",
   assert.throws(() => prepareTls(configOf({}, metrics), outside), /must be provided for metrics secure url/);
 });
 
-test("ciphers by Go's names and versions are kept to", async () => {
+test("the configured cipher suites (by Go's names) and TLS versions are enforced", async () => {
   const suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
   const strict = { cipherSuites: [suite], tlsMaxVersion: "TLS1.2" as const };
   const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }, strict), outside));
@@ -175,14 +172,14 @@ test("ciphers by Go's names and versions are kept to", async () => {
   assert.equal(await agreed(demanding.dialPeers()), "refused", "also where peers are dialed");
 });
 
-test("without a choice only suites are offered that keep what was said secret after the key is stolen", async () => {
+test("the default cipher suites all have forward secrecy", async () => {
   const { ciphers } = tlsSettings(configOf(SERVER_FILES), "client", outside);
   const offered = ciphers!.split(":").filter((suite) => !suite.startsWith("TLS_"));
   assert.ok(offered.length >= 4);
   for (const suite of offered) assert.match(suite, /^ECDHE-/);
 });
 
-test("what was configured but does not protect a URL is said aloud", () => {
+test("a warning is logged for each URL on which the configured TLS settings are ignored", () => {
   const urls = {
     listenClientUrls: [hostUrl("http", "127.0.0.1:2379")],
     listenPeerUrls: [hostUrl("http", "127.0.0.1:2380")],
@@ -198,7 +195,7 @@ test("what was configured but does not protect a URL is said aloud", () => {
   assert.ok(!logged.join("\n").includes("PRIVATE KEY"));
 });
 
-test("certificates of clients that no address asks for need not be there", () => {
+test("the client listeners' certificate files need not exist if no URL uses TLS", () => {
   const urls = [hostUrl("http", "127.0.0.1:0")];
   const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, certFile: "/nowhere/cert", keyFile: "/nowhere/key" };
   const tls = prepareTls({ ...DEFAULT_SERVER_CONFIG, listenClientUrls: urls, clientTls }, outside);

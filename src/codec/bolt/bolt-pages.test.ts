@@ -25,7 +25,7 @@ test("fnv1a64() equals its definition in 64-bit arithmetic", () => {
   }
 });
 
-test("a meta page of bbolt decodes, and encodes to the same bytes", () => {
+test("a meta page written by bbolt decodes, and re-encodes to the same bytes", () => {
   const bytes = Uint8Array.from(Buffer.from(BBOLT_META, "hex"));
   assert.equal(bytes.length, META_BYTES);
   const result = decodeMeta(bytes);
@@ -44,9 +44,9 @@ test("a meta page of bbolt decodes, and encodes to the same bytes", () => {
   assert.ok(again.subarray(META_BYTES).every((byte) => byte === 0));
 });
 
-test("every flipped bit of a meta page is noticed", () => {
+test("decodeMeta() detects every single-bit flip in a meta page", () => {
   const bytes = Uint8Array.from(Buffer.from(BBOLT_META, "hex"));
-  // The page id, count and overflow are not under the checksum, nor does bbolt look at them.
+  // The checksum does not cover the page id, count and overflow, and bbolt ignores them.
   for (let bit = 16 * 8; bit < bytes.length * 8; bit++) {
     const bad = bytes.slice();
     bad[bit >>> 3]! ^= 1 << (bit & 7);
@@ -55,7 +55,7 @@ test("every flipped bit of a meta page is noticed", () => {
   assert.equal(decodeMeta(bytes.subarray(0, 40)).ok, false);
 });
 
-/** A leaf page built the simple way. */
+/** Builds a leaf page with a naive encoder. */
 function leaf(id: number, entries: readonly (readonly [string, string])[], length = 4096): NodePage {
   const words = new Uint32Array(length / 4);
   const page = new NodePage(id, new Uint8Array(words.buffer), words, 0, length);
@@ -92,7 +92,7 @@ test("NodePage finds keys, lower bounds and values", () => {
   assert.equal(page.value(1).length, 0);
 });
 
-test("checkNodePage() names what is wrong with a page", () => {
+test("checkNodePage() describes each kind of page corruption", () => {
   const spoil = (change: (words: Uint32Array) => void): string | undefined => {
     const page = leaf(5, ENTRIES);
     change(page.words);
@@ -108,7 +108,7 @@ test("checkNodePage() names what is wrong with a page", () => {
   assert.match(spoil((w) => (w[2] = flagsAndCount(PageFlag.Branch, 0)))!, /without children/);
 });
 
-test("an inline bucket decodes from any offset, and its damage is named", () => {
+test("an inline bucket decodes from any byte offset, and its corruption is described", () => {
   const page = leaf(0, ENTRIES);
   const used = PAGE_HEADER_BYTES + 3 * ELEMENT_BYTES + 10;
   const value = new Uint8Array(16 + used);
@@ -128,7 +128,7 @@ test("an inline bucket decodes from any offset, and its damage is named", () => 
   assert.equal(decodeBucketValue(beyond, 10).ok, false);
 });
 
-test("a persisted freelist decodes in both forms of its count", () => {
+test("a persisted freelist decodes with its count in the header or in the first u64", () => {
   const words = new Uint32Array(64);
   writePageHeader(words, 0, 2, PageFlag.Freelist, 2, 0);
   words.set([7, 0, 9, 0], 4);

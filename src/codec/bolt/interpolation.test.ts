@@ -16,7 +16,7 @@ class CountingPage extends NodePage {
   }
 }
 
-/** A branch with these separators. */
+/** Builds a branch page with these separator keys. */
 function pageOf(keys: readonly Uint8Array[]): CountingPage {
   const words = new Uint32Array(2048);
   const page = new CountingPage(2, new Uint8Array(words.buffer), words, 0, words.byteLength);
@@ -42,7 +42,7 @@ const anyKeys = fc
   .uniqueArray(anyKey, { maxLength: 128, size: "max", selector: String })
   .map((keys) => keys.sort(compareBytes));
 
-test("lastAtOrBelow() finds what a linear search finds, wherever it begins, in twice the steps of a binary search", () => {
+test("lastAtOrBelow() matches a linear search from any start position, in at most twice the steps of a binary search", () => {
   fc.assert(
     fc.property(anyKeys, anyKey, fc.integer({ min: 0, max: 100 }), (keys, key, percent) => {
       const page = pageOf(keys);
@@ -66,7 +66,7 @@ test("shareOfChild() is between 0 and 1 for any key", () => {
   );
 });
 
-test("among revisions at even distances each is found in two comparisons, also across a carry", () => {
+test("each of evenly spaced revisions is found in two comparisons, even across a byte carry", () => {
   for (const first of [1000, 2 ** 16 - 50, 2 ** 24 - 50]) {
     const keys = Array.from({ length: 100 }, (_, i) => numbered(first + 7 * i));
     const parent = pageOf([numbered(first), numbered(first + 700)]);

@@ -13,7 +13,7 @@ function enveloped(message: Uint8Array): Uint8Array {
   return bytes;
 }
 
-test("FieldStream gives the same fields wherever the body is cut", () => {
+test("FieldStream yields the same fields however the body is split into chunks", () => {
   const messages = fc.array(
     fc.record({ remainingBytes: fc.nat(2 ** 30), blob: fc.uint8Array({ maxLength: 300, size: "max" }) }),
   );
@@ -38,7 +38,7 @@ test("FieldStream gives the same fields wherever the body is cut", () => {
   fc.assert(property, { seed: 1 });
 });
 
-test("FieldStream refuses a compressed message, a fixed-size field and a field that overruns its message", () => {
+test("FieldStream rejects a compressed message, a fixed-size field and a field that overruns its message", () => {
   for (const body of [
     Uint8Array.of(1, 0, 0, 0, 0),
     enveloped(Uint8Array.of(0x0d, 1, 2, 3, 4)),

@@ -38,7 +38,7 @@ function envelope(message: Uint8Array): Uint8Array {
   return out;
 }
 
-test("messages come out the same however the bytes are cut into frames", () => {
+test("MessageReader returns the same messages however the bytes are split into frames", () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 70 }), { maxLength: 12 });
   fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 60 })), (list, cuts) => {
@@ -61,7 +61,7 @@ test("messages come out the same however the bytes are cut into frames", () => {
   );
 });
 
-test("a message that comes in pieces has memory of its own, with room around it: the server keeps and proposes it without a copy", () => {
+test("a message that spans frames gets its own buffer with headroom, so the server can propose it without a copy", () => {
   const bytes = envelope(new Uint8Array(1_000_003).fill(7));
   const taken: Uint8Array[] = [];
   const sink = {
@@ -76,7 +76,7 @@ test("a message that comes in pieces has memory of its own, with room around it:
   assert.equal(wrapInPlace(taken[0]!, 5, 20)?.buffer, taken[0]!.buffer);
 });
 
-test("a message larger than the limit is refused by its prefix, and the rest ignored", () => {
+test("a message over the size limit is rejected from its length prefix, and further input is ignored", () => {
   const sink = new Messages();
   const reader = new MessageReader(10);
   const bytes = envelope(new Uint8Array(11));
@@ -88,7 +88,7 @@ test("a message larger than the limit is refused by its prefix, and the rest ign
   assert.deepEqual(sink.taken, []);
 });
 
-test("a prefix that promises much reserves little memory", (t) => {
+test("a large declared length allocates little memory until the bytes arrive", (t) => {
   const sizes = allocatedSizes(t);
   const reader = new MessageReader(0x7fffffff);
   const prefix = new Uint8Array(6);
@@ -99,7 +99,7 @@ test("a prefix that promises much reserves little memory", (t) => {
   assert.ok(sizes.length === 1 && sizes[0]! < 20_000, `allocated ${sizes.join()}`);
 });
 
-test("a message is moved less often where memory may grow faster", (t) => {
+test("a higher growth factor reallocates a partial message less often", (t) => {
   const bytes = envelope(new Uint8Array(2_000_000));
   const sizes = allocatedSizes(t);
   const sink = { takeMessage: () => true, refuseOversizedMessage() {} };
@@ -111,7 +111,7 @@ test("a message is moved less often where memory may grow faster", (t) => {
   assert.deepEqual(allocations, [3, 1]);
 });
 
-/** Of the unfilled buffers that are made from now on, until the test ends. */
+/** Records the sizes of the uninitialized buffers that are allocated for the rest of the test. */
 function allocatedSizes(t: TestContext): number[] {
   const sizes: number[] = [];
   t.mock.method(Buffer, "allocUnsafeSlow", (size: number) => {
@@ -121,7 +121,7 @@ function allocatedSizes(t: TestContext): number[] {
   return sizes;
 }
 
-test("grpc-timeout is read in all units and refused in grpc-go's words", () => {
+test("parseTimeout() accepts every unit, and rejects invalid values with grpc-go's messages", () => {
   const ms = (value: string): unknown => {
     const result = parseTimeout(value);
     return result.ok ? result.timeoutMs : result.reason;
@@ -140,7 +140,7 @@ test("grpc-timeout is read in all units and refused in grpc-go's words", () => {
   assert.equal(ms("-1S"), 'strconv.ParseUint: parsing "-1": invalid syntax');
 });
 
-test("a formatted timeout has at most nine characters and is never shorter than asked, nor longer by more than one unit", () => {
+test("a formatted timeout has at most nine characters, and is rounded up by less than one unit", () => {
   fc.assert(
     fc.property(fc.double({ min: 1e-6, max: 1e15, noNaN: true }), (timeoutMs) => {
       const text = formatTimeout(timeoutMs);
@@ -171,7 +171,7 @@ test("status messages survive percent-encoding and are printable ASCII on the wi
   assert.equal(decodeStatusMessage("%zz%41"), "%zzA");
 });
 
-test("binary headers are base64, without padding or with", () => {
+test("binary headers must be base64, padded or not", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (raw) => {
       const base64 = Buffer.from(raw).toString("base64");
@@ -181,13 +181,13 @@ test("binary headers are base64, without padding or with", () => {
   );
   assert.match(binaryHeaderFault("x-bin", "a")!, /"a" in header "x-bin": illegal base64 data at input byte 0$/);
   assert.match(binaryHeaderFault("x-bin", "ab*d")!, /at input byte 2$/);
-  // Clients may send a megabyte of them before they log in.
+  // An unauthenticated client can send a megabyte of padding, so the check must take linear time.
   const startMs = cpuMs();
   assert.ok(binaryHeaderFault("x-bin", `${"=".repeat(50_000)}x`));
   assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });
 
-test("content types of gRPC are told from others", () => {
+test("gRPC content types are distinguished from other content types", () => {
   for (const type of ["application/grpc", "application/grpc+proto", "application/grpc;x=y"]) {
     assert.ok(isGrpcContentType(type), type);
   }
@@ -196,7 +196,7 @@ test("content types of gRPC are told from others", () => {
   }
 });
 
-test("HTTP statuses and resets stand for the codes that gRPC says", () => {
+test("HTTP statuses and stream resets map to the codes in the gRPC specification", () => {
   assert.equal(codeOfHttpStatus(401), GrpcCode.Unauthenticated);
   assert.equal(codeOfHttpStatus(404), GrpcCode.Unimplemented);
   assert.equal(codeOfHttpStatus(503), GrpcCode.Unavailable);

@@ -12,7 +12,7 @@ interface Read {
   readonly endsWithConnection: boolean;
 }
 
-/** What a reader makes of a response that arrives in pieces of that many bytes. */
+/** Feeds a response to a reader in chunks of the given size, and returns the result. */
 function read(response: string, pieceBytes: number): Read {
   const status: number[] = [];
   const fields: Record<string, string> = {};
@@ -37,7 +37,7 @@ function read(response: string, pieceBytes: number): Read {
 const CHUNKED = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.7.1\r\nTransfer-Encoding: chunked\r\n\r\n";
 
 describe("ResponseReader", () => {
-  it("reads chunks, however they were cut", () => {
+  it("reads a chunked body however the input is split", () => {
     const response = `${CHUNKED}5\r\nhello\r\n1;x=y\r\n,\r\n10\r\n0123456789abcdef\r\n0\r\nTrailer: t\r\n\r\n`;
     for (let pieceBytes = 1; pieceBytes <= response.length; pieceBytes++)
       assert.deepEqual(read(response, pieceBytes), {
@@ -50,7 +50,7 @@ describe("ResponseReader", () => {
       });
   });
 
-  it("reads a body by its length, and one that ends with the connection, behind a 1xx head", () => {
+  it("reads a body delimited by Content-Length or by connection close, and skips a 1xx response", () => {
     const counted = read("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 412 X\r\nContent-Length: 3\r\n\r\nabcd", 7);
     assert.deepEqual([counted.status, counted.body, counted.isComplete], [[412], "abc", true]);
     const open = read("HTTP/1.0 200 OK\r\n\r\nabc", 2);
@@ -58,7 +58,7 @@ describe("ResponseReader", () => {
     assert.equal(read("HTTP/1.1 204 No Content\r\n\r\n", 99).isComplete, true);
   });
 
-  it("says what is wrong with anything else", () => {
+  it("returns an error message for a malformed response", () => {
     for (const [response, fault] of [
       ["SSH-2.0-OpenSSH\r\n\r\n", /malformed HTTP response/],
       ["HTTP/1.1 200 OK\r\nno field\r\n\r\n", /header/],

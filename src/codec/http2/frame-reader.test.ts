@@ -37,7 +37,7 @@ function frame(type: number, flags: number, streamId: number, payload: Uint8Arra
   return out;
 }
 
-/** The naive twin: all bytes at hand. */
+/** A naive reference parser that has all the bytes at once. */
 function naive(bytes: Uint8Array): string[] {
   const out: string[] = [];
   const view = Buffer.from(bytes);
@@ -50,7 +50,7 @@ function naive(bytes: Uint8Array): string[] {
   return out;
 }
 
-test("frames come out the same however the bytes are cut into chunks", () => {
+test("FrameReader delivers the same frames however the bytes are split into chunks", () => {
   const anyFrame = fc
     .tuple(fc.nat({ max: 12 }), fc.nat({ max: 255 }), fc.nat({ max: 0x7fffffff }), fc.uint8Array({ maxLength: 50 }))
     .map(([type, flags, streamId, payload]) => frame(type, flags, streamId, payload));
@@ -71,7 +71,7 @@ test("frames come out the same however the bytes are cut into chunks", () => {
   );
 });
 
-test("frames that straddle chunks take the same memory, one after the other", () => {
+test("frames that span chunks reuse one buffer", () => {
   const bytes = Buffer.concat([50, 20, 50, 0, 31].map((size) => frame(FrameType.Data, 0, 1, new Uint8Array(size))));
   const memories: ArrayBufferLike[] = [];
   const onFrame: FrameSink["onFrame"] = (_type, _flags, _streamId, { buffer }) => memories.push(buffer) > 0;
@@ -81,7 +81,7 @@ test("frames that straddle chunks take the same memory, one after the other", ()
   assert.equal(new Set(memories).size, 1);
 });
 
-test("an oversized frame is refused by its header alone, whole or in pieces", () => {
+test("an oversized frame is rejected from its header alone, even if the header is split", () => {
   const header = frame(FrameType.Data, 0, 1, new Uint8Array(16385)).subarray(0, 9);
   for (const size of [1, 4, 9]) {
     const collector = new Collector();
@@ -92,8 +92,8 @@ test("an oversized frame is refused by its header alone, whole or in pieces", ()
   }
 });
 
-test("any bytes in any pieces give frames or a refusal, and no more is kept than one frame of the largest size", () => {
-  // Nearly every random length is refused. These parts have one around the limit, and as many bytes as it says.
+test("arbitrary input yields frames or a rejection, and at most one maximum-size frame is buffered", () => {
+  // Nearly every random length is rejected. So these parts declare a length near the limit, and have that many bytes.
   const framed = fc
     .uint8Array({ minLength: 6, maxLength: 6 + 66 })
     .map((rest) => Uint8Array.of(0, 0, rest.length - 6, ...rest));
@@ -109,7 +109,7 @@ test("any bytes in any pieces give frames or a refusal, and no more is kept than
       const sink: FrameSink = {
         onFrame(_type, _flags, streamId, bytes, start, end) {
           assert.ok(start <= end && end <= bytes.length && end - start <= 64 && streamId < 2 ** 31);
-          // Kept together: the frame itself.
+          // A reassembled frame's buffer is no larger than one maximum-size frame.
           if (!chunks.some((chunk) => chunk === bytes)) assert.ok(bytes.length <= 64 + 9);
           delivered += 9 + end - start;
           frames++;
@@ -159,7 +159,7 @@ test("control frames are laid out as RFC 9113 section 6 says", () => {
   assert.equal(hex(settingsFrame([[SettingId.MaxFrameSize, 16384]])), "000006040000000000" + "000500004000");
 });
 
-test("settings out of their range are refused with the error of RFC 9113 section 6.5.2", () => {
+test("out-of-range settings are rejected with the error of RFC 9113 section 6.5.2", () => {
   const apply = (id: number, value: number): number => {
     const bytes = settingsFrame([[id, value]]);
     return applySettings(defaultSettings(), bytes, FRAME_HEADER_BYTES, bytes.length);

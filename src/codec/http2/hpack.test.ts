@@ -130,7 +130,7 @@ test("every one of the 256 byte values survives Huffman coding, alone and in any
   );
 });
 
-test("Huffman strings with wrong padding or an end-of-string symbol are refused", () => {
+test("Huffman strings with wrong padding or an end-of-string symbol are rejected", () => {
   const out = new Uint8Array(64);
   assert.equal(huffmanDecode(bytes("f1e3c2e5f23a6ba0ab90f4ff"), 0, 12, out), 15);
   assert.equal(huffmanDecode(bytes("f1e3c2e5f23a6ba0ab90f4ffff"), 0, 13, out), -1, "padding longer than seven bits");
@@ -152,7 +152,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ tableBytes: fc.constantFrom(0, 40, 100, 300, 4096, 65536) }) },
 );
 
-test("what HpackEncoder writes, HpackDecoder reads, through evictions and table size changes", () => {
+test("header lists round-trip through HpackEncoder and HpackDecoder, across evictions and table size changes", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const encoder = new HpackEncoder(4096);
@@ -170,7 +170,7 @@ test("what HpackEncoder writes, HpackDecoder reads, through evictions and table 
   );
 });
 
-test("prepared blocks give the same list whatever other blocks did to the table in between", () => {
+test("a prepared block decodes to the same list after other blocks have changed the table", () => {
   const prepared = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 60 });
   fc.assert(
     fc.property(prepared, fc.array(fc.array(field, { maxLength: 6 }), { maxLength: 60 }), (picks, others) => {
@@ -195,7 +195,7 @@ test("prepared blocks give the same list whatever other blocks did to the table 
   );
 });
 
-test("a prepared block that is wholly in the tables costs as few bytes as it has fields", () => {
+test("a prepared block whose fields are all in the tables takes one byte per field", () => {
   const encoder = new HpackEncoder(4096);
   const block = new PreparedBlock([":status", "200", "content-type", "application/grpc"]);
   assert.ok(encoder.encodePrepared(block).length > 2);
@@ -203,7 +203,7 @@ test("a prepared block that is wholly in the tables costs as few bytes as it has
   assert.equal(encoder.encodePrepared(block), block.bytes);
 });
 
-test("the trailers of a reply that succeeded cost two bytes from the second time on, a message of its own none of the table", () => {
+test("repeated success trailers take two bytes, and a non-empty grpc-message is not added to the table", () => {
   const encoder = new HpackEncoder(4096);
   const ok = ["grpc-status", "0", "grpc-message", ""];
   encoder.encode(ok);
@@ -230,7 +230,7 @@ test("HpackDecoder.generation changes exactly when the dynamic table does", () =
   assert.notEqual(decoder.generation, filled);
 });
 
-test("a table is not made larger than was allowed, and a string does not reach beyond its block", () => {
+test("HpackDecoder rejects a table size above the limit, and a string that overruns its block", () => {
   const result = (hex: string, end?: number): HpackResult => {
     const block = bytes(hex);
     return new HpackDecoder(4096).decode(block, 0, end ?? block.length, 1000, []);
@@ -246,7 +246,7 @@ test("an entry that is larger than the table empties it (RFC 7541 section 4.4)",
   assert.equal(decoder.tableBytes, 0);
 });
 
-test("a list beyond the limit is cut, counted as a whole and leaves the table in step", () => {
+test("an oversized header list is truncated, and the dynamic table stays in sync", () => {
   const decoder = new HpackDecoder(4096);
   const encoder = new HpackEncoder(4096);
   const list = ["big", "x".repeat(900), "more", "y".repeat(900)];
@@ -257,7 +257,7 @@ test("a list beyond the limit is cut, counted as a whole and leaves the table in
   assert.deepEqual(decode(decoder, encoder.encode(list)), list);
 });
 
-test("thousands of references to one big entry (a bomb) hold no more than the limit", () => {
+test("thousands of references to one large entry (an HPACK bomb) yield no more than the list size limit", () => {
   const decoder = new HpackDecoder(4096);
   decode(decoder, new HpackEncoder(65536).encode(["k", "v".repeat(900)]));
   const bomb = new Uint8Array(100_000).fill(0xbe);

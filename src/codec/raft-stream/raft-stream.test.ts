@@ -34,7 +34,7 @@ function decodeAll(decoder: StreamDecoder, bytes: Uint8Array): Message[] {
   return messages;
 }
 
-test("what real members streamed decodes, and encodes again to the same bytes", () => {
+test("streams recorded from real etcd members decode, and re-encode to the same bytes", () => {
   assert.ok(golden.streams.length > 8);
   const types = new Set<number>();
   for (const { kind, from, to, body } of golden.streams) {
@@ -58,7 +58,7 @@ test("what real members streamed decodes, and encodes again to the same bytes", 
     assert.ok(types.has(type), `a message of type ${type} was recorded`);
 });
 
-test("what real members posted decodes, and encodes again to the same bytes", () => {
+test("POST bodies recorded from real etcd members decode, and re-encode to the same bytes", () => {
   for (const { body } of golden.posts) {
     const decoded = decodePeerMessage(Buffer.from(body, "hex"));
     assert.ok(decoded.ok);
@@ -71,7 +71,7 @@ test("what real members posted decodes, and encodes again to the same bytes", ()
   }
 });
 
-test("the msgapp stream says only entries and commit while messages continue each other", () => {
+test("the msgapp stream sends only entries and the commit index for consecutive appends", () => {
   const app = (term: number, logTerm: number, index: number, count: number): Message =>
     Message.create({
       type: MessageType.MsgApp,
@@ -143,7 +143,7 @@ const kinds: { name: string; encoder: () => StreamEncoder; decoder: () => Stream
 ];
 
 for (const { name, encoder, decoder } of kinds) {
-  test(`the ${name} stream gives back what was sent, however it is cut (seed ${seed})`, () => {
+  test(`the ${name} stream round-trips messages however it is split (seed ${seed})`, () => {
     const random = new Prng(seed);
     for (let round = 0; round < 60; round++) {
       const messages = randomMessages(random, 1 + random.integer(30));
@@ -159,7 +159,7 @@ for (const { name, encoder, decoder } of kinds) {
     }
   });
 
-  test(`the ${name} stream takes broken bytes without throwing (seed ${seed})`, () => {
+  test(`the ${name} stream decoder does not throw on corrupt bytes (seed ${seed})`, () => {
     const random = new Prng(seed + 1);
     let refused = 0;
     for (let round = 0; round < fuzzRounds(1500); round++) {
@@ -177,7 +177,7 @@ for (const { name, encoder, decoder } of kinds) {
   });
 }
 
-test("lengths beyond the limit are refused at once, and promised bytes cost nothing until they come", () => {
+test("a length over the limit is rejected immediately, and a declared length allocates nothing until the bytes arrive", () => {
   const message = (length: bigint, limit?: number): string | undefined => {
     const bytes = new Uint8Array(8);
     new DataView(bytes.buffer).setBigUint64(0, length);
@@ -199,7 +199,8 @@ test("lengths beyond the limit are refused at once, and promised bytes cost noth
   assert.equal(app(1, 1n << 40n), "too many entries in one message");
   assert.equal(app(1, 0xffffffffffffffffn), "too many entries in one message");
   assert.equal(app(1, 1n, BigInt(MESSAGE_BYTES_MAX) + 1n), "error limit exceeded");
-  // The limit is for all entries together. The first one is eight bytes: its term and index, twice.
+  // The limit applies to the total size of a frame's entries. The first entry takes eight bytes: term and index,
+  // encoded twice.
   const entry = 0x1001_1801_1001_1801n;
   assert.equal(app(1, 2n, 8n, entry, BigInt(MESSAGE_BYTES_MAX) - 100n), undefined);
   assert.equal(app(1, 2n, 8n, entry, BigInt(MESSAGE_BYTES_MAX) - 7n), "error limit exceeded");
@@ -207,7 +208,7 @@ test("lengths beyond the limit are refused at once, and promised bytes cost noth
   assert.equal(app(9), "failed to parse type 9 in msgappv2 stream");
 });
 
-test("messages whose numbers a double does not hold, or that carry responses, are refused", () => {
+test("messages with numbers beyond 2^53, or with responses, are rejected", () => {
   const refused = (fields: Partial<Message>): string => {
     const decoded = decodePeerMessage(Message.encode({ type: MessageType.MsgApp, ...fields }));
     return decoded.ok ? "" : decoded.reason;
@@ -229,7 +230,7 @@ test("messages whose numbers a double does not hold, or that carry responses, ar
   assert.equal(decodePeerMessage(new Uint8Array([8])).ok, false);
 });
 
-test(`the byte queue gives bytes in order, as a concatenation does (seed ${seed})`, () => {
+test(`ByteQueue returns the same bytes as a concatenation of its chunks (seed ${seed})`, () => {
   const random = new Prng(seed + 2);
   for (let round = 0; round < fuzzRounds(300); round++) {
     const queue = new ByteQueue();

@@ -16,7 +16,7 @@ import { RecordEncoder } from "./record-encoder.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
-/** The same frames from generated codecs and plain arithmetic. */
+/** A reference encoder that builds the same frames with the generated codecs and plain arithmetic. */
 class NaiveEncoder {
   bytes: number[] = [];
   crc = 0;
@@ -58,7 +58,7 @@ function taken(encoder: RecordEncoder): Uint8Array {
   return whole;
 }
 
-/** Decodes in slices of random length, as a reader does. */
+/** Decodes a file in slices of random length, as the WAL reader does. */
 function decodeAll(
   file: Uint8Array,
   sliceBytes: () => number,
@@ -81,7 +81,7 @@ function decodeAll(
 }
 
 describe("RecordEncoder", () => {
-  it("writes the head of a first file as etcd's own test file has it (server/storage/wal/testdata/TestNew.wal)", () => {
+  it("writes the same start of a first file as etcd's fixture (server/storage/wal/testdata/TestNew.wal)", () => {
     const encoder = new RecordEncoder(crc32c, 0);
     encoder.crcRecord();
     encoder.data(RecordType.Metadata, Buffer.from("somedata"));
@@ -101,7 +101,7 @@ describe("RecordEncoder", () => {
     );
   });
 
-  it("writes what generated codecs and plain arithmetic write, and the decoder reads it back in any slices", () => {
+  it("matches the reference encoder, and the decoder reads its output in slices of any size", () => {
     fc.assert(
       fc.property(
         fc.array(item, { maxLength: 30 }),
@@ -131,7 +131,7 @@ describe("RecordEncoder", () => {
     );
   });
 
-  it("makes the data of large entries parts of their own, and the bytes are the same", () => {
+  it("puts the data of large entries into separate parts, without changing the bytes", () => {
     const encoder = new RecordEncoder(crc32c, 3);
     const naive = new NaiveEncoder();
     naive.crc = 3;
@@ -150,7 +150,7 @@ describe("RecordEncoder", () => {
     assert.ok(Buffer.concat(parts).equals(Uint8Array.from(naive.bytes)));
   });
 
-  it("goes on after take() in the buffer that it is given, with the CRC running on", () => {
+  it("continues after take() in the given buffer, with the same running CRC", () => {
     const once = new RecordEncoder(crc32c, 7);
     const twice = new RecordEncoder(crc32c, 7);
     const entry = (index: number): Entry => ({ type: 0, term: 1, index, data: new Uint8Array(index % 50).fill(index) });
@@ -173,8 +173,9 @@ describe("RecordEncoder", () => {
 });
 
 describe("RecordDecoder", () => {
-  it("does not hang or throw on any bytes, and never reports a record beyond them", () => {
-    // Random bytes end at the first length. A log with a few wrong bytes, cut anywhere, gets to the checks behind it.
+  it("neither hangs nor throws on arbitrary input, and never reports a record beyond its end", () => {
+    // Random bytes already fail at the first frame length. A valid WAL with a few corrupt bytes, truncated anywhere,
+    // reaches the later checks.
     const damaged = fc
       .tuple(
         fc.array(item, { minLength: 1, maxLength: 3 }),
@@ -206,7 +207,7 @@ describe("RecordDecoder", () => {
     assert.ok(records > 100 && reasons.has("wrong CRC"), `${records} records, ${[...reasons].join()}`);
   });
 
-  it("takes a zeroed sector in the last record for a torn write, but not in a file that is not the last", () => {
+  it("treats a zeroed sector in the last record as a torn write, but only in the last file", () => {
     const encoder = new RecordEncoder(crc32c, 0);
     encoder.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(100).fill(1) });
     const first = encoder.length;
@@ -225,7 +226,7 @@ describe("RecordDecoder", () => {
     }
   });
 
-  it("does the same wherever that sector begins in the head of the record", () => {
+  it("detects a torn write wherever the zeroed sector starts in the record header", () => {
     for (const first of [504, 496]) {
       const encoder = new RecordEncoder(crc32c, 0);
       encoder.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(2000).fill(2) });
@@ -240,7 +241,7 @@ describe("RecordDecoder", () => {
     }
   });
 
-  it("names a length that contradicts the record, wrong padding, and bytes after a zero length", () => {
+  it("reports damage for a length that contradicts the record, wrong padding, and bytes after a zero length", () => {
     const encoder = new RecordEncoder(crc32c, 0);
     encoder.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(101).fill(1) });
     const good = Buffer.concat([taken(encoder), new Uint8Array(4096)]);
@@ -301,7 +302,7 @@ describe("record data", () => {
 });
 
 describe("segment file names", () => {
-  it("are 16 hexadecimal digits twice, and nothing else is one", () => {
+  it("consist of two 16-digit hexadecimal numbers, and other names are rejected", () => {
     assert.equal(segmentFileName(1, 0x2a), "0000000000000001-000000000000002a.wal");
     assert.equal(hex16(255), "00000000000000ff");
     assert.deepEqual(parseSegmentFileName("00000000000000ff-000000000000002a.wal"), { sequence: 255, index: 42 });
@@ -320,7 +321,7 @@ describe("a segment that real etcd wrote", () => {
   const facts = JSON.parse(readFileSync(join(golden, "facts.json"), "utf8")) as { raftIndex: number; memberId: string };
   const file = readFileSync(join(golden, "0000000000000000-0000000000000000.wal"));
 
-  it("is read to its end and encodes to the same bytes again", () => {
+  it("decodes to its end, and re-encodes to the same bytes", () => {
     const read = decodeAll(file, () => 100);
     assert.equal(read.end, Decoded.End);
     const again = new RecordEncoder(crc32c, 0);

@@ -5,7 +5,7 @@ import { NodeClock } from "./clock.ts";
 import { NodeRandom } from "./random.ts";
 
 describe("NodeClock", () => {
-  it("calls timers once or repeatedly, not after cancel, and next turns after the current one", async () => {
+  it("fires timers once or repeatedly until cancelled, and runs nextTurn() callbacks asynchronously", async () => {
     const clock = new NodeClock();
     const before = clock.now();
     let cancelled = 0;
@@ -31,15 +31,15 @@ describe("NodeClock", () => {
 });
 
 describe("NodeClock's repeating timers", () => {
-  it("do not fall behind while the event loop is busy, and skip what they missed", async (t) => {
+  it("do not drift while the event loop is busy, and skip missed periods", async (t) => {
     let nowMs = 0;
     const hrtime = (): [number, number] => [0, nowMs * 1e6];
     t.mock.method(process, "hrtime", hrtime as NodeJS.HRTime);
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    // The module keeps what is there when it is loaded.
+    // clock.ts captures the timer functions when it loads, so import a fresh copy after mocking them.
     const url = `${import.meta.url.replace("-random.test", "")}?again`;
     const { NodeClock } = (await import(url)) as typeof import("./clock.ts");
-    /** The loop comes round after that time. */
+    /** Simulates one event-loop iteration that takes `ms`. */
     const turn = (ms: number): void => {
       nowMs += ms;
       t.mock.timers.tick(ms);
@@ -57,12 +57,12 @@ describe("NodeClock's repeating timers", () => {
     assert.equal(calls, 72);
   });
 
-  it("keep a period that is longer than setTimeout can wait, also when that fires early", async (t) => {
+  it("support a period above setTimeout's maximum, even if setTimeout fires early", async (t) => {
     const dayMs = 86_400_000;
     let nowMs = 0;
     let next = { dueMs: 0, callback: (): void => undefined };
     t.mock.method(process, "hrtime", (() => [0, nowMs * 1e6]) as NodeJS.HRTime);
-    // As Node's, which counts whole milliseconds, and takes one for a delay that is too long.
+    // Mimics Node's setTimeout, which counts whole milliseconds, and uses 1 ms for a delay above its maximum.
     t.mock.method(globalThis, "setTimeout", (callback: () => void, delayMs: number) => {
       next = { dueMs: nowMs + (delayMs > 2 ** 31 - 1 ? 1 : delayMs - 0.5), callback };
     });
@@ -79,7 +79,7 @@ describe("NodeClock's repeating timers", () => {
 });
 
 describe("NodeRandom", () => {
-  it("draws integers below any bound up to 2^48, all values of a small one", () => {
+  it("returns integers below any bound up to 2^48, and covers all values below a small bound", () => {
     const random = new NodeRandom();
     const seen = new Set<number>();
     for (let i = 0; i < 3000; i++) {

@@ -10,7 +10,7 @@ import { codeFile, loadBundle, sealCode } from "./compiled-code.ts";
 
 const TEXT = "(function (require, bundleUrl, module) { module.exports = bundleUrl + 1; })";
 
-test("compiled code is used with its own bundle only, whole, and a bundle runs without it too", () => {
+test("a code cache is used only if it is intact and matches its bundle, and a bundle also runs without one", () => {
   const folder = mkdtempSync(join(tmpdir(), "compiled-code-"));
   try {
     const bundle = pathToFileURL(join(folder, "bundle.cjs"));
@@ -25,7 +25,7 @@ test("compiled code is used with its own bundle only, whole, and a bundle runs w
     writeFileSync(codeFile(bundle), sealed);
     assert.deepEqual(load(), [true, `${bundle.href}1`]);
 
-    // V8 compares the length only.
+    // V8 itself compares only the length of the source.
     writeFileSync(bundle, TEXT.replace("+ 1", "+ 2"));
     assert.deepEqual(load(), [false, `${bundle.href}2`], "of another text");
 
@@ -43,7 +43,9 @@ test("compiled code is used with its own bundle only, whole, and a bundle runs w
   }
 });
 
-test("V8 takes the code that the build made for etcd and for who imports it", { skip: SKIP_WITHOUT_PROGRAM }, () => {
+test("V8 accepts the build's code caches for the etcd executable and for the server library", {
+  skip: SKIP_WITHOUT_PROGRAM,
+}, () => {
   for (const path of ["cli/etcd.cjs", "server/index.cjs"]) {
     const bundle = pathToFileURL(join(repository, "dist", path));
     assert.ok(existsSync(codeFile(bundle)), "made by scripts/build.mjs with this Node");

@@ -12,7 +12,7 @@ const exitWith = (status: number) => [process.execPath, ["-e", `process.exit(${s
 
 const thread = new ProgramThread();
 for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread": thread.run.bind(thread) })) {
-  test(`an exit status, a missing program and a killed one are told apart: ${where}`, async () => {
+  test(`an exit status, a missing program and a killed program are distinguished: ${where}`, async () => {
     const ends = await Promise.all([
       run(...exitWith(7)),
       run("no-such-program-anywhere", [], 2),
@@ -21,19 +21,19 @@ for (const [where, run] of Object.entries({ here: runOnDescriptor, "in a thread"
     assert.deepEqual(ends, [{ kind: "exit", status: 7 }, { kind: "missing" }, { kind: "failed", cause: "SIGKILL" }]);
   });
 
-  // The error of a search is that of its last place, and PATH may end with what is no folder.
-  test(`a program below a file is missing: ${where}`, async () => {
+  // A PATH search reports the error of its last entry, which may not be a directory (ENOTDIR).
+  test(`a program whose path leads through a regular file counts as missing: ${where}`, async () => {
     assert.deepEqual(await run(join(process.execPath, "flock"), [], 2), { kind: "missing" });
   });
 
-  // Node throws this one, as it does ENOMEM, and tells of others by an event.
-  test(`a program that the system does not start has failed, and nothing is thrown: ${where}`, async () => {
+  // Node throws this spawn error synchronously, like ENOMEM, but reports others as an event.
+  test(`a program that cannot be spawned is reported as failed, without throwing: ${where}`, async () => {
     const end = await run(process.execPath, ["x".repeat(4 << 20)], 2);
     assert.equal(end.kind === "failed" && (end.cause as NodeJS.ErrnoException).code, "E2BIG");
   });
 }
 
-/** The workers that this process starts from now on, until the test ends. */
+/** Records the worker threads that this process starts for the rest of the test. */
 function startedWorkers(t: { after(undo: () => void): void }): Worker[] {
   const workers: Worker[] = [];
   const note = (worker: Worker): void => void workers.push(worker);
@@ -42,7 +42,7 @@ function startedWorkers(t: { after(undo: () => void): void }): Worker[] {
   return workers;
 }
 
-test("programs that follow each other share a thread, and a thread that was lost is replaced", async (t) => {
+test("consecutive programs share a worker thread, and a terminated thread is replaced", async (t) => {
   const workers = startedWorkers(t);
   const shared = new ProgramThread(600_000);
   for (const status of [1, 2, 3]) assert.deepEqual(await shared.run(...exitWith(status)), { kind: "exit", status });
@@ -52,7 +52,7 @@ test("programs that follow each other share a thread, and a thread that was lost
   assert.equal(workers.length, 2);
 });
 
-test("a large heap needs no thread, large buffers do", async (t) => {
+test("large buffers make programs start from a worker thread, but a large heap does not", async (t) => {
   const workers = startedWorkers(t);
   const spare = new ProgramThread(0);
   const numbers = Array.from({ length: 10_000 }, () => 0.5);
@@ -64,12 +64,12 @@ test("a large heap needs no thread, large buffers do", async (t) => {
   assert.equal(workers.length, 1, `with ${held.length} things held`);
 });
 
-test("an idle thread ends, but not under a program that comes just then", async (t) => {
+test("an idle thread stops, unless a program is submitted at that moment", async (t) => {
   const workers = startedWorkers(t);
   const brief = new ProgramThread(0);
   for (const status of [1, 2, 3]) {
     assert.deepEqual(await brief.run(...exitWith(status)), { kind: "exit", status });
-    // Meanwhile it says that it is idle.
+    // While this thread is blocked, the worker posts its idle message.
     if (status < 3) spawnSync(process.execPath, ["-e", ""]);
   }
   assert.equal(workers.length, 1);
@@ -77,8 +77,8 @@ test("an idle thread ends, but not under a program that comes just then", async 
   await once(workers[0]!, "exit");
 });
 
-// A service that was started in the folder of a release, which a later deployment has removed.
-test("a program runs though no thread can start, as in a working directory that is gone", async (t) => {
+// For example, a service was started in a release directory that a later deployment removed.
+test("a program still runs if no worker thread can start, as in a removed working directory", async (t) => {
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-gone-"));
   process.chdir(folder);

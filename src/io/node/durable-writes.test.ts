@@ -11,7 +11,7 @@ import { NodeFileSystem } from "./file-system.ts";
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-direct-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Counts the writes that it served, and gives memory that lies so many bytes behind the beginning of a page. */
+/** Counts the writes that it served, and lends memory that starts `shift` bytes after a page boundary. */
 class WatchedMemory extends AlignedMemory {
   served = 0;
   shift = 0;
@@ -23,7 +23,7 @@ class WatchedMemory extends AlignedMemory {
   }
 }
 
-/** Whether direct writes work in the folder, and only from aligned memory. */
+/** Whether O_DIRECT writes work in the directory, and require aligned memory. */
 function wantsAlignedMemory(): boolean {
   if (process.platform !== "linux") return false;
   let fd: number | undefined;
@@ -49,7 +49,7 @@ async function created(t: TestContext) {
 const blocks = (count: number): Buffer => randomBytes(count * BLOCK_BYTES);
 
 describe("durable writes", { skip: wantsAlignedMemory() ? false : "needs a file system with O_DIRECT" }, () => {
-  it("whole blocks go past the cache, and replace what a reader has left there", async (t) => {
+  it("whole blocks bypass the page cache, and later reads do not see stale cached data", async (t) => {
     const { memory, file, holds } = await created(t);
     const [old, first, second] = [blocks(3), blocks(2), blocks(1)];
     await file.writevDurable([old], 0);
@@ -60,7 +60,7 @@ describe("durable writes", { skip: wantsAlignedMemory() ? false : "needs a file 
     assert.equal(memory.served, 3);
   });
 
-  it("parts of blocks and very long writes go through the cache", async (t) => {
+  it("partial blocks and very long writes go through the page cache", async (t) => {
     const { memory, file, holds } = await created(t);
     const [head, block, long] = [randomBytes(100), blocks(1), blocks(ALIGNED_BYTES_MAX / BLOCK_BYTES + 1)];
     await file.writevDurable([long], 0);
@@ -70,7 +70,7 @@ describe("durable writes", { skip: wantsAlignedMemory() ? false : "needs a file 
     assert.equal(memory.served, 0);
   });
 
-  it("two writes at once do not share the memory", async (t) => {
+  it("two concurrent writes do not share the aligned buffer", async (t) => {
     const { memory, file, holds } = await created(t);
     const parts = [blocks(64), blocks(64)];
     await Promise.all(parts.map((part, i) => file.writevDurable([part], i * part.length)));
@@ -78,7 +78,7 @@ describe("durable writes", { skip: wantsAlignedMemory() ? false : "needs a file 
     assert.equal(memory.served, 1);
   });
 
-  it("a direct write that the system refuses goes through the cache, and so do all later ones", async (t) => {
+  it("a rejected direct write is repeated through the page cache, which all later writes use too", async (t) => {
     const { memory, file, holds } = await created(t);
     memory.shift = 1;
     const [first, second] = [blocks(2), blocks(1)];
@@ -88,7 +88,7 @@ describe("durable writes", { skip: wantsAlignedMemory() ? false : "needs a file 
     assert.equal(memory.served, 1);
   });
 
-  it("one that holds the loop says so when it is refused", async (t) => {
+  it("a synchronous direct write returns false if it is rejected", async (t) => {
     const { memory, file } = await created(t);
     await file.writevDurable([blocks(1)], 0);
     memory.shift = 1;

@@ -5,7 +5,7 @@ import { getSystemErrorName } from "node:util";
 import { isOutOfSpace } from "../file-system.ts";
 import { codeOf, fileError, fileErrorText } from "./file-error.ts";
 
-/** As node:fs makes it: libuv gives the name, and has none for some numbers. */
+/** Builds an error as node:fs does. Its code is libuv's name for the errno, and some errnos have no name. */
 function failure(errno: number): NodeJS.ErrnoException {
   const code = getSystemErrorName(-errno);
   return Object.assign(new Error(`${code}, write`), { code, errno: -errno });
@@ -19,7 +19,7 @@ test("an exceeded disk quota counts as a full disk, though Node has no name for 
   assert.ok(isOutOfSpace(error));
 });
 
-test("what NFS and damaged file systems answer is told in words", { skip }, () => {
+test("errors from NFS and from corrupt file systems have readable messages", { skip }, () => {
   const texts = [constants.errno.ESTALE, constants.errno.EBADMSG, 117].map((errno) => fileErrorText(failure(errno)));
   assert.deepEqual(texts, ["stale file handle", "bad message", "structure needs cleaning"]);
   const refusals = ["EINVAL", "ENOTSUP", "EXDEV"] as const;
@@ -29,7 +29,7 @@ test("what NFS and damaged file systems answer is told in words", { skip }, () =
   );
 });
 
-test("other errors keep their code, or have none", () => {
+test("other errors keep their code, which may be empty", () => {
   assert.equal(codeOf(failure(constants.errno.ENOENT)), "ENOENT");
   assert.equal(codeOf(failure(4000)), "Unknown system error -4000");
   assert.deepEqual([codeOf(new Error("broken")), fileErrorText(new Error("broken"))], ["", "broken"]);

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { smallFileSystem } from "../../../test/support/small-file-system.ts";
 import { NodeFileSystem } from "./file-system.ts";
 
-test("without flock(1), files have locks of their own though their inode numbers differ only in the last of 64 bits", async (t) => {
+test("without flock(1), files whose inode numbers differ only in the last of 64 bits have separate locks", async (t) => {
   const [below, above] = [smallFileSystem(1), smallFileSystem(1)];
   t.after(() => {
     for (const disk of [above, below]) if (typeof disk !== "string") disk.remove();
@@ -17,7 +17,7 @@ test("without flock(1), files have locks of their own though their inode numbers
   const names = ["0.wal", "1.wal"];
   for (const name of names) writeFileSync(join(below.path, name), "");
   for (const name of ["upper", "work", "both"]) mkdirSync(join(above.path, name));
-  // With xino the highest bits of an inode number tell the layer.
+  // With xino, overlayfs encodes the layer in the highest bits of an inode number.
   const options = `xino=on,lowerdir=${below.path},upperdir=upper,workdir=work`;
   const { status } = spawnSync("mount", ["-t", "overlay", "-o", options, "overlay", "both"], { cwd: above.path });
   if (status !== 0) return t.skip("no overlay can be mounted here");
@@ -28,7 +28,7 @@ test("without flock(1), files have locks of their own though their inode numbers
   assert.deepEqual(locks, [true, true]);
 });
 
-test("without flock(1), a file whose lock file cannot be removed is closed all the same, and so is its socket", async (t) => {
+test("without flock(1), a file and its lock socket are closed even if the lock file cannot be removed", async (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-lock-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const fileSystem = new NodeFileSystem({ flockProgram: null });

@@ -32,7 +32,7 @@ const hasFlock = spawnSync("flock", ["--version"]).error === undefined;
 const failsWith = (code: string) => (error: unknown) => error instanceof FileError && error.code === code;
 
 describe("NodeFileSystem", () => {
-  it("takes raw bytes in paths, also for a lock file", {
+  it("accepts non-UTF-8 bytes in paths, including that of a lock file", {
     skip: process.platform !== "linux" && "refused",
   }, async () => {
     const withoutFlock = new NodeFileSystem({ flockProgram: null });
@@ -46,7 +46,7 @@ describe("NodeFileSystem", () => {
     assert.deepEqual(await withoutFlock.list(path("raw\udcff")), ["db"]);
   });
 
-  it("opens by mode: read and create refuse, write keeps, truncate empties", async () => {
+  it("honours the open mode: read needs a file, create needs none, write keeps the content, truncate empties it", async () => {
     await assert.rejects(fileSystem.open(path("modes"), "read"), failsWith("ENOENT"));
     const created = await fileSystem.open(path("modes"), "create");
     await created.writev([new Uint8Array([1, 2, 3])], 0);
@@ -65,12 +65,12 @@ describe("NodeFileSystem", () => {
     await reader.close();
   });
 
-  it("says what the system refused in the words of Go, which etcd's users know from answers and logs", async () => {
+  it("reports system errors with Go's messages, as in etcd's responses and logs", async () => {
     const none = path("none");
     await assert.rejects(fileSystem.open(none, "read"), { message: `open ${none}: no such file or directory` });
   });
 
-  it("refuses a folder below a file, in place of a file, and where the system takes none", {
+  it("fails to create a directory under a file, in place of a file, or where the system allows none", {
     timeout: 5000,
   }, async () => {
     writeFileSync(path("plain"), "");
@@ -80,7 +80,7 @@ describe("NodeFileSystem", () => {
     await fileSystem.makeDirectory(path("made/below"));
   });
 
-  it("lists in byte order, renames, removes, and says undefined for what is not there", async () => {
+  it("lists in byte order, renames, removes, and returns undefined from stat() for a missing path", async () => {
     const below = path("dir/a/b");
     await fileSystem.makeDirectory(below);
     for (const name of ["b", "B", "a10", "a2"]) writeFileSync(join(below, name), name);
@@ -96,7 +96,7 @@ describe("NodeFileSystem", () => {
     await assert.rejects(fileSystem.list(path("none")), failsWith("ENOENT"));
   });
 
-  it("makes names durable as far as it may: folders that others keep to themselves, or that are no disk's, are passed over", async () => {
+  it("syncs directories, and skips those that are unreadable or do not support it", async () => {
     await assert.rejects(fileSystem.syncDirectory(path("none")), failsWith("ENOENT"));
     if (existsSync("/proc/self")) await fileSystem.syncDirectory("/proc");
     const closed = path("closed");
@@ -111,7 +111,7 @@ describe("NodeFileSystem", () => {
     }
   });
 
-  it("writes thousands of parts of any size at their place, durably or not, and reads them back", async () => {
+  it("writes thousands of parts of any size at the right offsets, durably or not, and reads them back", async () => {
     const file = await fileSystem.open(path("parts"), "create");
     const parts: Uint8Array[] = [];
     for (let i = 0; i < 3000; i++) parts.push(new Uint8Array(i % 7).fill(i));
@@ -138,7 +138,7 @@ describe("NodeFileSystem", () => {
     await assert.rejects(file.datasync(), failsWith("EBADF"));
   });
 
-  it("neither reads nor writes once it is closed, though its descriptor is another file's by now", async () => {
+  it("fails to read or write a closed file, even after its descriptor number was reused", async () => {
     writeFileSync(path("closed-one"), "one");
     writeFileSync(path("next-one"), "two");
     const file = await fileSystem.open(path("closed-one"), "write");
@@ -157,7 +157,7 @@ describe("NodeFileSystem", () => {
     for (const each of next) await each.close();
   });
 
-  it("keeps writing to the same file after its name changed", async () => {
+  it("keeps writing to the same file after a rename", async () => {
     const file = await fileSystem.open(path("old-name"), "create");
     await fileSystem.rename(path("old-name"), path("new-name"));
     await file.writevDurable([Buffer.from("hello")], 0);
@@ -166,7 +166,7 @@ describe("NodeFileSystem", () => {
   });
 
   for (const fallocateProgram of ["fallocate", null, "no-such-program-anywhere"])
-    it(`preallocates real blocks and keeps what is there (fallocate: ${fallocateProgram})`, async () => {
+    it(`preallocates real blocks and keeps the existing content (fallocate: ${fallocateProgram})`, async () => {
       const name = path(`preallocated-${fallocateProgram}`);
       const file = await new NodeFileSystem({ fallocateProgram }).open(name, "create");
       await file.writevDurable([Buffer.from("head")], 0);
@@ -182,8 +182,8 @@ describe("NodeFileSystem", () => {
       await file.close();
     });
 
-  it("refuses to preallocate more than is free, with ENOSPC, and takes no block meanwhile", async () => {
-    // The real program would take all that is free before it fails, also from the tests that run beside this one.
+  it("fails with ENOSPC when asked to preallocate more than is free, without allocating any block", async () => {
+    // The real fallocate would take all free space before failing, which would break concurrent tests.
     const fallocateProgram = path("noting-fallocate");
     writeFileSync(fallocateProgram, '#!/bin/sh\necho "$2" >> "$0.calls"\nexit 1\n', { mode: 0o755 });
     const file = await new NodeFileSystem({ fallocateProgram }).open(path("too-large"), "create");
@@ -197,7 +197,7 @@ describe("NodeFileSystem", () => {
     await file.close();
   });
 
-  it("preallocates on a file system that neither reserves nor tells its size", async (t) => {
+  it("preallocates on a file system that neither supports fallocate nor reports its size", async (t) => {
     const disk = smallFileSystem(10, "ramfs");
     if (typeof disk === "string") return t.skip(disk);
     t.after(disk.remove);
@@ -207,7 +207,7 @@ describe("NodeFileSystem", () => {
     await file.close();
   });
 
-  it("gives locks on private files without asking the system", async () => {
+  it("grants locks on private files without taking a system lock", async () => {
     const warnings: string[] = [];
     const log = { ...SILENT_LOGGER, warn: (text: string) => void warnings.push(text) };
     const options = { isPrivate: true, flockProgram: "no-such-program-anywhere", log };
@@ -218,7 +218,7 @@ describe("NodeFileSystem", () => {
   });
 
   for (const flockProgram of ["flock", null, "no-such-program-anywhere"])
-    it(`refuses a second lock until the first is closed (flock: ${flockProgram})`, {
+    it(`denies a second lock until the first file is closed (flock: ${flockProgram})`, {
       skip: flockProgram === "flock" && !hasFlock ? "flock(1) is not installed" : false,
     }, async () => {
       const warnings: string[] = [];
@@ -248,7 +248,7 @@ describe("NodeFileSystem", () => {
       );
     });
 
-  it("says why the program for a lock did not run, or how it ended", async () => {
+  it("reports why the flock program did not start, or how it exited", async () => {
     writeFileSync(path("failing"), "#!/bin/sh\nexit 65\n", { mode: 0o755 });
     for (const [flockProgram, reason] of [
       [path("failing"), /^lock .*unlocked: flock ended with status 65; the file system may not support locks$/],
@@ -260,7 +260,7 @@ describe("NodeFileSystem", () => {
     }
   });
 
-  it("takes a lock and reserves blocks by one child; without fallocate(1) the lock is taken all the same", {
+  it("locks and preallocates with one child process, and still locks without fallocate(1)", {
     skip: hasFlock && process.platform === "linux" ? false : "needs flock(1), and fallocate(1) on Linux",
   }, async () => {
     for (const fallocateProgram of ["fallocate", "no-such-program-anywhere"]) {
@@ -276,7 +276,7 @@ describe("NodeFileSystem", () => {
     }
   });
 
-  it("without flock(1), takes over the lock file of a dead process but not of a living one", async () => {
+  it("without flock(1), takes over the lock file of a dead process but not of a live one", async () => {
     const locking = new NodeFileSystem({ flockProgram: null });
     const gone = spawnSync(process.execPath, ["-e", "process.stdout.write(String(process.pid))"]);
     const file = await locking.open(path("stale"), "write");
@@ -284,24 +284,24 @@ describe("NodeFileSystem", () => {
     writeFileSync(lockFile, `${gone.stdout.toString()} 12345\n`);
     assert.equal(await file.lock(), true);
     await file.close();
-    // This process's id with another start time: the id was used again.
+    // This process's PID with a different start time simulates a reused PID.
     writeFileSync(lockFile, `${process.pid} 1\n`);
     const again = await locking.open(path("stale"), "write");
     assert.equal(await again.lock(), process.platform === "linux");
     await again.close();
   });
 
-  it("without flock(1), takes over from a dead process whose path is too long for a socket", async () => {
+  it("without flock(1), takes over a dead process's lock file if the path is too long for a socket", async () => {
     const long = path("long".repeat(30));
     mkdirSync(long);
     const file = await new NodeFileSystem({ flockProgram: null }).open(join(long, "stale"), "write");
-    // This process's id with another start time: the id was used again.
+    // This process's PID with a different start time simulates a reused PID.
     writeFileSync(join(long, `.lock-${statSync(join(long, "stale")).ino}`), `${process.pid} 1 .lock-1.s`);
     assert.equal(await file.lock(), process.platform === "linux");
     await file.close();
   });
 
-  it("without flock(1), sees a living process of another container, whose id is unknown here", async () => {
+  it("without flock(1), detects a live owner in another container, whose PID is unknown here", async () => {
     const locking = new NodeFileSystem({ flockProgram: null });
     const held = await locking.open(path("contained"), "write");
     assert.equal(await held.lock(), true);
@@ -319,7 +319,7 @@ describe("NodeFileSystem", () => {
     );
   });
 
-  it("without flock(1), a lock on a full disk fails as any write does, and leaves nothing behind", async (t) => {
+  it("without flock(1), locking on a full disk fails like any write, and leaves no files", async (t) => {
     const disk = smallFileSystem(1);
     if (typeof disk === "string") return t.skip(disk);
     t.after(disk.remove);
@@ -332,7 +332,7 @@ describe("NodeFileSystem", () => {
     await file.close();
   });
 
-  it("without flock(1), sees a flock held by another program", {
+  it("without flock(1), detects a flock held by another program", {
     skip: hasFlock && process.platform === "linux" ? false : "needs flock(1) and /proc/locks",
   }, async () => {
     const held = await fileSystem.open(path("foreign"), "write");
@@ -346,7 +346,7 @@ describe("NodeFileSystem", () => {
 });
 
 describe("partsAfter()", () => {
-  it("drops exactly the bytes written, at every cut", () => {
+  it("drops exactly the bytes written, at every offset", () => {
     const parts = [Buffer.from("abc"), Buffer.from(""), Buffer.from("d"), Buffer.from("efgh")];
     const whole = Buffer.concat(parts);
     for (let cut = 0; cut < whole.length; cut++)

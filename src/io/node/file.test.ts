@@ -1,4 +1,4 @@
-/** Open files on file systems that behave unlike a local disk. */
+/** Tests open files on file systems that behave differently from a local disk. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "./file-system.ts";
 
-test("a read that a signal has interrupted is made again", async (t) => {
+test("a read that a signal interrupts is retried", async (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-file-"));
   fs.writeFileSync(join(folder, "db"), "page");
   const file = await new NodeFileSystem().open(join(folder, "db"), "read");

@@ -19,7 +19,7 @@ const SINKS: Record<string, (path: string) => Promise<LogSink>> = {
 };
 
 for (const [name, open] of Object.entries(SINKS)) {
-  test(`${name} moves to the new file with each line once, and stays with the old one if that fails`, async (t) => {
+  test(`${name} switches to the reopened file without losing or repeating lines, and keeps the old file if reopening fails`, async (t) => {
     const dir = mkdtempSync(join(tmpdir(), "etcd-ts-reopen-"));
     t.after(() => rmSync(dir, { recursive: true }));
     const [path, first, second] = [join(dir, "log"), join(dir, "log.1"), join(dir, "log.2")];

@@ -7,20 +7,20 @@ import { chosenOldSpaceBytes, memoryLimits } from "./memory-usage.ts";
 
 const SOURCE = fileURLToPath(import.meta.url.replace(".test.", "."));
 
-test("the size of the old generation is that of the last option, in either spelling; 0 leaves it to V8", () => {
+test("the last --max-old-space-size sets the old generation's size, in either spelling, and 0 means V8's default", () => {
   const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options, 1000 * 2 ** 20) / 2 ** 20;
   assert.equal(megabytes("--no-warnings --max-old-space-size=64", "--max_old_space_size=96", "--expose-gc"), 96);
   assert.equal(megabytes("--max-semi-space-size=64"), Number.POSITIVE_INFINITY);
   assert.equal(megabytes("--max-old-space-size=64", "--max-old-space-size=0"), Number.POSITIVE_INFINITY);
 });
 
-test("a percentage of the memory goes before a size, wherever it stands", () => {
+test("--max-old-space-size-percentage overrides --max-old-space-size, in either order", () => {
   const megabytes = (...options: string[]): number => chosenOldSpaceBytes(options, 1000 * 2 ** 20) / 2 ** 20;
   assert.equal(megabytes("--max-old-space-size-percentage=12.5", "--max-old-space-size=500"), 125);
   assert.equal(megabytes("--max-old-space-size-percentage=50", "--max-old-space-size-percentage", "25"), 250);
 });
 
-test("in a worker thread, the heap is the old generation of its resource limits", async () => {
+test("in a worker thread, the heap limit is the old generation size from its resource limits", async () => {
   const program = `
     require("tsx/cjs");
     require("node:worker_threads").parentPort.postMessage(require(${JSON.stringify(SOURCE)}).memoryLimits());`;
@@ -30,7 +30,7 @@ test("in a worker thread, the heap is the old generation of its resource limits"
   assert.equal(limits.heapBytes, 96 * 2 ** 20);
 });
 
-test("the heap that budgets are shares of is no larger than the old generation that was chosen", (t) => {
+test("memoryLimits() reports a heap no larger than --max-old-space-size", (t) => {
   const { NODE_OPTIONS } = process.env;
   t.after(() => {
     if (NODE_OPTIONS === undefined) delete process.env.NODE_OPTIONS;

@@ -8,7 +8,7 @@ import { RotatingSink } from "./rotating-sink.ts";
 
 const CONFIG = { maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0, localTime: false, compress: false };
 
-test("RotatingSink.flushSync() writes every line once, however far their way to the file was", async () => {
+test("RotatingSink.flushSync() writes every line exactly once, at any stage of an asynchronous write", async () => {
   for (let turns = 0; turns < 12; turns++) {
     const dir = mkdtempSync(join(tmpdir(), "etcd-ts-rotating-"));
     const path = join(dir, "etcd.log");
@@ -30,7 +30,7 @@ test("RotatingSink.flushSync() writes every line once, however far their way to 
   }
 });
 
-test("RotatingSink outlives a file set aside that cannot be packed", async () => {
+test("RotatingSink keeps working if a rotated file cannot be compressed", async () => {
   const dir = mkdtempSync(join(tmpdir(), "etcd-ts-rotating-"));
   const old = join(dir, "etcd-2026-01-02T15-04-05.000.log");
   writeFileSync(old, "old\n");
@@ -43,7 +43,7 @@ test("RotatingSink outlives a file set aside that cannot be packed", async () =>
   rmSync(dir, { recursive: true });
 });
 
-test("RotatingSink on a full disk keeps one file open, and an exit does not fail by it", {
+test("RotatingSink keeps only one file open on a full disk, and flushing on exit does not throw", {
   skip: process.platform !== "linux" && "needs /dev/full and /proc",
 }, async () => {
   const sink = new RotatingSink("/dev/full", CONFIG, () => Date.now());

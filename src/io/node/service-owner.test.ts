@@ -11,7 +11,10 @@ const skip = (process.platform !== "linux" || process.geteuid?.() !== 0) && "nee
 const SERVICE = 1000;
 const fileSystem = new NodeFileSystem();
 
-/** Makes a folder of root's with these directories and their owners. Returns the path of a name in it. */
+/**
+ * Creates a root-owned directory with the given subdirectories and owners. Returns a function that maps a name to
+ * its path in that directory.
+ */
 function layout(t: TestContext, owners: Record<string, number>): (name: string) => string {
   const root = fs.mkdtempSync(join(tmpdir(), "etcd-ts-owner-"));
   t.after(() => fs.rmSync(root, { recursive: true }));
@@ -28,7 +31,7 @@ async function ownerAfterOpen(path: string, mode: "write" | "create" | "truncate
   return fs.statSync(path).uid;
 }
 
-test("what root creates goes to the member's user", { skip }, async (t) => {
+test("files that root creates are owned by the member's user", { skip }, async (t) => {
   const at = layout(t, { data: SERVICE, wal: SERVICE });
   await fileSystem.makeDirectory(at("data/member/snap"));
   for (const name of ["data/member", "data/member/snap"]) assert.equal(fs.statSync(at(name)).gid, SERVICE);
@@ -37,7 +40,9 @@ test("what root creates goes to the member's user", { skip }, async (t) => {
   await assert.rejects(fileSystem.open(at("wal/create"), "create"), { code: "EEXIST" });
 });
 
-test("a volume of root's that the member's group may write to is the member's too", { skip }, async (t) => {
+test("files in a root-owned volume that the member's group can write to are also owned by the member's user", {
+  skip,
+}, async (t) => {
   const at = layout(t, { data: 0, "data/member": SERVICE });
   assert.equal(await ownerAfterOpen(at("data/before")), 0);
   fs.chownSync(at("data"), 0, SERVICE);
@@ -45,7 +50,7 @@ test("a volume of root's that the member's group may write to is the member's to
   assert.equal(await ownerAfterOpen(at("data/marker")), SERVICE);
 });
 
-test("a member of root's stays root's, whoever owns the directories above it", { skip }, async (t) => {
+test("a root-owned member directory stays root-owned, regardless of who owns its parents", { skip }, async (t) => {
   assert.equal(await ownerAfterOpen(layout(t, { data: SERVICE, "data/member": 0 })("data/marker")), 0);
   const at = layout(t, {});
   fs.chownSync(at("."), SERVICE, SERVICE);
@@ -53,7 +58,7 @@ test("a member of root's stays root's, whoever owns the directories above it", {
   assert.equal(fs.statSync(at("data")).uid, 0);
 });
 
-test("nothing of root's is given away through a link", { skip }, async (t) => {
+test("a planted link cannot make root chown one of its own files", { skip }, async (t) => {
   const at = layout(t, { data: SERVICE, private: 0 });
   fs.writeFileSync(at("private/file"), "");
   fs.symlinkSync(at("private"), at("data/folder"));
@@ -68,7 +73,7 @@ test("nothing of root's is given away through a link", { skip }, async (t) => {
   }
 });
 
-test("rotated and packed logs keep the owner of the log", { skip }, async (t) => {
+test("rotated and compressed logs keep the log file's owner", { skip }, async (t) => {
   const at = layout(t, { logs: 0 });
   fs.writeFileSync(at("logs/etcd.log"), "old\n");
   fs.chownSync(at("logs/etcd.log"), SERVICE, SERVICE);

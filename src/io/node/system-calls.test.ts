@@ -1,6 +1,6 @@
 /**
- * What the system is asked to make durable, and what becomes of its answers. No simulated disk shows that, and no
- * killed process.
+ * Tests which system calls make data durable, and how their errors are handled. Neither a simulated disk nor killing a
+ * process can show that.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -32,8 +32,8 @@ function failure(code: string): Call {
 }
 
 /**
- * A new file. `calls` tells the writes and syncs since it was asked last; `next` takes the place of one call, and is
- * given the real one.
+ * Creates a file whose system calls are recorded. `calls` returns the writes and syncs since it was last called. `next`
+ * replaces one system call with a stub, which receives the real function.
  */
 async function watched(t: TestContext) {
   const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-calls-"));
@@ -63,7 +63,7 @@ async function watched(t: TestContext) {
 }
 
 describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () => {
-  it("is written durably with O_DSYNC, in whole blocks or not, on the loop or off it", async (t) => {
+  it("is written durably with O_DSYNC, for whole and partial blocks, synchronously and asynchronously", async (t) => {
     const { file, calls } = await watched(t);
     for (const bytes of [BLOCK, PART]) {
       await file.writevDurable([bytes], 0);
@@ -73,7 +73,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     }
   });
 
-  it("is synced as a whole by the durable write that follows a plain one", async (t) => {
+  it("is fully synced by a durable write that follows a plain write", async (t) => {
     const { file, calls } = await watched(t);
     await file.writevDurable([PART], 0);
     await file.writev([PART], BLOCK_BYTES);
@@ -85,7 +85,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     assert.deepEqual(calls(), ["durable write"]);
   });
 
-  it("does not count on a sync for a write that was under way when it began", async (t) => {
+  it("does not treat a write as synced if it was in flight when the sync started", async (t) => {
     const { file, calls } = await watched(t);
     await Promise.all([file.writev([PART], BLOCK_BYTES), file.datasync()]);
     calls();
@@ -93,7 +93,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     assert.deepEqual(calls(), ["write", "fdatasync file"]);
   });
 
-  it("tells of a sync that fails, its own or that of its folder", async (t) => {
+  it("reports a failed sync of itself or of its directory", async (t) => {
     const { fileSystem, folder, file, next, calls } = await watched(t);
     next("fdatasync", () => failure("EIO"));
     await assert.rejects(file.datasync(), { operation: "datasync", code: "EIO" });
@@ -102,7 +102,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     assert.deepEqual(calls(), ["fdatasync file", "fsync folder"]);
   });
 
-  it("does not try another way when the disk has failed a durable write", async (t) => {
+  it("does not fall back to another method after a disk error in a durable write", async (t) => {
     const { file, next } = await watched(t);
     next("write", () => failure("EIO"));
     await assert.rejects(file.writevDurable([BLOCK], 0), { operation: "write", code: "EIO" });
@@ -110,7 +110,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     assert.throws(() => file.writevDurableSync([BLOCK], 0), { operation: "write", code: "EIO" });
   });
 
-  it("closes all its descriptors, although the first close fails", async (t) => {
+  it("closes all its descriptors, even if the first close fails", async (t) => {
     const { file } = await watched(t);
     await file.writevDurable([BLOCK], 0);
     const close = fs.close;
@@ -125,7 +125,7 @@ describe("a file", { skip: process.platform !== "linux" && "needs /proc" }, () =
     }
   });
 
-  it("gets the rest of a short write behind what the system took", async (t) => {
+  it("continues a short write at the right offset", async (t) => {
     const { file, next } = await watched(t);
     const firstPartOnly =
       (real: Call): Call =>

@@ -6,7 +6,7 @@ import { uncached } from "../uncached.ts";
 import { NodeFileSystem } from "./file-system.ts";
 import { withTemporaryDirectory } from "./temporary-directory.ts";
 
-test("uncached() reads any range as the file does, also across its end, and leaves the file open", () =>
+test("uncached() reads the same bytes as the file for any range, even past its end, and leaves the file open", () =>
   withTemporaryDirectory(async (directory) => {
     const contents = randomBytes(700_001);
     writeFileSync(`${directory}/file`, contents);
