@@ -23,16 +23,16 @@ export class AcceptingTurns {
   #isWatching: boolean;
   #hasAccepted: boolean;
   /** The deferred callbacks. Undefined while callbacks are not being deferred. */
-  #putOff: (() => void)[] | undefined;
+  #deferred: (() => void)[] | undefined;
 
   constructor(loop: Clock) {
     this.#loop = loop;
     this.#isWatching = false;
     this.#hasAccepted = false;
-    this.#putOff = undefined;
+    this.#deferred = undefined;
     this.clock = withTurns(loop, (callback) => {
-      if (this.#putOff === undefined) loop.nextTurn(callback);
-      else this.#putOff.push(callback);
+      if (this.#deferred === undefined) loop.nextTurn(callback);
+      else this.#deferred.push(callback);
     });
   }
 
@@ -46,16 +46,16 @@ export class AcceptingTurns {
   }
 
   #work(): void {
-    const beganMs = this.#loop.now();
+    const startedMs = this.#loop.now();
     this.#release();
     this.#afterAcceptingTurn(() => {
       const nowMs = this.#loop.now();
-      const turnMs = nowMs - beganMs;
+      const turnMs = nowMs - startedMs;
       if (turnMs < LONG_TURN_MS) {
-        this.#stopPuttingOff();
+        this.#stopDeferring();
         this.#work();
       } else {
-        this.#putOff ??= [];
+        this.#deferred ??= [];
         this.#pauseUntil(nowMs + Math.min(turnMs, PAUSE_MS_MAX));
       }
     });
@@ -70,21 +70,21 @@ export class AcceptingTurns {
    * Calls the callback at the end of the next iteration if a connection was accepted by then. Otherwise stops
    * deferring.
    */
-  #afterAcceptingTurn(goOn: () => void): void {
+  #afterAcceptingTurn(callback: () => void): void {
     this.#loop.nextTurn(() => {
       this.#isWatching = this.#hasAccepted;
       this.#hasAccepted = false;
-      if (this.#isWatching) goOn();
-      else this.#stopPuttingOff();
+      if (this.#isWatching) callback();
+      else this.#stopDeferring();
     });
   }
 
-  #stopPuttingOff(): void {
+  #stopDeferring(): void {
     this.#release();
-    this.#putOff = undefined;
+    this.#deferred = undefined;
   }
 
   #release(): void {
-    for (const callback of this.#putOff?.splice(0) ?? []) this.#loop.nextTurn(callback);
+    for (const callback of this.#deferred?.splice(0) ?? []) this.#loop.nextTurn(callback);
   }
 }

@@ -5,39 +5,39 @@ import { type Settlement, settlement } from "../base/settlement.ts";
 import { IncrementalSync } from "./incremental-sync.ts";
 
 /** Creates an IncrementalSync with a step of ten bytes, whose syncs the test completes by hand. */
-function heldSyncs(): { syncs: IncrementalSync; begun: Settlement<void>[] } {
-  const begun: Settlement<void>[] = [];
+function heldSyncs(): { syncs: IncrementalSync; started: Settlement<void>[] } {
+  const started: Settlement<void>[] = [];
   const sync = (): Promise<void> => {
-    begun.push(settlement());
-    return begun.at(-1)!.promise;
+    started.push(settlement());
+    return started.at(-1)!.promise;
   };
-  return { syncs: new IncrementalSync(sync, 10), begun };
+  return { syncs: new IncrementalSync(sync, 10), started };
 }
 
 const waits = (promise: Promise<void>): Promise<boolean> =>
   Promise.race([promise.then(() => false), setImmediate(true)]);
 
 test("a writer gets at most one step ahead of the syncs", async () => {
-  const { syncs, begun } = heldSyncs();
-  assert.deepEqual([await waits(syncs.wrote(9)), begun.length], [false, 0]);
-  assert.deepEqual([await waits(syncs.wrote(1)), begun.length], [false, 1]);
-  assert.deepEqual([await waits(syncs.wrote(9)), begun.length], [false, 1]);
+  const { syncs, started } = heldSyncs();
+  assert.deepEqual([await waits(syncs.wrote(9)), started.length], [false, 0]);
+  assert.deepEqual([await waits(syncs.wrote(1)), started.length], [false, 1]);
+  assert.deepEqual([await waits(syncs.wrote(9)), started.length], [false, 1]);
   const held = syncs.wrote(1);
-  assert.deepEqual([await waits(held), begun.length], [true, 1]);
-  begun[0]!.resolve();
-  assert.deepEqual([await waits(held), begun.length], [false, 2]);
+  assert.deepEqual([await waits(held), started.length], [true, 1]);
+  started[0]!.resolve();
+  assert.deepEqual([await waits(held), started.length], [false, 2]);
   assert.equal(await waits(syncs.close()), true);
-  begun[1]!.resolve();
+  started[1]!.resolve();
   assert.equal(await waits(syncs.close()), false);
 });
 
 test("a background sync failure surfaces later, and no further sync starts", async () => {
-  const { syncs, begun } = heldSyncs();
+  const { syncs, started } = heldSyncs();
   const lost = new Error("lost pages");
   await syncs.wrote(10);
-  begun[0]!.reject(lost);
+  started[0]!.reject(lost);
   await setImmediate();
   await assert.rejects(syncs.wrote(10), lost);
   await assert.rejects(syncs.close(), lost);
-  assert.equal(begun.length, 1);
+  assert.equal(started.length, 1);
 });

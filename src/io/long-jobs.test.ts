@@ -6,15 +6,15 @@ import { LongJobs } from "./long-jobs.ts";
 test("long jobs share a time slice, and their tasks run in order", async () => {
   const { clock, pass, nextTurn } = steppedClock();
   const jobs = new LongJobs(clock);
-  let pieces = 0;
-  const piece = (): number => {
+  let tasks = 0;
+  const task = (): number => {
     pass(0.6);
-    return ++pieces;
+    return ++tasks;
   };
-  const results = [jobs.run(piece), jobs.run(piece), jobs.run(piece)];
+  const results = [jobs.run(task), jobs.run(task), jobs.run(task)];
   const done = Array.from({ length: 4 }, () => {
     nextTurn();
-    return pieces;
+    return tasks;
   });
   assert.deepEqual(done, [0, 2, 2, 3]);
   assert.deepEqual(await Promise.all(results), [1, 2, 3]);

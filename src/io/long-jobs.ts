@@ -18,11 +18,11 @@ export class LongJobs {
   }
 
   /** Runs a task in a later time slice. Rejects with the error that the task throws. */
-  run<T>(piece: () => T): Promise<T> {
+  run<T>(task: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
         try {
-          resolve(piece());
+          resolve(task());
         } catch (error) {
           reject(error);
         }
@@ -35,11 +35,11 @@ export class LongJobs {
    * Calls `step` until it returns true, as often as fits in each time slice. Rejects with the error that `step` throws.
    */
   async repeat(step: () => boolean): Promise<void> {
-    const piece = (): boolean => {
+    const task = (): boolean => {
       while (!step()) if (this.#slices.isOver) return false;
       return true;
     };
-    while (!(await this.run(piece)));
+    while (!(await this.run(task)));
   }
 
   #schedule(): void {

@@ -7,32 +7,34 @@ import { type Settlement, settlement } from "../base/settlement.ts";
 import { Semaphore } from "./semaphore.ts";
 
 function jobsOf(semaphore: Semaphore) {
-  const begun = new Map<string, Settlement<string>>();
+  const started = new Map<string, Settlement<string>>();
   const run = (name: string, call?: Asker): Promise<string> =>
-    semaphore.run(() => begun.set(name, settlement()).get(name)!.promise, call).catch((error: Error) => error.message);
-  return { begun, run };
+    semaphore
+      .run(() => started.set(name, settlement()).get(name)!.promise, call)
+      .catch((error: Error) => error.message);
+  return { started, run };
 }
 
 test("queued jobs start in order as running jobs finish or fail", async () => {
-  const { begun, run } = jobsOf(new Semaphore({ activeMax: 2 }));
+  const { started, run } = jobsOf(new Semaphore({ activeMax: 2 }));
   const outcomes = ["a", "b", "c", "d"].map((name) => run(name));
   await nextTurn();
-  assert.deepEqual([...begun.keys()], ["a", "b"]);
-  begun.get("b")!.reject(new Error("failed"));
+  assert.deepEqual([...started.keys()], ["a", "b"]);
+  started.get("b")!.reject(new Error("failed"));
   await nextTurn();
-  assert.deepEqual([...begun.keys()], ["a", "b", "c"]);
+  assert.deepEqual([...started.keys()], ["a", "b", "c"]);
   for (const name of ["a", "c", "d"]) {
-    begun.get(name)!.resolve(name);
+    started.get(name)!.resolve(name);
     await nextTurn();
   }
   assert.deepEqual(await Promise.all(outcomes), ["a", "failed", "c", "d"]);
   void run("e");
   void run("f");
-  assert.equal(begun.size, 6);
+  assert.equal(started.size, 6);
 });
 
 test("cancelling removes a queued job, but does not stop a running one", async () => {
-  const { begun, run } = jobsOf(new Semaphore({ activeMax: 1, waitingMax: 1 }));
+  const { started, run } = jobsOf(new Semaphore({ activeMax: 1, waitingMax: 1 }));
   const [leaving, late] = [new FakeCall(), new FakeCall()];
   void run("first");
   const left = run("left", leaving);
@@ -41,12 +43,12 @@ test("cancelling removes a queued job, but does not stop a running one", async (
   assert.match(await left, /canceled/);
   assert.match(await run("gone before", leaving), /canceled/);
   const second = run("second", late);
-  begun.get("first")!.resolve("");
+  started.get("first")!.resolve("");
   await nextTurn();
   late.cancel();
-  begun.get("second")!.resolve("done");
+  started.get("second")!.resolve("done");
   assert.equal(await second, "done");
-  assert.deepEqual([...begun.keys()], ["first", "second"]);
+  assert.deepEqual([...started.keys()], ["first", "second"]);
 });
 
 const from = (remoteAddress: string): Asker => ({

@@ -8,11 +8,11 @@ import { FairQueue } from "../base/collections/fair-queue.ts";
 import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 
 /** Wakes a queued job. The job starts, or is rejected if an error is given. */
-type Waiter = (refusal?: EtcdError) => void;
+type Waiter = (error?: EtcdError) => void;
 
 /** Returns the caller's remote address without the port. */
-function hostOf(asker: Asker | undefined): string {
-  return asker?.connection?.remoteAddress.replace(/:\d+$/, "") ?? "";
+function hostOf(caller: Asker | undefined): string {
+  return caller?.connection?.remoteAddress.replace(/:\d+$/, "") ?? "";
 }
 
 export class Semaphore {
@@ -33,9 +33,9 @@ export class Semaphore {
    * Canceled if its caller cancels, or with RequestTooManyRequests if the queue is full and its host has the most
    * queued jobs.
    */
-  async run<T>(job: () => Promise<T>, asker?: Asker): Promise<T> {
+  async run<T>(job: () => Promise<T>, caller?: Asker): Promise<T> {
     if (this.#active < this.#activeMax) this.#active++;
-    else await this.#place(asker);
+    else await this.#waitForSlot(caller);
     try {
       return await job();
     } finally {
@@ -46,22 +46,22 @@ export class Semaphore {
     }
   }
 
-  #place(asker: Asker | undefined): Promise<void> {
-    if (asker?.cancelled) throw etcdError("Canceled");
-    const host = hostOf(asker);
+  #waitForSlot(caller: Asker | undefined): Promise<void> {
+    if (caller?.cancelled) throw etcdError("Canceled");
+    const host = hostOf(caller);
     if (this.#waiting.size >= this.#waitingMax) {
       const displaced = this.#waiting.displaceFor(host);
       if (displaced === undefined) throw etcdError("RequestTooManyRequests");
       displaced(etcdError("RequestTooManyRequests"));
     }
     return new Promise((resolve, reject) => {
-      const waiter: Waiter = (refusal) => {
+      const waiter: Waiter = (error) => {
         this.#waiting.delete(host, waiter);
         forget?.();
-        if (refusal === undefined) resolve();
-        else reject(refusal);
+        if (error === undefined) resolve();
+        else reject(error);
       };
-      const forget = asker && whenCancelled(asker, () => waiter(etcdError("Canceled")));
+      const forget = caller && whenCancelled(caller, () => waiter(etcdError("Canceled")));
       this.#waiting.add(host, waiter);
     });
   }

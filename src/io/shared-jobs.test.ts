@@ -8,9 +8,9 @@ import { SharedJobs } from "./shared-jobs.ts";
 
 function sharedJobs() {
   const jobs = new SharedJobs<string>();
-  const started: (Settlement<string> & { askers: Cancellable })[] = [];
-  const start = (askers: Cancellable): Promise<string> => {
-    started.push({ ...settlement<string>(), askers });
+  const started: (Settlement<string> & { callers: Cancellable })[] = [];
+  const start = (callers: Cancellable): Promise<string> => {
+    started.push({ ...settlement<string>(), callers });
     return started.at(-1)!.promise;
   };
   const run = (key: string, call?: FakeCall): Promise<string> =>
@@ -34,9 +34,9 @@ test("a job is cancelled when its last caller cancels, and its late completion d
   const outcomes = calls.map((call) => run("a", call));
   calls[0]!.cancel();
   assert.match(await outcomes[0]!, /canceled/);
-  assert.equal(started[0]!.askers.cancelled, false);
+  assert.equal(started[0]!.callers.cancelled, false);
   calls[1]!.cancel();
-  assert.equal(started[0]!.askers.cancelled, true);
+  assert.equal(started[0]!.callers.cancelled, true);
   const next = run("a");
   started[0]!.resolve("old");
   await nextTurn();

@@ -18,9 +18,9 @@ export class SharedJobs<T> {
    * Joins the running job for `key`, or calls `start` if there is none. Rejects with Canceled as soon as this caller
    * cancels.
    */
-  async run(key: string, start: (askers: Asker) => Promise<T>, asker?: Asker): Promise<T> {
-    if (asker?.cancelled) throw etcdError("Canceled");
-    const job = this.#jobs.get(key) ?? this.#start(key, start, asker);
+  async run(key: string, start: (callers: Asker) => Promise<T>, caller?: Asker): Promise<T> {
+    if (caller?.cancelled) throw etcdError("Canceled");
+    const job = this.#jobs.get(key) ?? this.#start(key, start, caller);
     const outcome = settlement<T>();
     job.outcomes.add(outcome);
     const leave = (): void => {
@@ -31,7 +31,7 @@ export class SharedJobs<T> {
       job.cancelled = true;
       job.onCancel?.();
     };
-    const forget = asker && whenCancelled(asker, leave);
+    const forget = caller && whenCancelled(caller, leave);
     try {
       return await outcome.promise;
     } finally {
@@ -39,7 +39,7 @@ export class SharedJobs<T> {
     }
   }
 
-  #start(key: string, start: (askers: Asker) => Promise<T>, first: Asker | undefined): Job<T> {
+  #start(key: string, start: (callers: Asker) => Promise<T>, first: Asker | undefined): Job<T> {
     const job: Job<T> = { cancelled: false, onCancel: undefined, connection: first?.connection, outcomes: new Set() };
     const end = (settle: (outcome: Settlement<T>) => void): void => {
       this.#forget(key, job);

@@ -25,9 +25,9 @@ test("on a busy event loop, each iteration has a slice of a fifth of the time, b
   const lengthsMs: number[] = [];
   for (const othersMs of [2, 8, 100, 1]) {
     slices.onNext(() => {
-      const beganMs = clock.now();
+      const startedMs = clock.now();
       while (!slices.isOver) pass(0.5);
-      lengthsMs.push(clock.now() - beganMs);
+      lengthsMs.push(clock.now() - startedMs);
     });
     pass(othersMs);
     nextTurn();

@@ -7,15 +7,15 @@ test("tasks that exceed an iteration's budget run in later iterations, in order"
   const { clock, nextTurn } = steppedClock();
   const budget = new TurnBudget(clock);
   const done: number[] = [];
-  const piece = (n: number) => (): void => {
+  const task = (n: number) => (): void => {
     done.push(n);
     budget.spend(3);
   };
   assert.equal(budget.isSpent, false);
-  piece(0)();
-  piece(1)();
+  task(0)();
+  task(1)();
   assert.equal(budget.isSpent, true);
-  for (let n = 2; n < 7; n++) budget.wait(piece(n));
+  for (let n = 2; n < 7; n++) budget.wait(task(n));
   nextTurn();
   assert.deepEqual(done, [0, 1, 2, 3]);
   assert.equal(budget.isSpent, true, "who comes now does not overtake those that wait");
@@ -33,9 +33,9 @@ test("with a minimum budget, tasks get half the time that other work takes, up t
   nextTurn();
   const taken = [0, 4, 100, 0].map((othersMs) => {
     pass(othersMs);
-    const begunMs = clock.now();
+    const startedMs = clock.now();
     nextTurn();
-    return clock.now() - begunMs;
+    return clock.now() - startedMs;
   });
   assert.deepEqual(taken, [1, 2, 4, 1]);
 });

@@ -21,7 +21,7 @@ export class TurnBudget {
   #spentMs: number;
   /** The tasks deferred to later iterations, in order. */
   #waiting: (() => void)[];
-  #isTurnNoted: boolean;
+  #isNextTurnScheduled: boolean;
 
   /** `turnMsMin` is the lowest budget, which applies in iterations with little other work. */
   constructor(clock: Clock, turnMsMin: number = TURN_MS_MAX) {
@@ -31,13 +31,13 @@ export class TurnBudget {
     this.#endedMs = Number.NEGATIVE_INFINITY;
     this.#spentMs = 0;
     this.#waiting = [];
-    this.#isTurnNoted = false;
+    this.#isNextTurnScheduled = false;
   }
 
   /** Charges a task's duration to the current iteration's budget. */
   spend(ms: number): void {
     this.#spentMs += ms;
-    this.#noteTurn();
+    this.#scheduleNextTurn();
   }
 
   /**
@@ -49,30 +49,30 @@ export class TurnBudget {
   }
 
   /** Queues a task for a later iteration, after those already waiting. */
-  wait(piece: () => void): void {
-    this.#waiting.push(piece);
-    this.#noteTurn();
+  wait(task: () => void): void {
+    this.#waiting.push(task);
+    this.#scheduleNextTurn();
   }
 
   /** Runs a task now if the budget allows, or else in a later iteration, and charges its duration to the budget. */
-  run(piece: () => void): void {
+  run(task: () => void): void {
     const timed = (): void => {
-      const begunMs = this.#clock.now();
-      piece();
-      this.spend(this.#clock.now() - begunMs);
+      const startedMs = this.#clock.now();
+      task();
+      this.spend(this.#clock.now() - startedMs);
     };
     if (this.isSpent) this.wait(timed);
     else timed();
   }
 
-  #noteTurn(): void {
-    if (this.#isTurnNoted) return;
-    this.#isTurnNoted = true;
-    this.#clock.nextTurn(this.#begin);
+  #scheduleNextTurn(): void {
+    if (this.#isNextTurnScheduled) return;
+    this.#isNextTurnScheduled = true;
+    this.#clock.nextTurn(this.#startTurn);
   }
 
-  readonly #begin = (): void => {
-    this.#isTurnNoted = false;
+  readonly #startTurn = (): void => {
+    this.#isNextTurnScheduled = false;
     this.#spentMs = 0;
     const shareMs = (this.#clock.now() - this.#endedMs) * BUSY_SHARE;
     this.#turnMs = Math.min(TURN_MS_MAX, Math.max(this.#turnMsMin, shareMs));
@@ -81,6 +81,6 @@ export class TurnBudget {
     while (done < waiting.length && this.#spentMs < this.#turnMs) waiting[done++]!();
     this.#endedMs = this.#clock.now();
     this.#waiting = waiting.slice(done);
-    if (this.#waiting.length > 0) this.#noteTurn();
+    if (this.#waiting.length > 0) this.#scheduleNextTurn();
   };
 }

@@ -75,7 +75,7 @@ class JsonReader {
         yield* this.#skip();
         continue;
       }
-      if (seen.has(field)) throw this.#fault(nameToken, `duplicate field ${this.#raw(nameToken)}`);
+      if (seen.has(field)) throw this.#error(nameToken, `duplicate field ${this.#raw(nameToken)}`);
       seen.add(field);
       if (this.#peek() === "n") {
         this.#token();
@@ -85,7 +85,7 @@ class JsonReader {
         oneofs ??= new Set();
         const { typeName } = codec;
         if (oneofs.has(field.oneof))
-          throw this.#fault(
+          throw this.#error(
             nameToken,
             `error parsing ${this.#raw(nameToken)}, oneof ${typeName}.${field.oneof} is already set`,
           );
@@ -119,7 +119,7 @@ class JsonReader {
     if (field.kind === "enum" && first === '"') return field.enum!.valueByName.get(text);
     const value = first === '"' ? fromString(field, text) : fromWord(field, text);
     if (value !== undefined) return value;
-    throw this.#fault(token, `invalid value for ${field.kind} field ${field.jsonName}: ${this.#raw(token)}`);
+    throw this.#error(token, `invalid value for ${field.kind} field ${field.jsonName}: ${this.#raw(token)}`);
   }
 
   /** Skips the value of an unknown field. Its strings are still validated. */
@@ -197,14 +197,14 @@ class JsonReader {
   #checkSurrogates(token: Token, raw: string): void {
     for (let at = 0; at < raw.length; at++) {
       if (raw[at] !== "\\" || raw[++at] !== "u" || (raw[at + 1] !== "d" && raw[at + 1] !== "D")) continue;
-      const behind = at + 5;
-      const unit = Number.parseInt(raw.slice(at + 1, behind), 16);
+      const escapeEnd = at + 5;
+      const unit = Number.parseInt(raw.slice(at + 1, escapeEnd), 16);
       if (unit < 0xd800) continue;
-      const next = this.#text.slice(token.start + 1 + behind, token.start + 7 + behind);
+      const next = this.#text.slice(token.start + 1 + escapeEnd, token.start + 7 + escapeEnd);
       if (next.length < 6) throw new ProtoError("proto: unexpected EOF");
       if (unit >= 0xdc00 || !/^\\u[dD][c-fC-F][0-9a-fA-F]{2}$/.test(next))
         throw this.#syntaxError(token, `invalid escape code ${goQuote(utf8Text(latin1Bytes(next)))} in string`);
-      at = behind + 5;
+      at = escapeEnd + 5;
     }
   }
 
@@ -212,7 +212,7 @@ class JsonReader {
     return utf8Text(latin1Bytes(this.#text.slice(token.start, token.end)));
   }
 
-  #fault(token: Token, reason: string): ProtoError {
+  #error(token: Token, reason: string): ProtoError {
     return new ProtoError(`proto: ${this.#position(token)}: ${reason}`);
   }
 

@@ -85,7 +85,7 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
   const [, algorithm, issuer, , subject, keyInfo, ...rest] = fields.slice(isVersion1 ? 0 : 1);
   const extensions = extensionsIn(rest.find(({ tag }) => tag === EXTENSIONS_TAG));
   if (isVersion1 && extensions.size > 0) throw new Error("extensions in version 1");
-  requireWholePoint(keyInfo);
+  requireUncompressedPoint(keyInfo);
   const basic = extensions.has(BASIC_CONSTRAINTS) ? sequenceIn(extensions.get(BASIC_CONSTRAINTS)!) : [];
   const isMarked = basic[0]?.tag === DerTag.Boolean && hex(basic[0].contents) === "ff";
   const usage = extensions.get(KEY_USAGE);
@@ -111,7 +111,7 @@ function termsOf(certificate: X509Certificate): CertificateTerms {
  * Throws if an EC key is not an uncompressed point. Go accepts no other form, and Node aborts when asked for the key
  * details of the point at infinity.
  */
-function requireWholePoint(keyInfo: DerElement | undefined): void {
+function requireUncompressedPoint(keyInfo: DerElement | undefined): void {
   const [algorithm, key] = partsOf(keyInfo);
   const isPoint = hex(contentsOf(partsOf(algorithm)[0], DerTag.ObjectId)) === EC_KEY;
   if (isPoint && contentsOf(key, DerTag.BitString)[1] !== UNCOMPRESSED) throw new Error("no uncompressed point");

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
-import { keyPairRefusal } from "./client-tls.ts";
+import { checkKeyPair } from "./client-tls.ts";
 
 const authority = new CertificateAuthority("the CA");
 const { cert, key } = authority.issue();
 
-test("keyPairRefusal() accepts a matching pair, even with surrounding text or blocks", () => {
-  assert.equal(keyPairRefusal(cert, key), undefined);
-  assert.equal(keyPairRefusal(`the leaf\n${cert}${authority.cert}`, key), undefined);
-  assert.equal(keyPairRefusal(cert + key, cert + key), undefined);
+test("checkKeyPair() accepts a matching pair, even with surrounding text or blocks", () => {
+  assert.equal(checkKeyPair(cert, key), undefined);
+  assert.equal(checkKeyPair(`the leaf\n${cert}${authority.cert}`, key), undefined);
+  assert.equal(checkKeyPair(cert + key, cert + key), undefined);
 });
 
-test("keyPairRefusal() returns Go's error messages", () => {
+test("checkKeyPair() returns Go's error messages", () => {
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey;
   const rsaKey = rsa.export({ type: "pkcs8", format: "pem" }).toString();
   const garbage = "-----BEGIN PRIVATE KEY-----\nMAMCAQA=\n-----END PRIVATE KEY-----\n";
@@ -28,10 +28,10 @@ test("keyPairRefusal() returns Go's error messages", () => {
     [cert, rsaKey, /private key type does not match public key type$/],
     [cert, authority.issue().key, /private key does not match public key$/],
   ];
-  for (const [certificate, own, refusal] of cases) assert.match(keyPairRefusal(certificate, own)!, refusal);
+  for (const [certificate, own, refusal] of cases) assert.match(checkKeyPair(certificate, own)!, refusal);
 });
 
-test("keyPairRefusal() reports a passphrase-encrypted key as unparsable, not as missing", () => {
+test("checkKeyPair() reports a passphrase-encrypted key as unparsable, not as missing", () => {
   const encrypted = createPrivateKey(key).export({ type: "sec1", format: "pem", cipher: "aes128", passphrase: "word" });
-  assert.equal(keyPairRefusal(cert, encrypted.toString()), "tls: failed to parse private key");
+  assert.equal(checkKeyPair(cert, encrypted.toString()), "tls: failed to parse private key");
 });

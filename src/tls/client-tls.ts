@@ -15,7 +15,7 @@ import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts
 import { readKeyFile, readPemFile } from "./pem-file.ts";
 import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { systemAuthorities } from "./system-authorities.ts";
-import { FollowedValue } from "./tls-material.ts";
+import { ReloadingValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
 
 export interface ClientTlsFlags {
@@ -38,7 +38,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
     cacert === "" ? { ca: systemAuthorities(), secondOpinion: undefined } : authorities(cacert, clock, policy);
   // Go reloads the certificate and the key at each handshake. So do we, because a watch or a mirror can outlive its
   // first certificate.
-  const pair = new FollowedValue(
+  const pair = new ReloadingValue(
     [cert, key],
     () => (cert === "" ? {} : keyPair(cert, key)),
     "the key pair",
@@ -47,7 +47,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
   let parsed: { readonly own: object; readonly context: SecureContext } | undefined;
   return {
     rejectUnauthorized: !flags.insecureSkipVerify,
-    checkServerIdentity: refuseName,
+    checkServerIdentity: checkHostName,
     secondOpinion,
     ...(serverName === "" ? {} : { servername: serverName }),
     // For callers that derive the user name from the certificate. Connections use `secureContext` below.
@@ -83,14 +83,14 @@ function authorities(path: string, clock: Pick<Clock, "wallNow">, policy?: Secon
  * Verifies the server's host name against the subject alternative names only, as Go does. Node would fall back to the
  * common name if there are none, but a CA may have signed that name for anyone.
  */
-function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
+function checkHostName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
   const listed = alternativeNames(subjectaltname);
   return matchesHost(listed, host) ? undefined : new Error(hostMismatch(listed, host));
 }
 
 function keyPair(certFile: string, keyFile: string): { cert: string; key: string } {
   const pair = { cert: read(certFile), key: read(keyFile, readKeyFile) };
-  const reason = keyPairRefusal(pair.cert, pair.key);
+  const reason = checkKeyPair(pair.cert, pair.key);
   if (reason !== undefined) throw new TlsSettingsError(reason);
   return pair;
 }
@@ -107,7 +107,7 @@ function read(path: string, readFile = readPemFile): string {
  * Checks that a PEM certificate and a PEM key belong together. Returns the error message of Go's crypto/tls
  * (X509KeyPair), or undefined if they do.
  */
-export function keyPairRefusal(certificatePem: string, keyPem: string): string | undefined {
+export function checkKeyPair(certificatePem: string, keyPem: string): string | undefined {
   const missing = missingBlock(certificatePem, "certificate") ?? missingBlock(keyPem, "key");
   if (missing !== undefined) return missing;
   let leaf: X509Certificate;

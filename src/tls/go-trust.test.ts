@@ -38,7 +38,7 @@ import { listenAll } from "../server/cluster/listeners.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { newEcKey } from "./ec-key.ts";
 import { goTrust } from "./go-trust.ts";
-import { refuseNames } from "./peer-names.ts";
+import { checkAllowedNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
 
 const clock = new NodeClock();
@@ -207,7 +207,7 @@ test("alternative names that Node cannot format match no host", async (t) => {
   const nameless = new OddCertificate("member", { issuer: root, extensions: [extension("2.5.29.17", derSequence())] });
   const tls = tlsOf(t, { trusts: [root], shows: [nameless] });
   assert.deepEqual(await connects(await serve(t, tls), tls), [false, false]);
-  assert.ok(refuseNames(new X509Certificate(nameless.raw), { allowedCNs: [], allowedHostnames: ["localhost"] }));
+  assert.ok(checkAllowedNames(new X509Certificate(nameless.raw), { allowedCNs: [], allowedHostnames: ["localhost"] }));
 });
 
 test("unneeded issuers are not read, because Node would leak them", async (t) => {

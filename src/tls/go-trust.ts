@@ -24,7 +24,7 @@ interface Issuer {
   readonly terms: CertificateTerms;
   readonly pathLength: number;
   /** The CA that signed this one. Undefined for a CA from the trusted list. */
-  readonly above: Issuer | undefined;
+  readonly parent: Issuer | undefined;
 }
 
 /**
@@ -39,7 +39,7 @@ export function goTrust(
   let trusted: (CertificateTerms | undefined)[] | undefined;
   return secondOpinionOf((chain) => {
     const isUsable = (terms: CertificateTerms | undefined): terms is CertificateTerms =>
-      terms !== undefined && isValid(terms, clock.wallNow()) && serves(terms, purpose);
+      terms !== undefined && isValid(terms, clock.wallNow()) && allowsPurpose(terms, purpose);
     const [leaf, ...offered] = chain.map(certificateTerms);
     trusted ??= authorities.map(certificateTerms);
     return (
@@ -64,25 +64,25 @@ function descendsFrom(leaf: CertificateTerms, roots: CertificateTerms[], offered
   if (roots.some(({ certificate }) => certificate.raw.equals(leaf.certificate.raw))) return true;
   const issuers: Issuer[] = roots
     .filter(({ isAuthority, isVersion1 }) => isAuthority || isVersion1)
-    .map((terms) => ({ terms, pathLength: terms.pathLength, above: undefined }));
-  const unproved = new Set(offered.filter(({ isAuthority }) => isAuthority));
+    .map((terms) => ({ terms, pathLength: terms.pathLength, parent: undefined }));
+  const unverified = new Set(offered.filter(({ isAuthority }) => isAuthority));
   // Breadth-first search: `issuers` grows during the iteration.
   for (const issuer of issuers) {
-    if (vouchesFor(issuer, leaf)) return true;
+    if (isValidIssuerOf(issuer, leaf)) return true;
     if (issuer.pathLength === 0) continue;
-    for (const next of unproved) {
-      if (!vouchesFor(issuer, next)) continue;
-      unproved.delete(next);
-      issuers.push({ terms: next, pathLength: Math.min(issuer.pathLength - 1, next.pathLength), above: issuer });
+    for (const next of unverified) {
+      if (!isValidIssuerOf(issuer, next)) continue;
+      unverified.delete(next);
+      issuers.push({ terms: next, pathLength: Math.min(issuer.pathLength - 1, next.pathLength), parent: issuer });
     }
   }
   return false;
 }
 
-function vouchesFor(issuer: Issuer, signed: CertificateTerms): boolean {
+function isValidIssuerOf(issuer: Issuer, signed: CertificateTerms): boolean {
   if (signed.issuer !== issuer.terms.subject || !signed.hasStrongSignature) return false;
   // Go treats a repeated subject and key in a chain as a loop, and rejects it.
-  for (let next: Issuer | undefined = issuer; next !== undefined; next = next.above)
+  for (let next: Issuer | undefined = issuer; next !== undefined; next = next.parent)
     if (next.terms.subject === signed.subject && next.terms.keyInfo === signed.keyInfo) return false;
   return signed.certificate.verify(issuer.terms.key) && hasStrongKey(signed);
 }
@@ -95,7 +95,7 @@ function isValid({ certificate }: CertificateTerms, nowMs: number): boolean {
  * Whether the extended key usage allows the purpose. CAs are checked too, as their usage restricts the certificates
  * below them.
  */
-function serves({ purposes }: CertificateTerms, purpose: Purpose): boolean {
+function allowsPurpose({ purposes }: CertificateTerms, purpose: Purpose): boolean {
   return purposes === undefined || purposes.includes(PURPOSE_IDS[purpose]) || purposes.includes(ANY_PURPOSE);
 }
 

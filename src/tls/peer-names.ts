@@ -27,7 +27,7 @@ export const SYSTEM_DNS: Dns = {
  * Returns an error message if a verified certificate has none of the allowed names. Returns undefined if it has one, or
  * if both lists are empty.
  */
-export function refuseNames(
+export function checkAllowedNames(
   certificate: X509Certificate,
   allowed: { readonly allowedCNs: readonly string[]; readonly allowedHostnames: readonly string[] },
 ): string | undefined {
@@ -45,7 +45,7 @@ export function refuseNames(
  * names. A certificate without alternative names passes. Resolves to an error message, or to undefined on success.
  * Rejects if Node cannot format the names.
  */
-export async function refuseAddress(
+export async function checkPeerAddress(
   certificate: X509Certificate,
   remoteHost: string,
   dns: Dns,
@@ -57,7 +57,7 @@ export async function refuseAddress(
     if (matchesHost(listed, remoteHost)) return undefined;
     if (dnsNames.length === 0) return hostMismatch(listed, remoteHost);
   }
-  const reason = await refuseByDns(remoteHost, dnsNames, dns);
+  const reason = await checkByDns(remoteHost, dnsNames, dns);
   if (reason === undefined) return undefined;
   const names = dnsNames.map((name) => JSON.stringify(name)).join(" ");
   return `tls: ${JSON.stringify(remoteHost)} does not match any of DNSNames [${names}]${reason}`;
@@ -67,7 +67,7 @@ export async function refuseAddress(
  * Resolves to undefined if DNS links the address to one of the names. Otherwise resolves to the last DNS error, or to
  * "" if there was none.
  */
-async function refuseByDns(address: string, dnsNames: readonly string[], dns: Dns): Promise<string | undefined> {
+async function checkByDns(address: string, dnsNames: readonly string[], dns: Dns): Promise<string | undefined> {
   const wildcards = dnsNames.filter((name) => name.startsWith("*.")).map((name) => name.slice(1));
   const names = dnsNames.filter((name) => !name.startsWith("*."));
   let reason = "";

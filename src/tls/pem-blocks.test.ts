@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { SERVER_CERTIFICATE, SERVER_KEY } from "../../test/support/test-certificates.ts";
-import { missingBlock, pemCertificates, pemText, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import { missingBlock, normalizePem, pemCertificates, pemText, plainAuthorities } from "./pem-blocks.ts";
 
 /** The ways in which editors, mail programs and other tools mangle a PEM file. etcd accepts each of them. */
 const FORMS: Record<string, (pem: string) => string> = {
@@ -19,8 +19,8 @@ const FORMS: Record<string, (pem: string) => string> = {
 
 for (const [name, form] of Object.entries(FORMS)) {
   test(`a certificate and a key ${name} are read`, () => {
-    const certificate = plainPem(form(SERVER_CERTIFICATE));
-    const key = plainPem(form(SERVER_KEY));
+    const certificate = normalizePem(form(SERVER_CERTIFICATE));
+    const key = normalizePem(form(SERVER_KEY));
     assert.deepEqual([missingBlock(certificate, "certificate"), missingBlock(key, "key")], [undefined, undefined]);
     const [found = ""] = pemCertificates(certificate);
     assert.ok(new X509Certificate(found).checkPrivateKey(createPrivateKey(key)));
@@ -30,7 +30,7 @@ for (const [name, form] of Object.entries(FORMS)) {
 test("a passphrase-encrypted key keeps its encryption headers", () => {
   const key =
     "-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END EC PRIVATE KEY-----\n";
-  assert.equal(plainPem(key), key);
+  assert.equal(normalizePem(key), key);
 });
 
 test("a file without the wanted block is rejected with the error message of etcd 3.7.1", () => {

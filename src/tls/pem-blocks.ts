@@ -21,13 +21,13 @@ const BASE64 = /^[A-Za-z0-9+/]+=*$/;
  * Normalizes PEM text to its complete blocks only, so that OpenSSL finds the same blocks as Go. OpenSSL stops at the
  * empty lines, headers and broken blocks that Go skips. Passphrase-encrypted keys keep their headers, which they need.
  */
-export function plainPem(pem: string): string {
+export function normalizePem(pem: string): string {
   const blocks = Array.from(pem.matchAll(BLOCK), ([block, label, body]) => {
     if (body!.includes(",ENCRYPTED")) return `${block}\n`;
     const data = body!.replace(FIELD, "").replace(/\s+/g, "");
     if (!BASE64.test(data) || data.length % 4 !== 0) return "";
     const bytes = Buffer.from(data, "base64");
-    return pemText(trueLabel(label!, bytes), bytes);
+    return pemText(actualLabel(label!, bytes), bytes);
   });
   return blocks.join("");
 }
@@ -46,7 +46,7 @@ const PRIVATE_KEY_LABELS: ReadonlyMap<number | undefined, string> = new Map([
  * Returns the PEM label that matches a key's actual format. Go tries every format, so it accepts mislabelled keys,
  * whereas OpenSSL relies on the label.
  */
-function trueLabel(label: string, bytes: Uint8Array): string {
+function actualLabel(label: string, bytes: Uint8Array): string {
   const [whole, more] = readDer(bytes) ?? [];
   if (whole === undefined || more !== undefined) return label;
   const [first, second] = readDer(whole.contents) ?? [];
@@ -72,8 +72,8 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
 }
 
 /**
- * Relabels "TRUSTED CERTIFICATE" and "X509 CERTIFICATE" blocks as "CERTIFICATE" in the {@link plainPem} text of a CA
- * file. etcd accepts these OpenSSL labels in a CA file, but skips them in a certificate file.
+ * Relabels "TRUSTED CERTIFICATE" and "X509 CERTIFICATE" blocks as "CERTIFICATE" in the {@link normalizePem} text of a
+ * CA file. etcd accepts these OpenSSL labels in a CA file, but skips them in a certificate file.
  */
 export function plainAuthorities(pem: string): string {
   return pem.replace(BLOCK, (block, label: string, body: string) => {
@@ -84,7 +84,7 @@ export function plainAuthorities(pem: string): string {
   });
 }
 
-/** Returns the CERTIFICATE blocks of a {@link plainPem} text. Their contents are not validated. */
+/** Returns the CERTIFICATE blocks of a {@link normalizePem} text. Their contents are not validated. */
 export function pemCertificates(pem: string): string[] {
   return Array.from(pem.matchAll(BLOCK)).flatMap(([block, label]) => (label === "CERTIFICATE" ? [block] : []));
 }

@@ -5,11 +5,11 @@
  */
 import { type DerElement, DerTag, derElementAt, readDer } from "../codec/der.ts";
 import { readTlsFile, TlsFileError } from "./followed-files.ts";
-import { pemText, plainPem } from "./pem-blocks.ts";
+import { normalizePem, pemText } from "./pem-blocks.ts";
 
 /**
- * The PEM label for a DER structure, recognized by the tags of its first fields. `plainPem()` later refines the label
- * of a key.
+ * The PEM label for a DER structure, recognized by the tags of its first fields. `normalizePem()` later refines the
+ * label of a key.
  */
 const DER_LABELS: readonly (readonly [label: string, tags: readonly number[]])[] = [
   ["CERTIFICATE", [DerTag.Sequence, DerTag.Sequence, DerTag.BitString]],
@@ -29,7 +29,7 @@ const USABLE_BLOCK = /^-----BEGIN (?!OPENSSH)[A-Z0-9 ]*(?:CERTIFICATE|KEY)-----/
 const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
 
 /**
- * Reads a file as PEM text, normalized by `plainPem()`. Throws TlsFileError if the file is unreadable or in an
+ * Reads a file as PEM text, normalized by `normalizePem()`. Throws TlsFileError if the file is unreadable or in an
  * unsupported format.
  */
 export function readPemFile(path: string): string {
@@ -51,9 +51,9 @@ export function isEncryptedKey(pem: string): boolean {
   return ENCRYPTED_KEY.test(pem);
 }
 
-/** Converts a file's content to PEM text, normalized by `plainPem()`. Returns "" if it has no blocks. */
+/** Converts a file's content to PEM text, normalized by `normalizePem()`. Returns "" if it has no blocks. */
 export function pemOf(bytes: Uint8Array): string {
-  return plainPem(pemSource(bytes));
+  return normalizePem(pemSource(bytes));
 }
 
 /**
@@ -107,7 +107,7 @@ export function foreignFormat(bytes: Uint8Array): string | undefined {
   if (PKCS12.test(start)) return "a PKCS #12 bundle (.p12, .pfx); convert it to PEM with `openssl pkcs12 -nodes`";
   if (JAVA_KEYSTORE.test(start)) return "a Java keystore; export its certificates and key as PEM";
   const text = pemSource(bytes);
-  if (USABLE_BLOCK.test(plainPem(text))) return undefined;
+  if (USABLE_BLOCK.test(normalizePem(text))) return undefined;
   if (text.includes("-----BEGIN PKCS7-----"))
     return "a PKCS #7 bundle (.p7b); convert it to PEM with `openssl pkcs7 -print_certs`";
   if (/BEGIN OPENSSH PRIVATE KEY|^(?:PuTTY-User-Key|ssh-\w+ AAAA|ecdsa-sha2-)/.test(text))

@@ -16,7 +16,7 @@ import { NodeRandom } from "../io/node/random.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { loadKeys } from "../server/services/auth/jwt-keys.ts";
 import { clientTls } from "./client-tls.ts";
-import { pemText, plainPem } from "./pem-blocks.ts";
+import { normalizePem, pemText } from "./pem-blocks.ts";
 import { pemOf } from "./pem-file.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { serverMaterial } from "./tls-material.ts";
@@ -83,10 +83,10 @@ test("a key's format is detected from its bytes, regardless of its label", () =>
     for (const pem of [key, sec1]) use({ key: labelled(pem, label) });
   const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
   const pkcs1 = privateKey.export({ type: "pkcs1", format: "pem" }).toString();
-  assert.equal(plainPem(labelled(pkcs1, "PRIVATE KEY")), pkcs1);
+  assert.equal(normalizePem(labelled(pkcs1, "PRIVATE KEY")), pkcs1);
   for (const type of ["spki", "pkcs1"] as const) {
     const pem = publicKey.export({ type, format: "pem" }).toString();
-    for (const label of ["PUBLIC KEY", "RSA PUBLIC KEY"]) assert.equal(plainPem(labelled(pem, label)), pem);
+    for (const label of ["PUBLIC KEY", "RSA PUBLIC KEY"]) assert.equal(normalizePem(labelled(pem, label)), pem);
   }
 });
 

@@ -36,10 +36,10 @@ test("a revoked serial number is found whether it is positive or negative", () =
 test("a CRL that failed to load is retried even if its file is unchanged", (t) => {
   const chain = [new X509Certificate(new OddCertificate("a").raw)];
   const revoked = new RevokedCertificates("absent.crl", SILENT_LOGGER);
-  assert.match(revoked.refuse(chain)!, /absent.crl/);
+  assert.match(revoked.check(chain)!, /absent.crl/);
   const { mock } = t.mock.method(fs, "readFileSync", () => listOf(integer("02")));
   syncBuiltinESMExports();
-  const refusal = revoked.refuse(chain);
+  const refusal = revoked.check(chain);
   mock.restore();
   syncBuiltinESMExports();
   assert.equal(refusal, undefined);

@@ -84,7 +84,7 @@ test("a client that keeps presenting a revoked issuer is rechecked only after a 
 
 test("the caches of accepted and of rejected certificates each hold at most ten thousand entries", () => {
   for (const reason of [undefined, "revoked"]) {
-    const list = { refuse: () => reason } as unknown as RevokedCertificates;
+    const list = { check: () => reason } as unknown as RevokedCertificates;
     const known = new RevokedIssuers(list, new FollowedFiles([]), new NodeClock());
     const isRead = (id: number): boolean => {
       let wasRead = false;
@@ -92,7 +92,7 @@ test("the caches of accepted and of rejected certificates each hold at most ten 
         wasRead = true;
         return [{ validTo: "9999" }];
       };
-      known.refuse({ leaf: { fingerprint256: String(id) }, issuers } as unknown as PeerChain);
+      known.check({ leaf: { fingerprint256: String(id) }, issuers } as unknown as PeerChain);
       return wasRead;
     };
     for (let id = -2; id < 10_000; id++) isRead(Math.max(id, 0));

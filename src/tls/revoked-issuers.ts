@@ -12,16 +12,16 @@ import type { FollowedFiles } from "./followed-files.ts";
 import type { RevokedCertificates } from "./tls-material.ts";
 
 /** The maximum number of entries in each cache, about 2 MB. */
-const REMEMBERED_MAX = 10_000;
+const CACHE_ENTRIES_MAX = 10_000;
 /**
  * After this many rejections of a certificate, its issuers are read only once per `PAUSE_MS`. They are still re-read,
  * because the client may have obtained a new chain.
  */
-const REFUSALS_BEFORE_PAUSES = 3;
+const REJECTIONS_BEFORE_PAUSES = 3;
 /** Limits the leak from one rejected client to about 3 MB a day. */
 const PAUSE_MS = 300_000;
 
-interface Refused {
+interface Rejection {
   readonly reason: string;
   readonly count: number;
   readonly atMs: number;
@@ -34,7 +34,7 @@ export class RevokedIssuers {
   /** For each accepted leaf certificate, by fingerprint: the earliest expiry time of its issuers. */
   readonly #passedUntilMs: Map<string, number>;
   /** For each rejected leaf certificate, by fingerprint: its last rejection. */
-  readonly #refused: Map<string, Refused>;
+  readonly #rejected: Map<string, Rejection>;
 
   /** `files`: the CRL and the trusted CA file. A change to either clears the caches. */
   constructor(revoked: RevokedCertificates, files: FollowedFiles, clock: Clock) {
@@ -42,24 +42,24 @@ export class RevokedIssuers {
     this.#files = files;
     this.#clock = clock;
     this.#passedUntilMs = new Map();
-    this.#refused = new Map();
+    this.#rejected = new Map();
   }
 
   /** Returns an error message if an issuer in the chain is revoked, and undefined otherwise. */
-  refuse(chain: PeerChain): string | undefined {
+  check(chain: PeerChain): string | undefined {
     const passed = this.#passedUntilMs;
     const hasChanged = this.#files.changed();
-    for (const known of [passed, this.#refused]) if (hasChanged || known.size > REMEMBERED_MAX) known.clear();
+    for (const known of [passed, this.#rejected]) if (hasChanged || known.size > CACHE_ENTRIES_MAX) known.clear();
     const { fingerprint256 } = chain.leaf;
     const nowMs = this.#clock.wallNow();
     if (nowMs <= (passed.get(fingerprint256) ?? Number.NEGATIVE_INFINITY)) return undefined;
-    const last = this.#refused.get(fingerprint256);
+    const last = this.#rejected.get(fingerprint256);
     const atMs = this.#clock.now();
-    if (last !== undefined && last.count >= REFUSALS_BEFORE_PAUSES && atMs < last.atMs + PAUSE_MS) return last.reason;
+    if (last !== undefined && last.count >= REJECTIONS_BEFORE_PAUSES && atMs < last.atMs + PAUSE_MS) return last.reason;
     const issuers = chain.issuers();
-    const reason = this.#revoked.refuse(issuers);
+    const reason = this.#revoked.check(issuers);
     if (reason !== undefined) {
-      this.#refused.set(fingerprint256, { reason, count: (last?.count ?? 0) + 1, atMs });
+      this.#rejected.set(fingerprint256, { reason, count: (last?.count ?? 0) + 1, atMs });
       return reason;
     }
     // Ignore issuers that have already expired: the chain was verified without them.

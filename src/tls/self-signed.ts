@@ -43,7 +43,7 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   const certFile = resolve(join(options.directory, "cert.pem"));
   const keyFile = resolve(join(options.directory, "key.pem"));
   const paths = { certFile, keyFile };
-  if (isThere(certFile) && isThere(keyFile)) return paths;
+  if (exists(certFile) && exists(keyFile)) return paths;
 
   const now = options.clock.wallNow();
   const notAfterMs = now + options.validityYears * YEAR_MS;
@@ -92,6 +92,6 @@ function hostOf({ scheme, hostname, port }: GoUrl): string {
   return (scheme === "unix" || scheme === "unixs") && port === "" ? "" : hostname;
 }
 
-function isThere(path: string): boolean {
+function exists(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
 }

@@ -32,7 +32,7 @@ import { hostUrl, parseGoUrl } from "../base/go/go-url.ts";
 import { commonName } from "../codec/subject-name.ts";
 import { Transport } from "../net/transport/server/transport.ts";
 import { listenAll } from "../server/cluster/listeners.ts";
-import { refuseAddress, refuseNames } from "./peer-names.ts";
+import { checkAllowedNames, checkPeerAddress } from "./peer-names.ts";
 import { prepareTls } from "./server-tls.ts";
 
 test("clients with no certificate, one from another CA, or an expired one are rejected, and the reason is logged", async () => {
@@ -222,16 +222,16 @@ test("an address is matched against a certificate's DNS names by reverse and for
     addresses: (name: string) => Promise.resolve(name === "b.example" ? ["10.0.0.2"] : []),
   };
   const of = (...hosts: string[]): X509Certificate => new X509Certificate(authority.issue({ hosts }).cert);
-  assert.equal(await refuseAddress(of("*.pod.example"), "10.0.0.1", dns), undefined);
-  assert.equal(await refuseAddress(of("a.pod.example"), "10.0.0.1", dns), undefined);
-  assert.equal(await refuseAddress(of("b.example"), "10.0.0.2", dns), undefined);
-  assert.equal(await refuseAddress(of("10.0.0.9", "b.example"), "10.0.0.2", dns), undefined);
-  assert.equal(await refuseAddress(of("10.0.0.9"), "10.0.0.9", dns), undefined);
-  assert.equal(await refuseAddress(of(), "10.0.0.3", dns), undefined, "a certificate without names passes");
+  assert.equal(await checkPeerAddress(of("*.pod.example"), "10.0.0.1", dns), undefined);
+  assert.equal(await checkPeerAddress(of("a.pod.example"), "10.0.0.1", dns), undefined);
+  assert.equal(await checkPeerAddress(of("b.example"), "10.0.0.2", dns), undefined);
+  assert.equal(await checkPeerAddress(of("10.0.0.9", "b.example"), "10.0.0.2", dns), undefined);
+  assert.equal(await checkPeerAddress(of("10.0.0.9"), "10.0.0.9", dns), undefined);
+  assert.equal(await checkPeerAddress(of(), "10.0.0.3", dns), undefined, "a certificate without names passes");
   for (const near of ["*.od.example", "*.pod", "pod.example"])
-    assert.match((await refuseAddress(of(near), "10.0.0.1", dns)) ?? "passed", /does not match/, near);
+    assert.match((await checkPeerAddress(of(near), "10.0.0.1", dns)) ?? "passed", /does not match/, near);
   assert.equal(
-    await refuseAddress(of("b.example", "*.pod.example"), "10.0.0.3", dns),
+    await checkPeerAddress(of("b.example", "*.pod.example"), "10.0.0.3", dns),
     'tls: "10.0.0.3" does not match any of DNSNames ["b.example" "*.pod.example"] (no such host)',
   );
 });
@@ -239,7 +239,7 @@ test("an address is matched against a certificate's DNS names by reverse and for
 test("special characters cannot make a certificate match another name", () => {
   const odd = new X509Certificate(authority.issue({ hosts: ["a.example", "10.1.2.3", 'x", DNS:evil'] }).cert);
   assert.equal(
-    refuseNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
+    checkAllowedNames(odd, { allowedCNs: [], allowedHostnames: ["evil"] }),
     "client certificate authentication failed",
   );
   const tricky = new X509Certificate(authority.issue({ commonName: "root\nCN=other, O=x" }).cert);

@@ -14,10 +14,10 @@ import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/so
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
 import { FollowedFiles } from "./followed-files.ts";
-import { refuseAddress, refuseNames, SYSTEM_DNS } from "./peer-names.ts";
+import { checkAllowedNames, checkPeerAddress, SYSTEM_DNS } from "./peer-names.ts";
 import { RevokedIssuers } from "./revoked-issuers.ts";
 import type { ServerTlsConfig } from "./tls-config.ts";
-import { asksForCertificates, dialMaterial, RevokedCertificates, serverMaterial } from "./tls-material.ts";
+import { dialMaterial, RevokedCertificates, requestsClientCertificates, serverMaterial } from "./tls-material.ts";
 import {
   describeTls,
   hasNoCertificate,
@@ -25,7 +25,7 @@ import {
   type TlsSettings,
   TlsSettingsError,
   tlsSettings,
-  warnOfPlainUrls,
+  warnAboutPlaintextUrls,
 } from "./tls-settings.ts";
 
 export interface ServerTls {
@@ -52,10 +52,10 @@ export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): Server
   const { logger } = outside;
   const peer = tlsSettings(config, "peer", outside);
   if (!hasNoCertificate(peer)) logger.info("starting with peer TLS", describeTls(peer, config.cipherSuites));
-  warnOfPlainUrls(peer, config.listenPeerUrls, logger);
+  warnAboutPlaintextUrls(peer, config.listenPeerUrls, logger);
   const client = tlsSettings(config, "client", outside);
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
-  warnOfPlainUrls(client, clientUrls, logger);
+  warnAboutPlaintextUrls(client, clientUrls, logger);
   requireCertificates(config, client, peer);
   if (!hasNoCertificate(client)) logger.info("starting with client TLS", describeTls(client, config.cipherSuites));
   // If no URL uses TLS, the certificate is ignored (as the warning above says), so its files need not exist.
@@ -119,7 +119,7 @@ export function listenerTls(
   const material = serverMaterial(settings, outside);
   // Also validate the certificate that this member presents when it dials, so that errors surface at startup.
   if (files.clientCertFile !== "") dialMaterial(settings, outside);
-  const asks = asksForCertificates(settings);
+  const asks = requestsClientCertificates(settings);
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
   const issuers = new RevokedIssuers(revoked, new FollowedFiles([files.crlFile, files.trustedCaFile]), outside.clock);
   const checksNames = files.allowedCNs.length > 0 || files.allowedHostnames.length > 0;
@@ -132,10 +132,10 @@ export function listenerTls(
     verifyPeer(chain, remoteHost) {
       if (chain === undefined) return undefined;
       // Read only as much of the chain as the enabled checks need.
-      let refusal = checksNames ? refuseNames(chain.leaf, files) : undefined;
-      if (checksRevocation) refusal ??= revoked.refuse([chain.leaf]) ?? issuers.refuse(chain);
+      let refusal = checksNames ? checkAllowedNames(chain.leaf, files) : undefined;
+      if (checksRevocation) refusal ??= revoked.check([chain.leaf]) ?? issuers.check(chain);
       if (refusal !== undefined || !checksAddress) return refusal;
-      return refuseAddress(chain.leaf, remoteHost, SYSTEM_DNS);
+      return checkPeerAddress(chain.leaf, remoteHost, SYSTEM_DNS);
     },
   };
 }
@@ -165,7 +165,7 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
       if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
       // DIVERGES: etcd checks the CRL only for incoming connections. We also reject a revoked member that we dial (ADR
       // 0020).
-      const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);
+      const refusal = checkAllowedNames(certificate, files) ?? revoked.check([certificate]);
       return refusal === undefined ? undefined : new Error(refusal);
     },
   };

@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { plainPem } from "./pem-blocks.ts";
+import { normalizePem } from "./pem-blocks.ts";
 import { pemSource } from "./pem-file.ts";
 
 /** The CA bundle files. The first one that exists is used. */
@@ -33,7 +33,7 @@ export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env):
   // Most of these files are also in the bundle. Drop the duplicates, since a text search is cheaper than parsing.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));
-  return texts.length > 0 ? texts.map(plainPem) : [...rootCertificates];
+  return texts.length > 0 ? texts.map(normalizePem) : [...rootCertificates];
 }
 
 function pathsIn(folder: string): string[] {

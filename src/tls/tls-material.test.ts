@@ -16,7 +16,7 @@ import { NodeRandom } from "../io/node/random.ts";
 import type { TlsConfig } from "../server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { dialTls, listenerTls } from "./server-tls.ts";
-import { FollowedValue, RevokedCertificates } from "./tls-material.ts";
+import { ReloadingValue, RevokedCertificates } from "./tls-material.ts";
 import { type TlsSettings, tlsSettings } from "./tls-settings.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-material-"));
@@ -62,7 +62,7 @@ test("files that failed to load are retried without a further change, and the fa
   const outcomes = ["old", undefined, undefined, "new"];
   const load = (): string => outcomes.shift() ?? assert.fail("too many open files");
   const warn = t.mock.fn();
-  const value = new FollowedValue([write("value", "old")], load, "it", { ...SILENT_LOGGER, warn });
+  const value = new ReloadingValue([write("value", "old")], load, "it", { ...SILENT_LOGGER, warn });
   write("value", "changed");
   assert.deepEqual([value.current(), value.current(), value.current(), value.current()], ["old", "old", "new", "new"]);
   outcomes.push("unasked");
@@ -75,9 +75,9 @@ test("an unreadable CRL rejects all certificates only until it can be read, even
   const { mock } = t.mock.method(fs, "readFileSync", () => assert.fail("too many open files"));
   syncBuiltinESMExports();
   const revoked = new RevokedCertificates(path, SILENT_LOGGER);
-  const refusal = revoked.refuse(chain);
+  const refusal = revoked.check(chain);
   mock.restore();
   syncBuiltinESMExports();
   assert.match(refusal!, /too many open files/);
-  assert.equal(revoked.refuse(chain), undefined);
+  assert.equal(revoked.check(chain), undefined);
 });

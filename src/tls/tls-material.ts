@@ -19,7 +19,7 @@ import { systemAuthorities } from "./system-authorities.ts";
 import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
 
 /** A value that is loaded from files, and reloaded when they change. `current()` returns the same object until then. */
-export class FollowedValue<T> {
+export class ReloadingValue<T> {
   readonly #files: FollowedFiles;
   readonly #load: () => T;
   readonly #logger: Logger;
@@ -57,19 +57,19 @@ export class FollowedValue<T> {
 }
 
 /** Loads a listener's certificate, key and CAs. Throws TlsFileError if they are unusable. */
-export function serverMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<TlsMaterial> {
+export function serverMaterial(settings: TlsSettings, outside: TlsOutside): ReloadingValue<TlsMaterial> {
   const { files } = settings;
   const load = (): TlsMaterial =>
     usable({
       ...keyPair(files.certFile, files.keyFile, outside),
-      ...(asksForCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
+      ...(requestsClientCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
       ...versionsOf(settings),
       // Disable session tickets. A resumed session skips certificate verification, even after the CA was removed or the
       // certificate was revoked.
-      ...(asksForCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
+      ...(requestsClientCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
     });
   const paths = [files.certFile, files.keyFile, files.trustedCaFile];
-  return new FollowedValue(paths, load, `the TLS certificate for ${settings.kind} connections`, outside.logger);
+  return new ReloadingValue(paths, load, `the TLS certificate for ${settings.kind} connections`, outside.logger);
 }
 
 interface DialMaterial extends WithSecondOpinion {
@@ -81,7 +81,7 @@ interface DialMaterial extends WithSecondOpinion {
  * connections, because parsing an RSA key takes about as long as a handshake. The CRL is watched too, so that changing
  * it causes new connections.
  */
-export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<DialMaterial> {
+export function dialMaterial(settings: TlsSettings, outside: TlsOutside): ReloadingValue<DialMaterial> {
   const { files } = settings;
   const hasOwn = files.clientCertFile !== "";
   const certFile = hasOwn ? files.clientCertFile : files.certFile;
@@ -97,10 +97,10 @@ export function dialMaterial(settings: TlsSettings, outside: TlsOutside): Follow
     return { secureContext: contextOf(options), secondOpinion: options.secondOpinion };
   };
   const paths = [certFile, keyFile, files.trustedCaFile, files.crlFile];
-  return new FollowedValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, outside.logger);
+  return new ReloadingValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, outside.logger);
 }
 
-export function asksForCertificates(settings: TlsSettings): boolean {
+export function requestsClientCertificates(settings: TlsSettings): boolean {
   return settings.files.trustedCaFile !== "" || settings.files.clientCertAuth;
 }
 
@@ -189,13 +189,13 @@ export class RevokedCertificates {
     this.#files = new FollowedFiles([path]);
     this.#logger = logger;
     this.#serials = new Set();
-    this.refuse([]);
+    this.check([]);
   }
 
   /**
    * Returns an error message if a certificate in `chain` is revoked or the CRL is unusable, and undefined otherwise.
    */
-  refuse(chain: readonly X509Certificate[]): string | undefined {
+  check(chain: readonly X509Certificate[]): string | undefined {
     if (this.#path === "") return undefined;
     const changed = this.#files.changed();
     // Retry a failed load even if the file is unchanged: the cause may be transient, such as running out of file

@@ -114,7 +114,7 @@ export function tlsText(files: TlsConfig): string {
 }
 
 /** Logs a warning for each plaintext URL, on which the configured TLS settings are ignored. */
-export function warnOfPlainUrls(settings: TlsSettings, urls: readonly GoUrl[], logger: Logger): void {
+export function warnAboutPlaintextUrls(settings: TlsSettings, urls: readonly GoUrl[], logger: Logger): void {
   const isClient = settings.kind === "client";
   const scheme = isClient ? "http or unix" : "HTTP";
   for (const url of urls) {

@@ -13,7 +13,7 @@ interface Read {
 }
 
 /** Feeds a response to a reader in chunks of the given size, and returns the result. */
-function read(response: string, pieceBytes: number): Read {
+function read(response: string, chunkBytes: number): Read {
   const status: number[] = [];
   const fields: Record<string, string> = {};
   let body = "";
@@ -29,8 +29,8 @@ function read(response: string, pieceBytes: number): Read {
     },
   });
   const bytes = utf8(response);
-  for (let at = 0; at < bytes.length && fault === undefined; at += pieceBytes)
-    fault = reader.push(bytes.slice(at, at + pieceBytes));
+  for (let at = 0; at < bytes.length && fault === undefined; at += chunkBytes)
+    fault = reader.push(bytes.slice(at, at + chunkBytes));
   return { status, fields, body, fault, isComplete: reader.isComplete, endsWithConnection: reader.endsWithConnection };
 }
 
@@ -39,8 +39,8 @@ const CHUNKED = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.7.1\r\nTransfer-Encoding
 describe("ResponseReader", () => {
   it("reads a chunked body however the input is split", () => {
     const response = `${CHUNKED}5\r\nhello\r\n1;x=y\r\n,\r\n10\r\n0123456789abcdef\r\n0\r\nTrailer: t\r\n\r\n`;
-    for (let pieceBytes = 1; pieceBytes <= response.length; pieceBytes++)
-      assert.deepEqual(read(response, pieceBytes), {
+    for (let chunkBytes = 1; chunkBytes <= response.length; chunkBytes++)
+      assert.deepEqual(read(response, chunkBytes), {
         status: [200],
         fields: { "x-server-version": "3.7.1", "transfer-encoding": "chunked" },
         body: "hello,0123456789abcdef",
@@ -69,8 +69,8 @@ describe("ResponseReader", () => {
       [`${CHUNKED}1\r\nabc`, /chunk end/],
       [`HTTP/1.1 200 OK\r\nX: ${"x".repeat(70_000)}`, /too long/],
     ] as const) {
-      for (const pieceBytes of [1000, 3])
-        assert.match(read(response, pieceBytes).fault ?? "", fault, response.slice(0, 60));
+      for (const chunkBytes of [1000, 3])
+        assert.match(read(response, chunkBytes).fault ?? "", fault, response.slice(0, 60));
     }
   });
 });

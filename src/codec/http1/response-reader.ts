@@ -39,13 +39,13 @@ export class ResponseReader {
   /** The remaining bytes of the body, or of the current chunk of a chunked body. */
   #left: number;
   /** The buffered start of an incomplete response head or line. */
-  #begun: Uint8Array;
+  #partial: Uint8Array;
 
   constructor(consumer: ResponseConsumer) {
     this.#consumer = consumer;
     this.#state = State.head;
     this.#left = 0;
-    this.#begun = EMPTY_BYTES;
+    this.#partial = EMPTY_BYTES;
   }
 
   /** True once the response is complete. Further input is ignored. */
@@ -61,24 +61,24 @@ export class ResponseReader {
   /** Parses the next bytes. Returns an error message if the response is malformed; the reader is then unusable. */
   push(received: Uint8Array): string | undefined {
     let bytes = received;
-    if (this.#begun.length > 0) {
-      bytes = concatBytes([this.#begun, received]);
-      this.#begun = EMPTY_BYTES;
+    if (this.#partial.length > 0) {
+      bytes = concatBytes([this.#partial, received]);
+      this.#partial = EMPTY_BYTES;
     }
     let at = 0;
     while (at < bytes.length) {
       switch (this.#state) {
         case State.head: {
           const end = headEnd(bytes, at);
-          if (end < 0) return this.#keep(bytes, at, HEAD_BYTES_MAX);
-          const fault = this.#takeHead(latin1(bytes.subarray(at, end)));
-          if (fault !== undefined) return fault;
+          if (end < 0) return this.#bufferPartial(bytes, at, HEAD_BYTES_MAX);
+          const error = this.#takeHead(latin1(bytes.subarray(at, end)));
+          if (error !== undefined) return error;
           at = end;
           break;
         }
         case State.size: {
           const end = bytes.indexOf(LF, at);
-          if (end < 0) return this.#keep(bytes, at, LINE_BYTES_MAX);
+          if (end < 0) return this.#bufferPartial(bytes, at, LINE_BYTES_MAX);
           const size = chunkSize(bytes, at, end);
           if (size < 0) return "malformed chunk size";
           this.#left = size;
@@ -89,7 +89,7 @@ export class ResponseReader {
         case State.chunkEnd: {
           // Expect CRLF. Like Go, also accept a bare LF.
           if (bytes[at] === CR) {
-            if (at + 1 === bytes.length) return this.#keep(bytes, at, LINE_BYTES_MAX);
+            if (at + 1 === bytes.length) return this.#bufferPartial(bytes, at, LINE_BYTES_MAX);
             at++;
           }
           if (bytes[at++] !== LF) return "malformed chunk end";
@@ -98,7 +98,7 @@ export class ResponseReader {
         }
         case State.trailer: {
           const end = bytes.indexOf(LF, at);
-          if (end < 0) return this.#keep(bytes, at, LINE_BYTES_MAX);
+          if (end < 0) return this.#bufferPartial(bytes, at, LINE_BYTES_MAX);
           const isEmpty = end === at || (end === at + 1 && bytes[at] === CR);
           if (isEmpty) this.#state = State.done;
           at = end + 1;
@@ -123,9 +123,9 @@ export class ResponseReader {
     return undefined;
   }
 
-  #keep(bytes: Uint8Array, at: number, bytesMax: number): string | undefined {
-    this.#begun = bytes.slice(at);
-    return this.#begun.length > bytesMax ? "a head or line of the response is too long" : undefined;
+  #bufferPartial(bytes: Uint8Array, at: number, bytesMax: number): string | undefined {
+    this.#partial = bytes.slice(at);
+    return this.#partial.length > bytesMax ? "a head or line of the response is too long" : undefined;
   }
 
   #takeHead(text: string): string | undefined {
@@ -143,12 +143,12 @@ export class ResponseReader {
       fields.set(name, before === undefined ? value : `${before}, ${value}`);
     }
     if (status < 200) return status === 101 ? "unexpected switch of protocols" : undefined;
-    const fault = this.#beginBody(status, fields);
-    if (fault === undefined) this.#consumer.head({ status, fields });
-    return fault;
+    const error = this.#startBody(status, fields);
+    if (error === undefined) this.#consumer.head({ status, fields });
+    return error;
   }
 
-  #beginBody(status: number, fields: ReadonlyMap<string, string>): string | undefined {
+  #startBody(status: number, fields: ReadonlyMap<string, string>): string | undefined {
     const coding = fields.get("transfer-encoding");
     const length = fields.get("content-length");
     if (status === 204 || status === 304) this.#state = State.done;
@@ -184,6 +184,6 @@ function chunkSize(bytes: Uint8Array, at: number, end: number): number {
   }
   if (i === at || i - at > 13) return -1;
   const next = bytes[i]!;
-  const endsWell = next === LF || next === CR || next === 0x3b || next === 0x20 || next === 0x09;
-  return endsWell ? size : -1;
+  const isValidEnd = next === LF || next === CR || next === 0x3b || next === 0x20 || next === 0x09;
+  return isValidEnd ? size : -1;
 }

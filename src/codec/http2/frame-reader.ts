@@ -55,7 +55,7 @@ export class FrameReader {
     if (this.#stopped) return false;
     while (end - at >= FRAME_HEADER_BYTES) {
       const payloadBytes = (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!;
-      if (payloadBytes > this.#maxPayloadBytes) return this.#refuse(chunk, at, payloadBytes);
+      if (payloadBytes > this.#maxPayloadBytes) return this.#rejectOversized(chunk, at, payloadBytes);
       const payloadStart = at + FRAME_HEADER_BYTES;
       const payloadEnd = payloadStart + payloadBytes;
       if (payloadEnd > end) break;
@@ -66,11 +66,11 @@ export class FrameReader {
       }
       at = payloadEnd;
     }
-    if (at < end) this.#beginPartial(chunk, at, end);
+    if (at < end) this.#startPartial(chunk, at, end);
     return true;
   }
 
-  #beginPartial(chunk: Uint8Array, at: number, end: number): void {
+  #startPartial(chunk: Uint8Array, at: number, end: number): void {
     const have = end - at;
     let need = FRAME_HEADER_BYTES;
     if (have >= FRAME_HEADER_BYTES) need += (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!;
@@ -93,7 +93,7 @@ export class FrameReader {
     const payloadBytes = (partial[0]! << 16) | (partial[1]! << 8) | partial[2]!;
     if (this.#need === FRAME_HEADER_BYTES && payloadBytes > 0) {
       if (payloadBytes > this.#maxPayloadBytes) {
-        this.#refuse(partial, 0, payloadBytes);
+        this.#rejectOversized(partial, 0, payloadBytes);
         return at + take;
       }
       this.#need += payloadBytes;
@@ -113,7 +113,7 @@ export class FrameReader {
     return at + take;
   }
 
-  #refuse(bytes: Uint8Array, at: number, payloadBytes: number): false {
+  #rejectOversized(bytes: Uint8Array, at: number, payloadBytes: number): false {
     this.#stopped = true;
     this.#sink.onOversizedFrame(bytes[at + 3]!, readU32(bytes, at + 5) & 0x7fffffff, payloadBytes);
     return false;

@@ -149,17 +149,17 @@ export class HpackDecoder {
 
   /** Doubles the ring buffer's capacity, and moves the oldest entry to index 0. */
   #grow(): void {
-    const places = this.#names.length;
-    const names = filledArray(2 * places, "");
-    const values = filledArray(2 * places, "");
-    for (let i = 0; i < places; i++) {
-      const slot = this.#slot(places - i);
+    const capacity = this.#names.length;
+    const names = filledArray(2 * capacity, "");
+    const values = filledArray(2 * capacity, "");
+    for (let i = 0; i < capacity; i++) {
+      const slot = this.#slot(capacity - i);
       names[i] = this.#names[slot]!;
       values[i] = this.#values[slot]!;
     }
     this.#names = names;
     this.#values = values;
-    this.#newest = places - 1;
+    this.#newest = capacity - 1;
   }
 
   /** Evicts the oldest entries until the table holds at most `bytes`. */

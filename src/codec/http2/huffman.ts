@@ -71,7 +71,7 @@ function buildTree(): void {
   for (let node = 0, depth = 0; depth <= 7; depth++, node = children[node * 2 + 1]!) accepting[node] = 1;
 }
 
-function workOut(state: number, nibble: number): number {
+function computeTransition(state: number, nibble: number): number {
   let node = state;
   let entry = 0;
   for (let bit = 3; bit >= 0; bit--) {
@@ -100,12 +100,12 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, int
   for (let i = start; i < end; i++) {
     const byte = bytes[i]!;
     let entry = transitions[state * 16 + (byte >>> 4)]!;
-    if (entry === 0) entry = workOut(state, byte >>> 4);
+    if (entry === 0) entry = computeTransition(state, byte >>> 4);
     if ((entry & HAS_SYMBOL) !== 0) into[at++] = entry >>> 16;
     else if ((entry & FAILED) !== 0) return -1;
     const middle = entry & 0xff;
     entry = transitions[middle * 16 + (byte & 15)]!;
-    if (entry === 0) entry = workOut(middle, byte & 15);
+    if (entry === 0) entry = computeTransition(middle, byte & 15);
     if ((entry & HAS_SYMBOL) !== 0) into[at++] = entry >>> 16;
     else if ((entry & FAILED) !== 0) return -1;
     state = entry & 0xff;

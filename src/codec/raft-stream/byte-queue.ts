@@ -56,9 +56,9 @@ export class ByteQueue {
     const out = new Uint8Array(count);
     let at = 0;
     while (at < count) {
-      const piece = this.#chunks[this.#first]!;
-      const take = Math.min(count - at, piece.length - this.#offset);
-      out.set(piece.subarray(this.#offset, this.#offset + take), at);
+      const source = this.#chunks[this.#first]!;
+      const take = Math.min(count - at, source.length - this.#offset);
+      out.set(source.subarray(this.#offset, this.#offset + take), at);
       at += take;
       this.#advance(take);
     }

@@ -123,8 +123,8 @@ export class MsgAppStreamEncoder implements StreamEncoder {
 }
 
 /** The decoder's state: the part of the stream that it expects next. */
-const Awaited = { frame: 0, count: 1, entryLength: 2, entry: 3, commit: 4, messageLength: 5, message: 6 } as const;
-type Awaited = (typeof Awaited)[keyof typeof Awaited];
+const DecoderState = { frame: 0, count: 1, entryLength: 2, entry: 3, commit: 4, messageLength: 5, message: 6 } as const;
+type DecoderState = (typeof DecoderState)[keyof typeof DecoderState];
 
 export class MsgAppStreamDecoder implements StreamDecoder {
   readonly #local: bigint;
@@ -132,7 +132,7 @@ export class MsgAppStreamDecoder implements StreamDecoder {
   readonly #queue: ByteQueue;
   #term: number;
   #index: number;
-  #awaited: Awaited;
+  #state: DecoderState;
   /** The size in bytes of the entry or message being read. */
   #size: number;
   /** The state of the frame being read: its entries so far, the number still missing, and their size so far. */
@@ -156,7 +156,7 @@ export class MsgAppStreamDecoder implements StreamDecoder {
     this.#queue = new ByteQueue();
     this.#term = 0;
     this.#index = 0;
-    this.#awaited = Awaited.frame;
+    this.#state = DecoderState.frame;
     this.#size = 0;
     this.#entries = [];
     this.#missing = 0;
@@ -169,63 +169,63 @@ export class MsgAppStreamDecoder implements StreamDecoder {
     const queue = this.#queue;
     queue.push(chunk);
     for (;;) {
-      switch (this.#awaited) {
-        case Awaited.frame: {
+      switch (this.#state) {
+        case DecoderState.frame: {
           if (queue.length < 1) return undefined;
           const frame = queue.takeByte();
           if (frame === Frame.linkHeartbeat) out.push(LINK_HEARTBEAT);
-          else if (frame === Frame.appEntries) this.#awaited = Awaited.count;
-          else if (frame === Frame.message) this.#awaited = Awaited.messageLength;
+          else if (frame === Frame.appEntries) this.#state = DecoderState.count;
+          else if (frame === Frame.message) this.#state = DecoderState.messageLength;
           else return `failed to parse type ${frame} in msgappv2 stream`;
           break;
         }
-        case Awaited.count: {
+        case DecoderState.count: {
           if (queue.length < 8) return undefined;
           const count = queue.takeUint64();
           if (count < 0 || count > ENTRIES_MAX) return "too many entries in one message";
           this.#entries = [];
           this.#missing = count;
           this.#frameBytes = 0;
-          this.#awaited = count === 0 ? Awaited.commit : Awaited.entryLength;
+          this.#state = count === 0 ? DecoderState.commit : DecoderState.entryLength;
           break;
         }
-        case Awaited.entryLength: {
+        case DecoderState.entryLength: {
           if (queue.length < 8) return undefined;
           const size = queue.takeUint64();
           if (size < 0 || size > MESSAGE_BYTES_MAX - this.#frameBytes) return "error limit exceeded";
           this.#frameBytes += size;
           this.#size = size;
-          this.#awaited = Awaited.entry;
+          this.#state = DecoderState.entry;
           break;
         }
-        case Awaited.entry: {
+        case DecoderState.entry: {
           if (queue.length < this.#size) return undefined;
           const entry = decodeIfValid(Entry, queue.take(this.#size));
           if (entry === undefined || !isSafeEntry(entry)) return "malformed entry";
           this.#entries.push(entry);
           this.#missing--;
-          this.#awaited = this.#missing === 0 ? Awaited.commit : Awaited.entryLength;
+          this.#state = this.#missing === 0 ? DecoderState.commit : DecoderState.entryLength;
           break;
         }
-        case Awaited.commit: {
+        case DecoderState.commit: {
           if (queue.length < 8) return undefined;
           const commit = queue.takeUint64();
           if (commit < 0) return "a commit index exceeds 2^53";
           const loss = this.#checkContinuation(commit);
           if (loss !== undefined) return loss;
           out.push(this.#continuation(commit));
-          this.#awaited = Awaited.frame;
+          this.#state = DecoderState.frame;
           break;
         }
-        case Awaited.messageLength: {
+        case DecoderState.messageLength: {
           if (queue.length < 8) return undefined;
           const size = queue.takeUint64();
           if (size < 0 || size > MESSAGE_BYTES_MAX) return "error limit exceeded";
           this.#size = size;
-          this.#awaited = Awaited.message;
+          this.#state = DecoderState.message;
           break;
         }
-        case Awaited.message: {
+        case DecoderState.message: {
           if (queue.length < this.#size) return undefined;
           const decoded = decodePeerMessage(queue.take(this.#size));
           if (!decoded.ok) return decoded.reason;
@@ -234,7 +234,7 @@ export class MsgAppStreamDecoder implements StreamDecoder {
           this.#term = message.term;
           this.#index = message.entries.at(-1)?.index ?? message.index;
           out.push(message);
-          this.#awaited = Awaited.frame;
+          this.#state = DecoderState.frame;
         }
       }
     }

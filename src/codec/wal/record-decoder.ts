@@ -112,7 +112,7 @@ export class RecordDecoder {
     const have = end - at;
     assert(have <= inFile, "the slice ends within the file");
     if (inFile === 0) return Decoded.End;
-    if (inFile < FRAME_LENGTH_BYTES) return have < inFile ? this.#more(inFile) : this.#cut();
+    if (inFile < FRAME_LENGTH_BYTES) return have < inFile ? this.#more(inFile) : this.#truncated();
     if (have < FRAME_LENGTH_BYTES) return this.#more(FRAME_LENGTH_BYTES);
     const low = (b[at]! | (b[at + 1]! << 8) | (b[at + 2]! << 16) | (b[at + 3]! << 24)) >>> 0;
     const high = b[at + 4]! | (b[at + 5]! << 8) | (b[at + 6]! << 16);
@@ -128,10 +128,12 @@ export class RecordDecoder {
 
     const head = at + FRAME_LENGTH_BYTES;
     if (!this.#parseHead(b, head, head + recordBytes)) {
-      return this.#headMayBeLost(b, head, recordBytes + padding) ? this.#torn() : this.#damaged("malformed record");
+      return this.#headerMayBeUnwritten(b, head, recordBytes + padding)
+        ? this.#torn()
+        : this.#damaged("malformed record");
     }
     if (this.dataEnd !== head + recordBytes) {
-      return this.#headMayBeLost(b, head, recordBytes + padding)
+      return this.#headerMayBeUnwritten(b, head, recordBytes + padding)
         ? this.#torn()
         : this.#damaged("frame length contradicts the record");
     }
@@ -169,7 +171,7 @@ export class RecordDecoder {
   }
 
   /** Handles a file that ends within the frame: a torn write in the last file, and damage in any other. */
-  #cut(): Decoded {
+  #truncated(): Decoded {
     this.reason = "frame runs past the end of the file";
     return this.#isLastFile ? Decoded.Torn : Decoded.Damaged;
   }
@@ -199,10 +201,12 @@ export class RecordDecoder {
     // A record header that seems to have no data may itself be truncated, so only one with data is compared with the
     // frame length.
     if (this.#parseHead(b, head, at + seen) && this.dataEnd > this.dataStart) {
-      return this.dataEnd === head + recordBytes ? this.#cut() : this.#damaged("frame length contradicts the record");
+      return this.dataEnd === head + recordBytes
+        ? this.#truncated()
+        : this.#damaged("frame length contradicts the record");
     }
-    if (inFile < FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX || this.#headMayBeLost(b, head, at + seen - head))
-      return this.#cut();
+    if (inFile < FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX || this.#headerMayBeUnwritten(b, head, at + seen - head))
+      return this.#truncated();
     return this.#damaged("malformed record");
   }
 
@@ -210,7 +214,7 @@ export class RecordDecoder {
    * True if this is the last file, and a sector that holds part of the record header is all zeros. Such a sector was
    * never written, so the header is meaningless.
    */
-  #headMayBeLost(b: Uint8Array, head: number, dataBytes: number): boolean {
+  #headerMayBeUnwritten(b: Uint8Array, head: number, dataBytes: number): boolean {
     if (!this.#isLastFile) return false;
     const offset = this.offset + FRAME_LENGTH_BYTES;
     const firstBytes = Math.min(SECTOR_BYTES - (offset % SECTOR_BYTES), dataBytes);

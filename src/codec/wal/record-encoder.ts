@@ -49,7 +49,7 @@ export class RecordEncoder {
   /** The end of the encoded bytes in `#buffer`. */
   #end: number;
   /** The offset in `#buffer` of the first byte that is not yet in `#parts`. */
-  #open: number;
+  #partStart: number;
   #parts: Uint8Array[];
   /** The total size of `#parts` in bytes. */
   #partsLength: number;
@@ -60,7 +60,7 @@ export class RecordEncoder {
     this.#crc32c = crc32c;
     this.#buffer = new Uint8Array(BUFFER_BYTES_MIN);
     this.#end = 0;
-    this.#open = 0;
+    this.#partStart = 0;
     this.#parts = [];
     this.#partsLength = 0;
     this.#crc = crc;
@@ -72,7 +72,7 @@ export class RecordEncoder {
 
   /** The number of bytes encoded since the last {@link take}. */
   get length(): number {
-    return this.#partsLength + this.#end - this.#open;
+    return this.#partsLength + this.#end - this.#partStart;
   }
 
   /** Appends an entry record. The entry's data must not be modified until the batch is written. */
@@ -82,33 +82,33 @@ export class RecordEncoder {
       return;
     }
     const size = sizeOfEntry(entry);
-    const at = this.#place(size, size);
+    const at = this.#reserve(size, size);
     putEntry(entry, this.#buffer, at + size);
     this.#finish(RecordType.Entry, at, size);
   }
 
   hardState(state: HardState): void {
     const size = sizeOfHardState(state);
-    const at = this.#place(size, size);
+    const at = this.#reserve(size, size);
     putHardState(state, this.#buffer, at + size);
     this.#finish(RecordType.State, at, size);
   }
 
   /** Appends a record whose data is already encoded: metadata or a snapshot record. */
   data(type: RecordType, data: Uint8Array): void {
-    const at = this.#place(data.length, data.length);
+    const at = this.#reserve(data.length, data.length);
     this.#buffer.set(data, at);
     this.#finish(type, at, data.length);
   }
 
   /** Appends the first record of a file, which holds the running CRC. */
   crcRecord(): void {
-    this.#finish(RecordType.Crc, this.#place(0, 0), 0);
+    this.#finish(RecordType.Crc, this.#reserve(0, 0), 0);
   }
 
   /** Appends a sync mark (`sync-mark.ts`): a crc record with data, which the running CRC does not cover. */
   syncMark(data: Uint8Array): void {
-    const at = this.#place(data.length, data.length);
+    const at = this.#reserve(data.length, data.length);
     this.#buffer.set(data, at);
     this.#pad(this.#frame(RecordType.Crc, at, data.length, data.length, this.#crc));
   }
@@ -126,7 +126,7 @@ export class RecordEncoder {
     };
     this.#buffer = next ?? new Uint8Array(BUFFER_BYTES_MIN);
     this.#end = 0;
-    this.#open = 0;
+    this.#partStart = 0;
     this.#parts = [];
     this.#partsLength = 0;
     return batch;
@@ -142,7 +142,7 @@ export class RecordEncoder {
     const bareSize = sizeOfEntry(bare);
     const headSize = bareSize + 1 + sizeOfUint32(data.length);
     const size = headSize + data.length;
-    const at = this.#place(headSize, size);
+    const at = this.#reserve(headSize, size);
     const b = this.#buffer;
     putEntry(bare, b, at + bareSize);
     b[at + bareSize] = 0x22;
@@ -155,7 +155,7 @@ export class RecordEncoder {
     this.#pad(padding);
   }
 
-  /** Completes a record whose data is already in the buffer, at the offset that {@link #place} returned. */
+  /** Completes a record whose data is already in the buffer, at the offset that {@link #reserve} returned. */
   #finish(type: RecordType, at: number, size: number): void {
     const crc = size === 0 ? this.#crc : this.#crc32c(this.#buffer.subarray(at, at + size), this.#crc);
     this.#pad(this.#frame(type, at, size, size, crc));
@@ -165,13 +165,13 @@ export class RecordEncoder {
    * Reserves buffer space for a frame with `size` bytes of data, of which `inBuffer` go into the buffer. Returns the
    * offset of the data, assuming that the CRC varint takes its usual five bytes.
    */
-  #place(inBuffer: number, size: number): number {
+  #reserve(inBuffer: number, size: number): number {
     const needed = inBuffer + FRAME_OVERHEAD_BYTES_MAX;
     if (this.#end + needed > this.#buffer.length) {
       this.#closePart();
       this.#buffer = new Uint8Array(Math.max(needed, Math.min(this.#buffer.length * 2, BUFFER_BYTES_KEPT_MAX)));
       this.#end = 0;
-      this.#open = 0;
+      this.#partStart = 0;
     }
     const fieldHead = size === 0 ? 0 : 1 + sizeOfUint32(size);
     return this.#end + FRAME_LENGTH_BYTES + 3 + CRC_VARINT_BYTES_MAX + fieldHead;
@@ -215,10 +215,10 @@ export class RecordEncoder {
   }
 
   #closePart(): void {
-    if (this.#end === this.#open) return;
-    this.#parts.push(this.#buffer.subarray(this.#open, this.#end));
-    this.#partsLength += this.#end - this.#open;
-    this.#open = this.#end;
+    if (this.#end === this.#partStart) return;
+    this.#parts.push(this.#buffer.subarray(this.#partStart, this.#end));
+    this.#partsLength += this.#end - this.#partStart;
+    this.#partStart = this.#end;
   }
 }
 

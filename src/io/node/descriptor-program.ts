@@ -22,7 +22,7 @@ function inheritedBytes(): number {
 }
 
 /** The outcome of running a program. `missing` means that it is not installed or not executable. */
-export type ProgramEnd =
+export type ProgramResult =
   | { readonly kind: "exit"; readonly status: number }
   | { readonly kind: "missing" }
   | { readonly kind: "failed"; readonly cause: unknown };
@@ -36,16 +36,16 @@ export function runOnDescriptor(
   args: readonly string[],
   fd: number,
   thread?: ProgramThread,
-): Promise<ProgramEnd> {
+): Promise<ProgramResult> {
   if (thread !== undefined && inheritedBytes() >= INHERITED_BYTES_MAX) return thread.run(program, args, fd);
   // Node reports some spawn failures as an event, and throws others, such as ENOMEM.
-  return new Promise<ProgramEnd>((resolve) => {
+  return new Promise<ProgramResult>((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", fd] });
-    child.once("error", (cause) => resolve(endOfError(cause)));
+    child.once("error", (cause) => resolve(resultOfError(cause)));
     child.once("exit", (status, signal) =>
       resolve(status === null ? { kind: "failed", cause: signal } : { kind: "exit", status }),
     );
-  }).catch(endOfError);
+  }).catch(resultOfError);
 }
 
 // The worker's source is a string, because a file would need a path that is valid in the source tree, the build and the
@@ -62,7 +62,7 @@ parentPort.on("message", ({ program, args, fd }) => {
 });
 `;
 
-interface WorkerAnswer {
+interface WorkerResponse {
   readonly status: number | null;
   readonly signal: string | null;
   readonly code: string | undefined;
@@ -71,7 +71,7 @@ interface WorkerAnswer {
 interface StartedWorker {
   readonly worker: Worker;
   /** One callback per pending program, in order. It receives undefined if the thread exits before the program does. */
-  readonly waiting: ((end: ProgramEnd | undefined) => void)[];
+  readonly waiting: ((end: ProgramResult | undefined) => void)[];
 }
 
 /**
@@ -97,8 +97,8 @@ export class ProgramThread {
    * Like {@link runOnDescriptor}. If the worker fails, for example because the working directory was removed, the
    * calling thread spawns the program.
    */
-  async run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
-    const end = await new Promise<ProgramEnd | undefined>((resolve) => {
+  async run(program: string, args: readonly string[], fd: number): Promise<ProgramResult> {
+    const end = await new Promise<ProgramResult | undefined>((resolve) => {
       const { worker, waiting } = (this.#running ??= this.#start());
       waiting.push(resolve);
       worker.ref();
@@ -114,9 +114,9 @@ export class ProgramThread {
       if (this.#running?.worker === worker) this.#running = undefined;
       for (const resolve of waiting.splice(0)) resolve(undefined);
     };
-    worker.on("message", (answer: WorkerAnswer | "idle") => {
-      if (answer !== "idle") {
-        waiting.shift()?.(endOfAnswer(answer));
+    worker.on("message", (response: WorkerResponse | "idle") => {
+      if (response !== "idle") {
+        waiting.shift()?.(resultOfResponse(response));
         if (waiting.length === 0) worker.unref();
       } else if (waiting.length === 0) {
         // The parent thread stops the idle worker, because the worker cannot know whether a request is in transit.
@@ -130,12 +130,12 @@ export class ProgramThread {
   }
 }
 
-function endOfAnswer(answer: WorkerAnswer): ProgramEnd {
-  if (answer.status !== null) return { kind: "exit", status: answer.status };
-  return answer.code === undefined ? { kind: "failed", cause: answer.signal } : endOfError(answer);
+function resultOfResponse(response: WorkerResponse): ProgramResult {
+  if (response.status !== null) return { kind: "exit", status: response.status };
+  return response.code === undefined ? { kind: "failed", cause: response.signal } : resultOfError(response);
 }
 
-function endOfError(cause: unknown): ProgramEnd {
+function resultOfError(cause: unknown): ProgramResult {
   const { code = "" } = cause as { readonly code?: string };
   return ["ENOENT", "ENOTDIR", "EACCES", "EPERM"].includes(code) ? { kind: "missing" } : { kind: "failed", cause };
 }

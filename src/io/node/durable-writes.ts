@@ -53,7 +53,7 @@ export class DurableWrites {
       try {
         await writeAll(this.#directFd!, this.#file.path, [blocks], position);
       } catch (error) {
-        return this.#refused(error);
+        return this.#disableDirectWrites(error);
       } finally {
         this.#memory.giveBack();
       }
@@ -68,7 +68,7 @@ export class DurableWrites {
       try {
         writeAllSync(this.#directFd!, this.#file.path, [blocks], position);
       } catch (error) {
-        return this.#refused(error);
+        return this.#disableDirectWrites(error);
       } finally {
         this.#memory.giveBack();
       }
@@ -86,7 +86,7 @@ export class DurableWrites {
    * Disables O_DIRECT after EINVAL: some file systems accept the flag but reject the write, and some need larger
    * blocks. Rethrows any other error.
    */
-  #refused(error: unknown): false {
+  #disableDirectWrites(error: unknown): false {
     if (!(error instanceof FileError) || error.code !== "EINVAL") throw error;
     this.#directFd = undefined;
     return false;

@@ -19,7 +19,7 @@ import { basename, dirname, join } from "node:path";
 import { hasRawBytes, rawText } from "../../base/text/raw-text.ts";
 import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
-import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
+import { type ProgramResult, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { codeOf, fileError } from "./file-error.ts";
 import { touchForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
@@ -101,7 +101,7 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
 }
 
 /** Runs flock(1). With `next`, one shell runs both programs, because every spawn from this process is expensive. */
-async function flock(program: string, { fd, shared, thread, next }: LockTarget): Promise<ProgramEnd> {
+async function flock(program: string, { fd, shared, thread, next }: LockTarget): Promise<ProgramResult> {
   const flags = shared ? "-sn" : "-xn";
   if (next !== undefined) {
     const script = `"$0" ${flags} 3 && { "$@"; exit 0; }`;
@@ -190,7 +190,7 @@ async function takeLockFile(lockFile: string): Promise<LockFile | undefined> {
 /** Whether the owner of a lock file is still running. `owner` is the lock file's content. */
 async function isAlive(lockFile: string, owner: string): Promise<boolean> {
   const [pid, start, socket] = owner.trim().split(" ");
-  const listens = socket === undefined ? undefined : await answers(join(dirname(lockFile), socket));
+  const listens = socket === undefined ? undefined : await isListening(join(dirname(lockFile), socket));
   if (listens === true) return true;
   // Without a start time, trust the socket over the PID. After a reboot any process may have that PID, and in a
   // container it may be our own.
@@ -217,7 +217,7 @@ function listenAt(path: string): Promise<Server | undefined> {
 }
 
 /** Whether a process, in any container, listens on the socket. Undefined if there is no such socket. */
-function answers(path: string): Promise<boolean | undefined> {
+function isListening(path: string): Promise<boolean | undefined> {
   if (!canBeSocket(path)) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const socket = connect(path, () => {

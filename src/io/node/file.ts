@@ -43,7 +43,7 @@ export interface FileEnvironment {
  * The size of each write when preallocating with zeros. It is large enough to be fast, and small enough that a
  * concurrent durable WAL write waits 1 ms instead of 20.
  */
-const ZERO_PIECE_BYTES = 1 << 20;
+const ZERO_CHUNK_BYTES = 1 << 20;
 /** The unit of st_blocks. */
 const STAT_BLOCK_BYTES = 512;
 /**
@@ -197,9 +197,9 @@ export class NodeFile implements File {
     if (before >= size && blocks * STAT_BLOCK_BYTES >= before) return;
     if (this.#environment.isPrivate && (await freeBytes(this.path)) >= size - before)
       return before < size ? this.truncate(size) : undefined;
-    const program = await this.#reserver(size - blocks * STAT_BLOCK_BYTES);
+    const program = await this.#usableFallocate(size - blocks * STAT_BLOCK_BYTES);
     if (program !== undefined) {
-      const end = await runOnDescriptor(program, reservation(size), this.#fd, this.#environment.programThread);
+      const end = await runOnDescriptor(program, fallocateArgs(size), this.#fd, this.#environment.programThread);
       if (end.kind === "exit" && end.status === 0) return;
     }
     if (before >= size) return;
@@ -207,7 +207,7 @@ export class NodeFile implements File {
       // The child does not report why it failed. Check the free space first, instead of filling the disk to find out.
       const free = await freeBytes(this.path);
       if (free < size - before) throw new FileError("preallocate", this.path, "ENOSPC");
-      const zeros = new Uint8Array(Math.min(ZERO_PIECE_BYTES, size - before));
+      const zeros = new Uint8Array(Math.min(ZERO_CHUNK_BYTES, size - before));
       for (let at = before; at < size; at += zeros.length)
         await this.writevDurable([zeros.subarray(0, Math.min(zeros.length, size - at))], at);
     } catch (error) {
@@ -217,7 +217,7 @@ export class NodeFile implements File {
   }
 
   /** Returns the fallocate program, or undefined if it is not available or `bytes` more bytes would not fit. */
-  async #reserver(bytes: number): Promise<string | undefined> {
+  async #usableFallocate(bytes: number): Promise<string | undefined> {
     const { fallocateProgram } = this.#environment;
     if (fallocateProgram === null || process.platform !== "linux") return undefined;
     return (await mayFit(this.path, bytes)) ? fallocateProgram : undefined;
@@ -229,8 +229,8 @@ export class NodeFile implements File {
     if (this.#lock !== undefined || this.#environment.isPrivate) return true;
     const { flockProgram, programThread, log } = this.#environment;
     const thread = mayHoldLoop ? undefined : programThread;
-    const program = reserveBytes > 0 ? await this.#reserver(reserveBytes) : undefined;
-    const next = program === undefined ? undefined : [program, ...reservation(reserveBytes)];
+    const program = reserveBytes > 0 ? await this.#usableFallocate(reserveBytes) : undefined;
+    const next = program === undefined ? undefined : [program, ...fallocateArgs(reserveBytes)];
     this.#lock = await takeLock({ ...this.#lockTarget(), shared, flockOnly, thread, next }, flockProgram, log);
     return this.#lock !== undefined;
   }
@@ -268,7 +268,7 @@ function isInterruption(error: unknown): boolean {
 }
 
 /** Returns the arguments that make fallocate(1) allocate `bytes` in the file that it inherits as descriptor 3. */
-function reservation(bytes: number): string[] {
+function fallocateArgs(bytes: number): string[] {
   return ["-l", String(bytes), "/proc/self/fd/3"];
 }
 

@@ -50,7 +50,7 @@ export class RotatingSink implements LogSink {
   #rotatedMs: number;
   /** The running write loop, which settles when no lines are queued. Undefined while idle. */
   #work: Promise<void> | undefined;
-  #mill: Promise<void>;
+  #cleanup: Promise<void>;
   /** Requests to reopen the file, which wait for the write in flight. */
   readonly #reopenings: (() => Promise<void>)[];
   #untrack: (() => void) | undefined;
@@ -71,7 +71,7 @@ export class RotatingSink implements LogSink {
     this.#isTorn = false;
     this.#rotatedMs = -Infinity;
     this.#work = undefined;
-    this.#mill = Promise.resolve();
+    this.#cleanup = Promise.resolve();
     this.#reopenings = [];
     this.#untrack = undefined;
   }
@@ -118,7 +118,7 @@ export class RotatingSink implements LogSink {
     while (this.#work !== undefined) await this.#work;
     this.#untrack?.();
     this.#untrack = undefined;
-    await this.#mill;
+    await this.#cleanup;
     await this.#file?.close();
     this.#file = undefined;
   }
@@ -201,7 +201,7 @@ export class RotatingSink implements LogSink {
 
   async #openExisting(bytes: number): Promise<void> {
     this.#untrack ??= trackLogFile(() => this.#reopen());
-    this.#startMill();
+    this.#startCleanup();
     const found = await statOr(this.#path);
     if (found === undefined) return this.#openNew();
     // A pipe, device or directory must never be renamed.
@@ -216,7 +216,7 @@ export class RotatingSink implements LogSink {
     this.#file = undefined;
     await full?.close();
     await this.#openNew();
-    this.#startMill();
+    this.#startCleanup();
   }
 
   async #openNew(): Promise<void> {
@@ -245,13 +245,13 @@ export class RotatingSink implements LogSink {
     return join(dirname(this.#path), `${name}-${stamp}${extension}`);
   }
 
-  #startMill(): void {
+  #startCleanup(): void {
     // A failed cleanup is retried at the next rotation.
-    this.#mill = this.#mill.then(() => this.#tidy()).catch(() => undefined);
+    this.#cleanup = this.#cleanup.then(() => this.#cleanUpRotated()).catch(() => undefined);
   }
 
   /** Removes rotated files beyond the count and age limits, and compresses the rest if configured. */
-  async #tidy(): Promise<void> {
+  async #cleanUpRotated(): Promise<void> {
     const { maxBackups, maxAgeDays, compress } = this.#config;
     if (maxBackups === 0 && maxAgeDays === 0 && !compress) return;
     const folder = dirname(this.#path);

@@ -31,7 +31,7 @@ const CAPABILITIES = 0b11n;
  * yet.
  */
 export function keepOwnerOf(dataDir: string): void {
-  if (!mayGiveAway()) return;
+  if (!canChown()) return;
   const found =
     attempt(() => fs.statSync(systemPath(join(dataDir, "member")))) ?? attempt(() => fs.statSync(systemPath(dataDir)));
   const owner = found === undefined || found.uid === ROOT ? undefined : { uid: found.uid, gid: found.gid };
@@ -72,7 +72,7 @@ export function mkdirForService(path: string, mode: number): void {
  * as root.
  */
 export function touchLike(path: string, sibling: string): void {
-  if (!mayGiveAway()) return;
+  if (!canChown()) return;
   attempt(() =>
     withDirectory(systemPath(dirname(path)), 0, (pinned) => {
       const model = fs.lstatSync(systemPath(join(pinned, sibling)));
@@ -88,7 +88,7 @@ function serviceOwner(): Owner | undefined {
   return process.getBuiltinModule("node:worker_threads").getEnvironmentData(SETTING) as Owner | undefined;
 }
 
-function mayGiveAway(): boolean {
+function canChown(): boolean {
   if (process.geteuid?.() !== ROOT) return false;
   const effective = /^CapEff:\s+([0-9a-f]+)$/m.exec(systemText("/proc/self/status") ?? "")?.[1] ?? 0;
   return (BigInt(`0x${effective}`) & CAPABILITIES) === CAPABILITIES;
