@@ -22,8 +22,8 @@ export function commonName(certificate: Uint8Array): string {
   const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];
   const sets = partsOf(subject).map(({ contents }) => readDer(contents));
   const attributes = sets.flat().map(partsOf);
-  // A malformed attribute might be a later common name, so return none. A malformed SET appears here as one attribute
-  // without parts.
+  // An attribute that cannot be parsed might be a later common name, so return no name at all. A malformed SET shows up
+  // in `attributes` as an empty entry.
   if (attributes.some(({ length }) => length !== 2)) return "";
   const value = attributes.findLast(([id]) => latin1(id!.contents) === COMMON_NAME_ID)?.[1];
   return value === undefined ? "" : textOf(value);

@@ -10,7 +10,7 @@
 import { type Clock, withTurns } from "./clock.ts";
 
 /**
- * An iteration counts as long from this duration on. It exceeds one time slice of a long job (`slices.ts`) plus a new
+ * The duration from which an iteration counts as long. It exceeds one time slice of a long job (`slices.ts`) plus a new
  * connection's first request.
  */
 const LONG_TURN_MS = 3;
@@ -41,7 +41,7 @@ export class AcceptingTurns {
     this.#hasAccepted = true;
     if (this.#isWatching) return;
     this.#isWatching = true;
-    // Wait for a second connection: a single one defers nothing.
+    // Start measuring only if the next iteration accepts a connection too, so that a single connection defers nothing.
     this.#afterAcceptingTurn(() => this.#work());
   }
 

@@ -111,9 +111,9 @@ export interface File {
    */
   preallocate(size: number): Promise<void>;
   /**
-   * Takes flock(2) LOCK_EX without waiting, as etcd does on its WAL segments and bbolt on `db`. Resolves to false if
-   * another process (or another descriptor of this process) holds an flock or fcntl lock on the file. Closing the file
-   * releases the lock. Options:
+   * Takes an exclusive flock(2) lock without waiting. etcd likewise locks its WAL segments, and bbolt locks `db`.
+   * Resolves to false if another process (or another descriptor of this process) holds an flock or fcntl lock on the
+   * file. Closing the file releases the lock. Options:
    * - `flockOnly`: no program takes fcntl locks on this file, so skip the check for them (10 ms).
    * - `mayHoldLoop`: no clients are served yet, so use the fastest method even if it blocks the event loop.
    * - `reserveBytes`: also allocate this many bytes if that is cheap. Only a later {@link preallocate} guarantees it.

@@ -35,7 +35,7 @@ export class IncrementalSync {
     await this.#last;
     this.#newBytes = 0;
     this.#last = this.#sync();
-    // The error surfaces when the next sync is due, or in `close`.
+    // Avoid an unhandled rejection. A sync error surfaces when the next sync is due, or in `close`.
     this.#last.catch(() => undefined);
   }
 

@@ -36,7 +36,7 @@ export class Slices {
     return this.#clock.now() >= this.#endMs;
   }
 
-  /** Starts a new slice immediately. For a job that has just yielded by waiting for something else. */
+  /** Starts a new slice immediately. Call it after the job has awaited something else, which let other work run. */
   restart(): void {
     this.#endMs = this.#clock.now() + this.#lengthMs;
   }
@@ -57,7 +57,8 @@ export class Slices {
       callback();
     };
     clock.nextTurn(() => {
-      // On a busy event loop every iteration has requests, so skipping one more would not help.
+      // If this iteration took long, the event loop is busy and every iteration has requests, so start without skipping
+      // one.
       if (clock.now() - pausedMs >= SLICE_MS_MIN) begin();
       else clock.nextTurn(begin);
     });

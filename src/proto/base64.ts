@@ -8,9 +8,9 @@ import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const DECODE: Int8Array = new Int8Array(128).fill(-1);
 for (let i = 0; i < 64; i++) DECODE[ALPHABET.charCodeAt(i)] = i;
-const URL_62 = 45; // "-"
-const URL_63 = 95; // "_"
-const PAD = 61; // "="
+const URL_62 = 45; // The character "-".
+const URL_63 = 95; // The character "_".
+const PAD = 61; // The character "=".
 const NATIVE_LENGTH_MIN = 256;
 
 export function base64(bytes: Uint8Array): string {

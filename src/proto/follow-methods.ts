@@ -53,7 +53,7 @@ export interface FollowStatus {
 export interface Promotion {
   /** True if the copy was verified to equal the source. Its revision is then unchanged. */
   readonly isVerified: boolean;
-  /** The last revision copied from the source, and the revision after the promotion. */
+  /** The last revision copied from the source, and the revision after the promotion to a writable cluster. */
   readonly copiedRevision: number;
   readonly revision: number;
   /** If the copy was not verified: the reason, and what data may be lost. */

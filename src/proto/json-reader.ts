@@ -54,7 +54,10 @@ class JsonReader {
     this.#sliceEnd = SLICE_BYTES;
   }
 
-  /** Whether it is time to yield. If so, the next slice starts here. */
+  /**
+   * Whether the parser has read `SLICE_BYTES` since it last yielded, and should yield again. If so, it resets the
+   * count.
+   */
   #endsSlice(): boolean {
     if (this.#at < this.#sliceEnd) return false;
     this.#sliceEnd = this.#at + SLICE_BYTES;
@@ -168,7 +171,7 @@ class JsonReader {
     const token = this.#token();
     const first = this.#text[token.start];
     if (first === bracket) return;
-    // An invalid string is reported as such, in preference to "unexpected token".
+    // If the token is a malformed string, report that error instead of "unexpected token".
     if (first === '"') this.#string(token);
     throw this.#syntaxError(token, `unexpected token ${this.#raw(token)}`);
   }
@@ -291,7 +294,7 @@ function wholeNumber(text: string): bigint | undefined {
   let digits = whole + fraction + "0".repeat(Math.max(exponent - fraction.length, 0));
   if (exponent < 0) {
     const cut = whole.length + exponent;
-    // Reject a fractional value. For 10e-2, no digits remain before the decimal point.
+    // Reject a value that is not whole, such as 10e-2, which has no digits before the decimal point.
     if (cut <= 0 || /[^0]/.test(digits.slice(cut))) return undefined;
     digits = digits.slice(0, cut);
   }

@@ -33,7 +33,7 @@ export function elementsJsonText(field: FieldInfo, message: object): string {
   return text;
 }
 
-/** {@link messageJsonText} as an object. */
+/** Like {@link messageJsonText}, but returns a parsed JSON object. */
 export function messageToJson(fields: readonly FieldInfo[], message: object): JsonObject {
   return JSON.parse(messageJsonText(fields, message)) as JsonObject;
 }

@@ -20,7 +20,7 @@ type InitValue<V> = V extends Uint8Array
 export type Fields<M> = { readonly [K in keyof M]?: M[K] | undefined };
 
 export interface MessageCodec<M extends object> {
-  /** Full name: `etcdserverpb.PutRequest`. */
+  /** The message type's full name, such as `etcdserverpb.PutRequest`. */
   readonly typeName: string;
   /** The message's fields in declaration order, which is the order in which Go prints them. */
   readonly fields: readonly FieldInfo[];

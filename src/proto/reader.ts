@@ -45,7 +45,7 @@ export class Reader {
     this.#high = 0;
   }
 
-  /** The next tag. Precondition: at < end. */
+  /** Reads the next field's tag. Precondition: at < end. */
   tag(): number {
     const first = this.bytes[this.at]!;
     if (first < 128) {
@@ -80,12 +80,12 @@ export class Reader {
     return this.#low;
   }
 
-  /** An int32 or an enum. */
+  /** Reads an int32 or an enum value. */
   int32(): number {
     return this.uint32() | 0;
   }
 
-  /** A uint64 as the nearest double. */
+  /** Reads a uint64, rounded to the nearest double. */
   uint64(): number {
     const at = this.at;
     if (at < this.end) {
@@ -99,7 +99,7 @@ export class Reader {
     return this.#high * 4294967296 + this.#low;
   }
 
-  /** An int64 as the nearest double. */
+  /** Reads an int64, rounded to the nearest double. */
   int64(): number {
     const at = this.at;
     if (at < this.end) {
@@ -255,7 +255,7 @@ export class Reader {
       for (let shift = 3; ; shift += 7) {
         if (at >= end) throw new ProtoError("varint is truncated");
         const byte = bytes[at++]!;
-        // The tenth byte holds bit 63 only.
+        // The tenth byte of a varint holds only bit 63.
         if (shift === 31 && byte > 1) throw new ProtoError("varint has more than 64 bits");
         high |= (byte & 127) << shift;
         if (byte < 128) break;

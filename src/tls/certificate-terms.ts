@@ -44,14 +44,17 @@ export function idOf(dotted: string): string {
 const KEY_USAGE = idOf("2.5.29.15");
 const BASIC_CONSTRAINTS = idOf("2.5.29.19");
 const EXTENDED_KEY_USAGE = idOf("2.5.29.37");
-/** The extensions that may be critical: the three above, subject alternative names, and certificate policies. */
+/**
+ * The extensions that may be critical: key usage, basic constraints, extended key usage, subject alternative names and
+ * certificate policies.
+ */
 const MAY_BE_CRITICAL = [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE, idOf("2.5.29.17"), idOf("2.5.29.32")];
 /**
  * The extensions that we do not evaluate, and so reject: name constraints, policy mappings, policy constraints and
  * inhibit anyPolicy.
  */
 const CONSTRAINTS = ["2.5.29.30", "2.5.29.33", "2.5.29.36", "2.5.29.54"].map(idOf);
-/** RSA and ECDSA with SHA-256, SHA-384 and SHA-512; Ed25519. */
+/** The accepted signature algorithms: RSA and ECDSA with SHA-256, SHA-384 or SHA-512, and Ed25519. */
 const STRONG_SIGNATURES = [
   ...["1.2.840.113549.1.1.11", "1.2.840.113549.1.1.12", "1.2.840.113549.1.1.13"],
   ...["1.2.840.10045.4.3.2", "1.2.840.10045.4.3.3", "1.2.840.10045.4.3.4"],

@@ -29,7 +29,7 @@ const USABLE_BLOCK = /^-----BEGIN (?!OPENSSH)[A-Z0-9 ]*(?:CERTIFICATE|KEY)-----/
 const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
 
 /**
- * Reads a file as PEM text, normalized by `normalizePem()`. Throws TlsFileError if the file is unreadable or in an
+ * Reads a file as PEM text, passed through `normalizePem()`. Throws TlsFileError if the file is unreadable or in an
  * unsupported format.
  */
 export function readPemFile(path: string): string {
@@ -51,7 +51,7 @@ export function isEncryptedKey(pem: string): boolean {
   return ENCRYPTED_KEY.test(pem);
 }
 
-/** Converts a file's content to PEM text, normalized by `normalizePem()`. Returns "" if it has no blocks. */
+/** Converts a file's content to PEM text, passed through `normalizePem()`. Returns "" if it has no blocks. */
 export function pemOf(bytes: Uint8Array): string {
   return normalizePem(pemSource(bytes));
 }

@@ -11,7 +11,7 @@ import type { PeerChain } from "../net/transport/socket/peer-chain.ts";
 import type { FollowedFiles } from "./followed-files.ts";
 import type { RevokedCertificates } from "./tls-material.ts";
 
-/** The maximum number of entries in each cache, about 2 MB. */
+/** The maximum number of entries in each cache. That many take about 2 MB. */
 const CACHE_ENTRIES_MAX = 10_000;
 /**
  * After this many rejections of a certificate, its issuers are read only once per `PAUSE_MS`. They are still re-read,

@@ -26,7 +26,10 @@ export class SecondOpinionPolicy {
     this.#logged = new Set();
   }
 
-  /** Wraps `opinion` to record its acceptances. Undefined if second opinions are turned off. */
+  /**
+   * Wraps the verifier `opinion`, so that the chains that it accepts are counted and logged. Returns undefined if
+   * second opinions are disabled.
+   */
   apply(opinion: SecondOpinion): SecondOpinion | undefined {
     this.accepted ??= 0;
     if (!this.#isEnabled) return undefined;

@@ -83,12 +83,12 @@ export class NodePage {
     return this.bytes.subarray(start, start + this.words[element + 3]!);
   }
 
-  /** Whether the value is a bucket; leaves only. */
+  /** Whether an element's value is a bucket. For leaves only. */
   isBucket(index: number): boolean {
     return (this.words[this.element(index)]! & BUCKET_ELEMENT_FLAG) !== 0;
   }
 
-  /** Page number of a child; branches only. */
+  /** Returns the page number of an element's child. For branches only. */
   child(index: number): number {
     return this.words[this.element(index) + 2 + LOW_WORD]!;
   }
@@ -115,7 +115,7 @@ export class NodePage {
     return length - key.length;
   }
 
-  /** First index whose key is >= `key` (count when there is none). */
+  /** Returns the index of the first key >= `key`, or `count` if there is none. */
   lowerBound(key: Uint8Array): number {
     return search(this, key, -1);
   }
@@ -208,7 +208,7 @@ export function checkNodePage(page: NodePage, bounds: NodeBounds): string | unde
   return undefined;
 }
 
-/** Writes a page header into the word view of a page. */
+/** Writes a page header at byte offset `at` of `words`. */
 export function writePageHeader(
   words: Uint32Array,
   at: number,

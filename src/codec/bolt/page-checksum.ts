@@ -16,7 +16,7 @@ import { BUCKET_HEADER_BYTES, u64At } from "./layout.ts";
 import type { NodePage } from "./node-page.ts";
 
 export const CHECKSUM_BYTES = 4;
-/** Means that there is no checksum. A computed checksum never has this value. */
+/** The value that stands for "no checksum". A computed checksum never has this value. */
 export const NO_CHECKSUM = 0;
 
 /** Returns the bytes that a page must reserve at its end for `links` child checksums and its own checksum. */

@@ -30,7 +30,7 @@ export class FieldStream {
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #neededBytes = 0;
-  /** The unread bytes of the current message. Undefined between messages. */
+  /** How many bytes of the current message are unread. Undefined between messages. */
   #messageBytesLeft: number | undefined = undefined;
 
   /** Yields the fields that `chunk` completes. The caller must not modify `chunk` afterwards. Throws ProtoError. */

@@ -36,7 +36,7 @@ type State = (typeof State)[keyof typeof State];
 export class ResponseReader {
   readonly #consumer: ResponseConsumer;
   #state: State;
-  /** The remaining bytes of the body, or of the current chunk of a chunked body. */
+  /** How many bytes remain of the body, or of the current chunk of a chunked body. */
   #left: number;
   /** The buffered start of an incomplete response head or line. */
   #partial: Uint8Array;

@@ -18,7 +18,7 @@ export class FrameReader {
   readonly #sink: FrameSink;
   readonly #maxPayloadBytes: number;
   #partial: Uint8Array;
-  /** The received bytes of the partial frame, or 0 at a frame boundary. */
+  /** How many bytes of the partial frame have arrived. It is 0 at a frame boundary. */
   #have: number;
   /** The total length of the partial frame, including its header. It is 9 until the header is complete. */
   #need: number;

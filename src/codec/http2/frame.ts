@@ -29,7 +29,7 @@ export const FrameFlag = {
   Priority: 0x20,
 } as const;
 
-/** RFC 9113 section 7. */
+/** The HTTP/2 error codes (RFC 9113 section 7). */
 export const Http2ErrorCode = {
   NoError: 0,
   ProtocolError: 1,
@@ -58,7 +58,7 @@ export const STREAM_ID_MAX = 0x7fffffff;
 
 const PREFACE_TEXT = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** What a client sends first (section 3.4), before its SETTINGS frame. */
+/** The connection preface, which a client sends before its first SETTINGS frame (section 3.4). */
 export const CONNECTION_PREFACE: Uint8Array = Uint8Array.from(PREFACE_TEXT, (c) => c.charCodeAt(0));
 
 /** Writes the nine header bytes; returns the offset after them. */
@@ -95,28 +95,28 @@ export function writeU32(into: Uint8Array, at: number, value: number): number {
   return at + 4;
 }
 
-/** RST_STREAM, section 6.4. */
+/** Builds a RST_STREAM frame (section 6.4). */
 export function rstStreamFrame(streamId: number, code: Http2ErrorCode): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 4);
   writeU32(out, writeFrameHeader(out, 0, 4, FrameType.RstStream, 0, streamId), code);
   return out;
 }
 
-/** WINDOW_UPDATE, section 6.9; stream 0 is the connection. */
+/** Builds a WINDOW_UPDATE frame (section 6.9). Stream 0 means the whole connection. */
 export function windowUpdateFrame(streamId: number, increment: number): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 4);
   writeU32(out, writeFrameHeader(out, 0, 4, FrameType.WindowUpdate, 0, streamId), increment);
   return out;
 }
 
-/** PING with eight opaque bytes, section 6.7. */
+/** Builds a PING frame with eight opaque bytes (section 6.7). */
 export function pingFrame(opaque: Uint8Array, ack: boolean): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 8);
   out.set(opaque.subarray(0, 8), writeFrameHeader(out, 0, 8, FrameType.Ping, ack ? FrameFlag.Ack : 0, 0));
   return out;
 }
 
-/** GOAWAY, section 6.8. */
+/** Builds a GOAWAY frame (section 6.8). */
 export function goAwayFrame(lastStreamId: number, code: Http2ErrorCode, debug: Uint8Array): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 8 + debug.length);
   let at = writeFrameHeader(out, 0, 8 + debug.length, FrameType.GoAway, 0, 0);

@@ -112,7 +112,7 @@ export class HpackEncoder {
     return bytes;
   }
 
-  /** As {@link encodePrepared}, followed by one field that is not added to the table. */
+  /** Like {@link encodePrepared}, but appends one more field, which is not added to the dynamic table. */
   encodePreparedWith(block: PreparedBlock, name: string, value: string): Uint8Array {
     const bytes = this.encodePrepared(block);
     if (bytes === block.bytes) {

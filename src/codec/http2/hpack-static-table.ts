@@ -77,12 +77,12 @@ for (let i = STATIC_TABLE_LENGTH; i >= 1; i--) {
   byField.set(`${STATIC_NAMES[i]}\0${STATIC_VALUES[i]}`, i);
 }
 
-/** Lowest index with this name; 0 when there is none. */
+/** Returns the lowest static table index with this field name, or 0 if there is none. */
 export function staticNameIndex(name: string): number {
   return byName.get(name) ?? 0;
 }
 
-/** Index of exactly this field; 0 when there is none. */
+/** Returns the static table index of this name and value, or 0 if there is none. */
 export function staticFieldIndex(name: string, value: string): number {
   return byField.get(`${name}\0${value}`) ?? 0;
 }

@@ -18,7 +18,7 @@ const lengths = new Uint8Array(SYMBOLS);
 for (let i = 0; i < 256; i++) lengths[i] = Number.parseInt(LENGTH_DIGITS[i]!, 36);
 lengths[END_OF_STRING] = 30;
 
-/** Codes by symbol, right-aligned. */
+/** The Huffman code of each symbol, in the low bits of its entry. */
 const codes: Uint32Array = assignCodes();
 
 function assignCodes(): Uint32Array {

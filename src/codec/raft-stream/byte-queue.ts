@@ -31,7 +31,7 @@ export class ByteQueue {
     this.#length += chunk.length;
   }
 
-  /** The next byte. Precondition: length >= 1. */
+  /** Takes the next byte. Precondition: length >= 1. */
   takeByte(): number {
     const byte = this.#chunks[this.#first]![this.#offset]!;
     this.#advance(1);
@@ -44,7 +44,7 @@ export class ByteQueue {
     return value > Number.MAX_SAFE_INTEGER ? -1 : value;
   }
 
-  /** The next `count` bytes. Precondition: length >= count. */
+  /** Takes the next `count` bytes. Precondition: length >= count. */
   take(count: number): Uint8Array {
     if (count === 0) return EMPTY_BYTES;
     const chunk = this.#chunks[this.#first]!;

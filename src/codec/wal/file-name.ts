@@ -24,7 +24,7 @@ export function parseSegmentFileName(name: string): SegmentName | undefined {
   return { sequence, index };
 }
 
-/** 16 hexadecimal digits, as in the names of WAL and snapshot files. */
+/** Formats a number as 16 hexadecimal digits, as in the names of WAL and snapshot files. */
 export function hex16(value: number): string {
   return value.toString(16).padStart(16, "0");
 }

@@ -10,7 +10,10 @@ import { decodeIfValid } from "../../proto/proto-error.ts";
 export interface WalSnapshot {
   readonly index: number;
   readonly term: number;
-  /** Present since etcd 3.5, except in the initial record (index 0, term 0) of a new WAL. */
+  /**
+   * The cluster's Raft configuration. Present since etcd 3.5, except in the initial record (index 0, term 0) of a new
+   * WAL.
+   */
   readonly confState: ConfState | undefined;
 }
 

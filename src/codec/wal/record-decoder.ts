@@ -198,8 +198,8 @@ export class RecordDecoder {
     const seen = Math.min(inFile, FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX);
     if (have < seen) return this.#more(seen);
     const head = at + FRAME_LENGTH_BYTES;
-    // A record header that seems to have no data may itself be truncated, so only one with data is compared with the
-    // frame length.
+    // If the record header has a data size, compare it with the frame length. A header without one may simply be
+    // truncated.
     if (this.#parseHead(b, head, at + seen) && this.dataEnd > this.dataStart) {
       return this.dataEnd === head + recordBytes
         ? this.#truncated()
@@ -266,7 +266,10 @@ export class RecordDecoder {
   }
 }
 
-/** True if the part of `b[from, end)` that falls in some sector is all zeros. `offset` is the file offset of `from`. */
+/**
+ * True if, for at least one disk sector, all bytes of `b[from, end)` in that sector are zero. `offset` is the file
+ * offset of `from`.
+ */
 function hasZeroSector(b: Uint8Array, from: number, end: number, offset: number): boolean {
   let at = from;
   let bytes = SECTOR_BYTES - (offset % SECTOR_BYTES);

@@ -75,8 +75,8 @@ interface StartedWorker {
 }
 
 /**
- * How long an idle worker is kept. With large values, a WAL segment fills every second, and each one needs a child
- * process.
+ * How long an idle worker is kept. When clients write large values, a WAL segment fills every second, and each new
+ * segment needs a child process.
  */
 const IDLE_MS = 10_000;
 

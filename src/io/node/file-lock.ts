@@ -62,8 +62,8 @@ const UNWRITABLE = ["EROFS", "EACCES", "EPERM", "ENOSPC", "EDQUOT"];
 /** Takes the lock. Resolves to undefined if it is held through another descriptor. Rejects with FileError. */
 export async function takeLock(target: LockTarget, program: string | null, log: Logger): Promise<HeldLock | undefined> {
   if (program !== null) {
-    // Run both concurrently, since Linux takes 10 ms to list the locks. flock and fcntl locks are independent, so the
-    // order does not matter.
+    // Take the flock and read /proc/locks concurrently, since the latter takes 10 ms. flock and fcntl locks are
+    // independent, so the order does not matter.
     const [end, isLockedByOthers] = await Promise.all([
       flock(program, target),
       target.flockOnly ? false : lockedByOthers(target, ["OFDLCK", "POSIX"]),
@@ -248,7 +248,7 @@ async function processStart(pid: number): Promise<string | undefined> {
   if (stat !== undefined) {
     // The program name in parentheses may contain spaces, so count fields from the last ")".
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    // A zombie holds no lock any more.
+    // Treat a zombie process as gone, because it holds no locks.
     return fields[0] === "Z" || fields[0] === "X" ? undefined : (fields[19] ?? UNKNOWN_START);
   }
   try {
@@ -278,7 +278,10 @@ async function writeSmall(path: string, text: string): Promise<void> {
   }
 }
 
-/** True when the operation succeeded, false when it failed with that errno; any other failure rejects. */
+/**
+ * Runs `operation`. Resolves to true on success, and to false if it fails with the errno `unless`. Any other failure
+ * rejects.
+ */
 async function succeeds(operation: () => Promise<void>, unless: string, path: string): Promise<boolean> {
   try {
     await operation();

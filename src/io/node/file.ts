@@ -58,8 +58,7 @@ export class NodeFile implements File {
   readonly #environment: FileEnvironment;
   #durable: DurableWrites | undefined;
   /**
-   * The opening of the O_DSYNC descriptors, which the first durable write starts. Outside Linux it is already resolved
-   * to undefined.
+   * Resolves to the O_DSYNC descriptors, which the first durable write opens. Outside Linux it resolves to undefined.
    */
   #durableOpening: Promise<DurableWrites | undefined> | undefined;
   /** Counts plain writes; `#syncedWrites` is its value at the start of the last datasync that succeeded. */
@@ -113,7 +112,8 @@ export class NodeFile implements File {
   }
 
   writev(parts: readonly Uint8Array[], position: number): Promise<void> {
-    // Count both the start and the end, so that a datasync that starts in between does not mark this write as synced.
+    // Increment `#writes` at both the start and the end of the write, so that a datasync that starts in between does
+    // not mark it as synced.
     this.#writes++;
     return writeAll(this.#fd, this.path, parts, position).then(() => {
       this.#writes++;
@@ -153,7 +153,7 @@ export class NodeFile implements File {
   }
 
   async isAtPath(): Promise<boolean> {
-    // Inode numbers of some file systems need all 64 bits.
+    // Use bigint, because the inode numbers of some file systems need all 64 bits.
     const own = await new Promise<fs.BigIntStats>((resolve, reject) => {
       fs.fstat(this.#fd, { bigint: true }, (error, stat) =>
         error ? reject(fileError("stat", this.path, error)) : resolve(stat),

@@ -29,7 +29,7 @@ export function memoryLimit(): number {
 }
 
 export interface MemoryLimits {
-  /** See {@link memoryLimit}. */
+  /** The memory that this process may use ({@link memoryLimit}). */
   readonly memoryBytes: number;
   /** The V8 heap space available for long-lived objects (the old generation). */
   readonly heapBytes: number;

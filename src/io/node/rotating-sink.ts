@@ -163,7 +163,10 @@ export class RotatingSink implements LogSink {
     if (this.#size === 0) this.#isTorn = false;
   }
 
-  /** Writes `#taken`, which holds the unwritten lines if this throws. flushSync may empty it at any await. */
+  /**
+   * Writes the lines in `#taken`. If this throws, `#taken` holds the unwritten lines. `flushSync` may empty `#taken`
+   * during any await.
+   */
   async #writeTaken(): Promise<void> {
     while (this.#taken.length > 0) {
       const firstBytes = Buffer.byteLength(this.#taken[0]!);

@@ -39,21 +39,22 @@ export function keepOwnerOf(dataDir: string): void {
 }
 
 /**
- * Creates a file owned by the service user, and returns its descriptor. Returns undefined if the file exists or no
- * chown applies.
+ * Creates a file owned by the service user, and returns its descriptor. Returns undefined if the file exists, if no
+ * service user is set, or if that user cannot write to the directory.
  */
 export function openForService(path: string, { flags, mode }: Record<"flags" | "mode", number>): number | undefined {
   return forService(path, (entry, owner) => createFile(entry, { flags, mode }, owner));
 }
 
-/** Creates an empty file owned by the service user. Does nothing if the file exists or no chown applies. */
+/** Like {@link openForService}, but only creates the empty file. */
 export function touchForService(path: string, mode: number): void {
   const fd = openForService(path, { flags: O_WRONLY, mode });
   if (fd !== undefined) fs.closeSync(fd);
 }
 
 /**
- * Creates a directory and its parents, owned by the service user. Skips those that exist or to which no chown applies.
+ * Creates a missing directory and its parents, owned by the service user, under the same conditions as
+ * {@link openForService}.
  */
 export function mkdirForService(path: string, mode: number): void {
   if (serviceOwner() === undefined || fs.existsSync(systemPath(path))) return;
@@ -111,7 +112,7 @@ function isWritableBy(owner: Owner, { uid, gid, mode }: fs.Stats): boolean {
 /** Creates a file and chowns it. O_EXCL ensures that no symlink is followed. */
 function createFile(entry: fs.PathLike, { flags, mode }: Record<"flags" | "mode", number>, owner: Owner): number {
   const fd = fs.openSync(entry, flags | O_CREAT | O_EXCL, mode);
-  // Some file systems have no owners, or map root to another user.
+  // The chown may fail: some file systems have no owners, or map root to another user.
   attempt(() => fs.fchownSync(fd, owner.uid, owner.gid));
   return fd;
 }

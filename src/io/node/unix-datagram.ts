@@ -24,7 +24,7 @@ const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_NONBLOCK = 0o4000;
 const SOCK_CLOEXEC = 0o2000000;
-/** The size of `sun_path`. */
+/** The maximum length of a socket address: the size of `sun_path` in `sockaddr_un`. */
 const ADDRESS_BYTES_MAX = 108;
 const LIBRARY = "etcd-ts-libc";
 

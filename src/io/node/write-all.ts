@@ -46,7 +46,7 @@ export function writeAllSync(fd: number, path: string, parts: readonly Uint8Arra
   }
 }
 
-/** What remains of the parts after their first `bytes` bytes. */
+/** Returns the parts without their first `bytes` bytes. */
 export function partsAfter(parts: readonly Uint8Array[], bytes: number): Uint8Array[] {
   let skip = bytes;
   let i = 0;
