@@ -11,7 +11,7 @@ export interface Cancellable {
 }
 
 /** A cancellable caller that waits in a queue shared by all clients. */
-export interface Asker extends Cancellable {
+export interface QueuedCaller extends Cancellable {
   /** The caller's connection. `remoteAddress` has the form `host:port`. */
   readonly connection?: { readonly remoteAddress: string } | undefined;
 }

@@ -28,7 +28,7 @@ type TextWrite = (this: Uint8Array, text: string, at: number, length: number) =>
  * Allocates an uninitialized ArrayBuffer. The caller must overwrite every byte that it exposes. Zeroing a megabyte
  * would take a tenth of the time needed to serve a range response of that size.
  */
-export function unfilledBuffer(size: number): ArrayBuffer {
+export function uninitializedBuffer(size: number): ArrayBuffer {
   return platform.Buffer?.allocUnsafeSlow(size).buffer ?? new ArrayBuffer(size);
 }
 

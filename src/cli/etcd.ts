@@ -68,7 +68,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
       stacktrace: stackOf(error),
     });
   });
-  const outside = {
+  const platform = {
     clock: new NodeClock(),
     random: new NodeRandom(),
     fileSystem: new NodeFileSystem({ log: logger }),
@@ -96,12 +96,12 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   try {
     const { db, wal } = dataDir(config.dataDir, config.walDir);
     restartWithLargerHeap(db, logger);
-    const memberInitialized = await walExists(outside.fileSystem, wal);
+    const memberInitialized = await walExists(platform.fileSystem, wal);
     logger.info("starting an etcd server", { ...machineFields(), ...startFields(config, { memberInitialized }) });
-    server = await startEtcdServer(config, outside);
+    server = await startEtcdServer(config, platform);
   } catch (error) {
     if (isStopping) return;
-    await exitIfDamaged(error, config, outside);
+    await exitIfDamaged(error, config, platform);
     exitAfterFailedStart(error, config, logger);
   }
   notifySystemd(process.env, logger);
@@ -114,7 +114,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     logger.flushSync();
     process.exit(0);
   }
-  await exitIfDamaged(reason, config, outside);
+  await exitIfDamaged(reason, config, platform);
   exitAfterFailure(reason, config, logger);
 }
 

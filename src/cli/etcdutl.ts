@@ -1,5 +1,5 @@
 /** The `etcdutl` program: works on snapshots and on the files of a stopped member. */
-import { processSurroundings } from "./etcdutl/process-surroundings.ts";
+import { processContext } from "./etcdutl/process-context.ts";
 import { runEtcdutl } from "./etcdutl/run-etcdutl.ts";
 import { processArguments } from "./exact-process.ts";
 import { exitOnUncaughtException } from "./print/uncaught.ts";
@@ -7,6 +7,6 @@ import { installSignalHandlers } from "./signals.ts";
 
 exitOnUncaughtException();
 installSignalHandlers();
-void runEtcdutl(processArguments(), processSurroundings()).then((status) => {
+void runEtcdutl(processArguments(), processContext()).then((status) => {
   process.exitCode = status;
 });

@@ -5,7 +5,7 @@ import { NodeRandom } from "../io/node/random.ts";
 import { logProcessWarnings } from "./log/process-warnings.ts";
 import { openLogger } from "./log/zap-logger.ts";
 import { writeError, writeOut } from "./print/output.ts";
-import { MACHINE_NAMES } from "./proxy/proxy-surroundings.ts";
+import { SYSTEM_DNS } from "./proxy/proxy-context.ts";
 import { runProxy } from "./proxy/run-proxy.ts";
 import { prepareProcess } from "./server-process.ts";
 import { installSignalHandlers } from "./signals.ts";
@@ -33,6 +33,6 @@ function proxyMain(args: readonly string[]): Promise<number> {
     },
     stdout: writeOut,
     stderr: writeError,
-    ...MACHINE_NAMES,
+    ...SYSTEM_DNS,
   });
 }

@@ -2,7 +2,7 @@
  * The client's errors: one class, distinguished by `kind`. Server errors use the names from etcd's error table
  * ("Compacted", "LeaseNotFound", "PermissionDenied", ...). Client-side errors have their own kinds.
  */
-import { WRITE_ELSEWHERE } from "../base/errors/damage-refusal.ts";
+import { RETRY_WRITE_MESSAGE } from "../base/errors/damage-refusal.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { GrpcCode } from "../base/errors/grpc-code.ts";
@@ -94,7 +94,7 @@ export function errorOfStatus(status: CallStatus): EtcdError {
   if (known !== undefined) return new EtcdError(known, code, message, options);
   if (message === PROPOSAL_DROPPED) return new EtcdError("ProposalDropped", code, message, { unprocessed: true });
   // A member with a damaged disk rejected the call.
-  if (code === GrpcCode.Unavailable && message === WRITE_ELSEWHERE)
+  if (code === GrpcCode.Unavailable && message === RETRY_WRITE_MESSAGE)
     return new EtcdError("Other", code, message, { unprocessed: true });
   // The server also knows the deadline, and may report its expiry before the client does.
   if (code === GrpcCode.DeadlineExceeded) return new EtcdError("CallTimeout", code, message, options);

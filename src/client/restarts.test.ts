@@ -156,9 +156,9 @@ test("a snapshot waits for a member that is down, until its signal fires or the 
   const { port, clientUrl } = etcd;
   const client = new EtcdClient({ endpoints: clientUrl });
   const hasty = new EtcdClient({ endpoints: clientUrl, timeoutMs: 100 });
-  const sizeOf = async (pieces: AsyncIterable<Uint8Array>): Promise<number> => {
+  const sizeOf = async (chunks: AsyncIterable<Uint8Array>): Promise<number> => {
     let bytes = 0;
-    for await (const piece of pieces) bytes += piece.length;
+    for await (const piece of chunks) bytes += piece.length;
     return bytes;
   };
   try {

@@ -16,7 +16,7 @@ import type { EtcdClientOptions } from "../client/etcd-client.ts";
 import { serverNameOf } from "../net/transport/client/dialling.ts";
 import { wholeBody } from "../net/transport/http/http-exchange.ts";
 import { withHostLookup } from "../net/transport/socket/host-lookup.ts";
-import { askIfRequestRefused, type DialTls } from "../net/transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinionForRequest } from "../net/transport/socket/second-opinion.ts";
 import { tlsErrorText } from "../net/transport/socket/tls-error-text.ts";
 import { type Metrics, parseMetrics } from "./metrics.ts";
 import { type Certificate, type Failure, failure, type PortSurvey, type Probe } from "./survey.ts";
@@ -50,7 +50,7 @@ export async function fetchPage(url: string, path: string, options: ProbeOptions
     const request = withHostLookup((byName) => {
       const protocols = path === ACTIVITY_PATH && { ALPNProtocols: ["http/1.1", ACTIVITY_ALPN] };
       const target = { ...tls, ...protocols, ...endpoint.address, ...byName, path, agent: false, signal };
-      return tls === undefined ? getHttp(target) : askIfRequestRefused(getHttps(target), tls.secondOpinion);
+      return tls === undefined ? getHttp(target) : useSecondOpinionForRequest(getHttps(target), tls.secondOpinion);
     });
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.once("response", resolve).on("error", reject);

@@ -11,7 +11,7 @@ import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
-import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
+import { withPortProbe, withProxy } from "../net/transport/client/failure-evidence.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import { readActivities, relayedReports, unreportedPeerUrls, withActivities } from "./activity-survey.ts";
@@ -251,7 +251,7 @@ export class Surveyor {
     // Remove the URL from the reason, so that words in the host name are not mistaken for part of the error.
     const stated = { endpoint: url, reason: reason.replace(url, ""), usesTls: isTls };
     const failure = withProxy(stated, this.#options.machine?.proxyFor);
-    if (isOpen) return kind === "refused" ? await examined(failure) : failure;
+    if (isOpen) return kind === "refused" ? await withPortProbe(failure) : failure;
     return !certificates.ok && certificates.kind === "timeout" ? { ...failure, behaviour: "unconnected" } : failure;
   }
 

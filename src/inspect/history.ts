@@ -1,7 +1,7 @@
 /** Lists the versions and deletions of one key, and the deleted keys in a key range. */
 import { compareBytes, latin1, latin1Bytes } from "../base/bytes.ts";
 import { type KeySpan, keySpan } from "./source/key-span.ts";
-import { progressCounter, readKey, type ScanOptions, unless } from "./source/scan.ts";
+import { progressCounter, readKey, type ScanOptions, undefinedOnError } from "./source/scan.ts";
 import type { Entry, Retention, Source } from "./source/source.ts";
 
 export interface KeyVersion {
@@ -70,7 +70,7 @@ async function retainedVersions(
   if (revision > 0 && entries.length < options.limit) {
     // A compaction keeps the version that was current at the compaction revision, but no event for it. Read that
     // version directly.
-    const kept = await unless("Compacted", readKey(source, key, { revision, signal: options.signal }));
+    const kept = await undefinedOnError("Compacted", readKey(source, key, { revision, signal: options.signal }));
     if (kept !== undefined && kept.modRevision < (entries[0]?.modRevision ?? revision)) entries.unshift(kept);
   }
   return { ...retention, entries };

@@ -31,11 +31,11 @@ export function closeAfterFailure(resource: Closable): Promise<void> {
 
 /** Closes every file, even if some closes fail. Rejects with the first FileError. */
 export async function closeAll(holders: readonly { readonly file: Pick<File, "close"> }[]): Promise<void> {
-  await allTried(holders.map(({ file }) => file.close.bind(file)));
+  await runAllSteps(holders.map(({ file }) => file.close.bind(file)));
 }
 
 /** Runs all steps in order, even if some fail. Then rejects with the first error, if there was one. */
-export async function allTried(steps: readonly (() => Promise<void>)[]): Promise<void> {
+export async function runAllSteps(steps: readonly (() => Promise<void>)[]): Promise<void> {
   const errors: unknown[] = [];
   for (const step of steps) {
     try {

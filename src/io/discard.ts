@@ -7,15 +7,15 @@ import { type File, FileError, type FileSystem } from "./file-system.ts";
  * when the disk is full, which is when the space is needed most.
  */
 export async function discard(fileSystem: FileSystem, file: File, path: string): Promise<void> {
-  await file.close().catch(passFileError);
-  await fileSystem.remove(path).catch(passFileError);
+  await file.close().catch(ignoreFileError);
+  await fileSystem.remove(path).catch(ignoreFileError);
 }
 
 /**
  * A `catch` handler for cleanup steps. It ignores a FileError, which would hide the original failure, and rethrows any
  * other error.
  */
-export function passFileError(error: unknown): void {
+export function ignoreFileError(error: unknown): void {
   if (!(error instanceof FileError)) throw error;
 }
 

@@ -37,7 +37,7 @@ const QUOTED_CHARACTERS_MAX = 1024;
  * Truncates untrusted text for logging.
  * DIVERGES: etcd logs such text in full, so a gzipped request of 2 KB can produce a 12 MB log line.
  */
-export function shortened(text: string, charactersMax: number = QUOTED_CHARACTERS_MAX): string {
+export function truncateForLog(text: string, charactersMax: number = QUOTED_CHARACTERS_MAX): string {
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
 }
 

@@ -2,16 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../test/support/fake-call.ts";
-import type { Asker } from "../base/cancellation.ts";
-import { type Settlement, settlement } from "../base/settlement.ts";
+import type { QueuedCaller } from "../base/cancellation.ts";
+import { type Deferred, deferred } from "../base/deferred.ts";
 import { Semaphore } from "./semaphore.ts";
 
 function jobsOf(semaphore: Semaphore) {
-  const started = new Map<string, Settlement<string>>();
-  const run = (name: string, call?: Asker): Promise<string> =>
-    semaphore
-      .run(() => started.set(name, settlement()).get(name)!.promise, call)
-      .catch((error: Error) => error.message);
+  const started = new Map<string, Deferred<string>>();
+  const run = (name: string, call?: QueuedCaller): Promise<string> =>
+    semaphore.run(() => started.set(name, deferred()).get(name)!.promise, call).catch((error: Error) => error.message);
   return { started, run };
 }
 
@@ -51,7 +49,7 @@ test("cancelling removes a queued job, but does not stop a running one", async (
   assert.deepEqual([...started.keys()], ["first", "second"]);
 });
 
-const from = (remoteAddress: string): Asker => ({
+const from = (remoteAddress: string): QueuedCaller => ({
   cancelled: false,
   onCancel: undefined,
   connection: { remoteAddress },

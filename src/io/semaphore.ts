@@ -3,7 +3,7 @@
  * is served round-robin by client host, so a host that floods it mostly delays its own jobs. The jobs of one host start
  * in order.
  */
-import { type Asker, whenCancelled } from "../base/cancellation.ts";
+import { type QueuedCaller, whenCancelled } from "../base/cancellation.ts";
 import { FairQueue } from "../base/collections/fair-queue.ts";
 import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 
@@ -11,7 +11,7 @@ import { type EtcdError, etcdError } from "../base/errors/etcd-error.ts";
 type Waiter = (error?: EtcdError) => void;
 
 /** Returns the caller's remote address without the port. */
-function hostOf(caller: Asker | undefined): string {
+function hostOf(caller: QueuedCaller | undefined): string {
   return caller?.connection?.remoteAddress.replace(/:\d+$/, "") ?? "";
 }
 
@@ -33,7 +33,7 @@ export class Semaphore {
    * Canceled if its caller cancels, or with RequestTooManyRequests if the queue is full and its host has the most
    * queued jobs.
    */
-  async run<T>(job: () => Promise<T>, caller?: Asker): Promise<T> {
+  async run<T>(job: () => Promise<T>, caller?: QueuedCaller): Promise<T> {
     if (this.#active < this.#activeMax) this.#active++;
     else await this.#waitForSlot(caller);
     try {
@@ -46,11 +46,11 @@ export class Semaphore {
     }
   }
 
-  #waitForSlot(caller: Asker | undefined): Promise<void> {
+  #waitForSlot(caller: QueuedCaller | undefined): Promise<void> {
     if (caller?.cancelled) throw etcdError("Canceled");
     const host = hostOf(caller);
     if (this.#waiting.size >= this.#waitingMax) {
-      const displaced = this.#waiting.displaceFor(host);
+      const displaced = this.#waiting.evictFor(host);
       if (displaced === undefined) throw etcdError("RequestTooManyRequests");
       displaced(etcdError("RequestTooManyRequests"));
     }

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../test/support/fake-call.ts";
 import type { Cancellable } from "../base/cancellation.ts";
-import { type Settlement, settlement } from "../base/settlement.ts";
+import { type Deferred, deferred } from "../base/deferred.ts";
 import { SharedJobs } from "./shared-jobs.ts";
 
 function sharedJobs() {
   const jobs = new SharedJobs<string>();
-  const started: (Settlement<string> & { callers: Cancellable })[] = [];
+  const started: (Deferred<string> & { callers: Cancellable })[] = [];
   const start = (callers: Cancellable): Promise<string> => {
-    started.push({ ...settlement<string>(), callers });
+    started.push({ ...deferred<string>(), callers });
     return started.at(-1)!.promise;
   };
   const run = (key: string, call?: FakeCall): Promise<string> =>

@@ -2,13 +2,13 @@
  * Concurrent callers with the same key share one job, like Go's singleflight. The job is cancelled once all its callers
  * have cancelled.
  */
-import { type Asker, whenCancelled } from "../base/cancellation.ts";
+import { type QueuedCaller, whenCancelled } from "../base/cancellation.ts";
+import { type Deferred, deferred } from "../base/deferred.ts";
 import { etcdError } from "../base/errors/etcd-error.ts";
-import { type Settlement, settlement } from "../base/settlement.ts";
 
-interface Job<T> extends Asker {
+interface Job<T> extends QueuedCaller {
   cancelled: boolean;
-  readonly outcomes: Set<Settlement<T>>;
+  readonly outcomes: Set<Deferred<T>>;
 }
 
 export class SharedJobs<T> {
@@ -18,10 +18,10 @@ export class SharedJobs<T> {
    * Joins the running job for `key`, or calls `start` if there is none. Rejects with Canceled as soon as this caller
    * cancels.
    */
-  async run(key: string, start: (callers: Asker) => Promise<T>, caller?: Asker): Promise<T> {
+  async run(key: string, start: (callers: QueuedCaller) => Promise<T>, caller?: QueuedCaller): Promise<T> {
     if (caller?.cancelled) throw etcdError("Canceled");
     const job = this.#jobs.get(key) ?? this.#start(key, start, caller);
-    const outcome = settlement<T>();
+    const outcome = deferred<T>();
     job.outcomes.add(outcome);
     const leave = (): void => {
       outcome.reject(etcdError("Canceled"));
@@ -39,9 +39,9 @@ export class SharedJobs<T> {
     }
   }
 
-  #start(key: string, start: (callers: Asker) => Promise<T>, first: Asker | undefined): Job<T> {
+  #start(key: string, start: (callers: QueuedCaller) => Promise<T>, first: QueuedCaller | undefined): Job<T> {
     const job: Job<T> = { cancelled: false, onCancel: undefined, connection: first?.connection, outcomes: new Set() };
-    const end = (settle: (outcome: Settlement<T>) => void): void => {
+    const end = (settle: (outcome: Deferred<T>) => void): void => {
       this.#forget(key, job);
       for (const outcome of job.outcomes) settle(outcome);
     };

@@ -20,10 +20,10 @@ export interface ToolEnvironment {
    * Ensures that the heap can hold all keys of this database file. Call it before doing anything else, because it may
    * restart the program with a larger heap.
    */
-  readonly makeRoomForKeys?: (path: string) => void;
+  readonly ensureHeapForKeys?: (path: string) => void;
 }
 
-export interface CommandSurroundings {
+export interface CommandContext {
   readonly environment: ToolEnvironment;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;

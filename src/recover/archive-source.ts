@@ -9,16 +9,16 @@
 import type { Archive } from "../backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../backup/archive/catalog.ts";
 import { parseHistoryId } from "../backup/archive/object-names.ts";
-import { lineOf } from "../backup/lineage/lineage.ts";
+import { historiesInLineage } from "../backup/lineage/lineage.ts";
 import { pointText } from "../backup/moment.ts";
-import { HistoryChoiceError, SEVERAL_LINES } from "../backup/restore/history-choice.ts";
+import { HistoryChoiceError, SEVERAL_LINEAGES } from "../backup/restore/history-choice.ts";
 import { headsOf, planRestore, type RestorePlan, selectHistories } from "../backup/restore/restore-plan.ts";
 import { buildDatabase } from "../backup/restore/snapshot-at.ts";
 import { idHex } from "../base/bytes.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
 import type { ToolEnvironment } from "../offline/tool-environment.ts";
 import { ConflictError } from "./agreement.ts";
-import { ARCHIVE_NAME, witnessName } from "./chosen-sources.ts";
+import { ARCHIVE_NAME, sourceName } from "./chosen-sources.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import { type MemberFiles, readDatabase } from "./stopped-member.ts";
 
@@ -70,14 +70,14 @@ export async function readArchiveSource(
 function requireSameLineage({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
   const isInOtherLineage = ({ history = id }: MemberFiles): boolean =>
     histories.some((each) => each.id === history && each.clusterId === parseHistoryId(id)?.clusterId) &&
-    !lineOf(lineage, id).includes(history) &&
-    !lineOf(lineage, history).includes(id);
+    !historiesInLineage(lineage, id).includes(history) &&
+    !historiesInLineage(lineage, history).includes(id);
   const unrelated = directories.filter(isInOtherLineage);
   if (unrelated.length === 0) return;
-  const names = (some: readonly MemberFiles[]) => some.map((each) => ({ name: witnessName(each) }));
+  const names = (some: readonly MemberFiles[]) => some.map((each) => ({ name: sourceName(each) }));
   const fitting = names(directories.filter((each) => !isInOtherLineage(each)));
   throw new ConflictError(
-    unrelated.map((each) => `${witnessName(each)} belongs to history ${each.history}, not to ${id}`),
+    unrelated.map((each) => `${sourceName(each)} belongs to history ${each.history}, not to ${id}`),
     [[...fitting, { name: ARCHIVE_NAME }], names(unrelated)],
   );
 }
@@ -101,8 +101,9 @@ async function planInLineage(
   const heads = headsOf(catalog).filter(isRelated);
   const [head] = heads;
   const ownHeads = heads.filter((each) => own.includes(each));
-  if (heads.length > 1 && ownHeads.length === heads.length) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
-  const ancestors = head === undefined ? [] : lineOf(lineage, head.id);
+  if (heads.length > 1 && ownHeads.length === heads.length)
+    throw new HistoryChoiceError(SEVERAL_LINEAGES, catalog, heads);
+  const ancestors = head === undefined ? [] : historiesInLineage(lineage, head.id);
   const successors = heads.filter((each) => !own.includes(each));
   if (successors.length > 0 || (head !== undefined && remembered.some(({ id }) => !ancestors.includes(id)))) {
     const newer = heads.filter((each) => !remembered.includes(each));

@@ -13,14 +13,14 @@ import type { MemberFiles } from "./stopped-member.ts";
 
 export const ARCHIVE_NAME = "the backup archive";
 
-/** Builds the recovery plan. Throws ToolError, or a ConflictError that names the sources by {@link witnessName}. */
+/** Builds the recovery plan. Throws ToolError, or a ConflictError that names the sources by {@link sourceName}. */
 export async function planFromSources(
   environment: ToolEnvironment,
   directories: readonly MemberFiles[],
   archive: ArchiveSource | undefined,
 ): Promise<RecoveryPlan> {
   const sources: ComparedSource[] = directories.map((each) => ({
-    name: witnessName(each),
+    name: sourceName(each),
     voter: each.identity?.memberId ?? each,
     databasePath: each.loss === undefined ? each.databasePath : undefined,
     runs: each.log?.runs ?? [],
@@ -30,15 +30,15 @@ export async function planFromSources(
     sources.push({ name: ARCHIVE_NAME, voter: archive, databasePath: archive.state.databasePath, runs: [] });
   const { outvoted, findings } = await compareSources(environment, sources);
   const isKept = (name: string): boolean => !outvoted.some((each) => each.name === name);
-  const kept = directories.filter((each) => isKept(witnessName(each)));
+  const kept = directories.filter((each) => isKept(sourceName(each)));
   const keptArchive = archive === undefined || isKept(ARCHIVE_NAME) ? archive : { ...archive, state: undefined };
-  const lenders = new Map<string, SourceState>(kept.map((each) => [witnessName(each), each]));
+  const lenders = new Map<string, SourceState>(kept.map((each) => [sourceName(each), each]));
   if (keptArchive?.state !== undefined) lenders.set(ARCHIVE_NAME, keptArchive.state);
   const completed = kept.map((each) => withBorrowedDatabase(each, lenders));
   return { ...planRecovery(completed, keptArchive), findings };
 }
 
-export function witnessName({ dataDir }: MemberFiles): string {
+export function sourceName({ dataDir }: MemberFiles): string {
   return goQuote(dataDir);
 }
 

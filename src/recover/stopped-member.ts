@@ -16,7 +16,7 @@ import type { DatabaseFacts } from "../core/start/facts.ts";
 import { assess, DEFAULT_SETTINGS } from "../core/start/findings.ts";
 import { loggedTerm } from "../core/start/log-outline.ts";
 import { LOST } from "../core/start/markers.ts";
-import { allTried, closeAfterFailure } from "../io/closing.ts";
+import { closeAfterFailure, runAllSteps } from "../io/closing.ts";
 import { joinPath } from "../io/join-path.ts";
 import { LogRuns } from "../offline/salvage/log-runs.ts";
 import type { LossReport } from "../offline/salvage/loss-report.ts";
@@ -115,7 +115,7 @@ export async function openStoppedMember(
     throw new ToolError(`${goQuote(directory)} is not a data directory: it has no member/snap/db`);
   const file = await fileSystem.open(lockPath, "read");
   const segmentFiles = new SegmentFiles(fileSystem);
-  const close = (): Promise<void> => allTried([() => segmentFiles.close(), () => file.close()]);
+  const close = (): Promise<void> => runAllSteps([() => segmentFiles.close(), () => file.close()]);
   try {
     if (!(await file.lock({ shared: true })))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);

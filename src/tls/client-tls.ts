@@ -9,14 +9,14 @@ import type { Clock } from "../io/clock.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
-import { TlsFileError } from "./followed-files.ts";
 import { permittedGoTrust } from "./go-trust.ts";
-import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts";
+import { missingBlock, normalizeCaLabels, pemCertificates } from "./pem-blocks.ts";
 import { readKeyFile, readPemFile } from "./pem-file.ts";
 import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { ReloadingValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
+import { TlsFileError } from "./watched-files.ts";
 
 export interface ClientTlsFlags {
   readonly cert: string;
@@ -71,7 +71,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
 }
 
 function authorities(path: string, clock: Pick<Clock, "wallNow">, policy?: SecondOpinionPolicy): DialTls {
-  const pem = plainAuthorities(read(path));
+  const pem = normalizeCaLabels(read(path));
   // As in Go, a file without any PEM block is an empty list of CAs.
   if (pem !== "" && missingBlock(pem, "certificate") !== undefined)
     throw new TlsSettingsError(`${path} holds no PEM certificate`);

@@ -42,7 +42,7 @@ import { checkAllowedNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";
 
 const clock = new NodeClock();
-const outside = { clock, random: new NodeRandom(), logger: SILENT_LOGGER };
+const platform = { clock, random: new NodeRandom(), logger: SILENT_LOGGER };
 const url = hostUrl("https", "127.0.0.1:0");
 
 function authority(name: string, { extensions, ...rest }: OddOptions = {}): OddCertificate {
@@ -74,12 +74,12 @@ function tlsOf(t: TestContext, { trusts, shows }: Party): ServerTls & { readonly
     trustedCaFile,
     skipClientSanVerification: true,
   };
-  return { ...prepareTls({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls: [url], peerTls }, outside), trustedCaFile };
+  return { ...prepareTls({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls: [url], peerTls }, platform), trustedCaFile };
 }
 
 async function serve(t: TestContext, tls: ServerTls): Promise<number> {
   const transport = new Transport({
-    ...outside,
+    ...platform,
     http: (exchange) => exchange.respond(200, {}, exchange.connection.tls!.peerCommonName),
   });
   t.after(() => {

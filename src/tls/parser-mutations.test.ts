@@ -9,7 +9,7 @@ import { DerTag, der, derInteger, derObjectId, derSequence, readDer } from "../c
 import { commonName } from "../codec/subject-name.ts";
 import { derTime } from "./certificate-builder.ts";
 import { goTrust } from "./go-trust.ts";
-import { missingBlock, normalizePem, pemBlocks, pemCertificates, pemText, plainAuthorities } from "./pem-blocks.ts";
+import { missingBlock, normalizeCaLabels, normalizePem, pemBlocks, pemCertificates, pemText } from "./pem-blocks.ts";
 import { revokedSerials } from "./revocation-list.ts";
 
 const seed = freshSeed();
@@ -93,7 +93,7 @@ test(`a chain whose signed bytes were changed is never trusted (SEED=${seed})`, 
 
 test(`damaged PEM is reduced to whole blocks, and an intact block before it is kept (SEED=${seed})`, () => {
   forMutants(Buffer.from(leaf.cert + leaf.key), mutateBytes, 1500, (mutant) => {
-    const plain = plainAuthorities(normalizePem(root.cert + mutant.toString("latin1")));
+    const plain = normalizeCaLabels(normalizePem(root.cert + mutant.toString("latin1")));
     assert.equal(normalizePem(plain), plain);
     assert.equal(missingBlock(plain, "certificate"), undefined);
     const blocks = pemBlocks(plain, "CERTIFICATE");

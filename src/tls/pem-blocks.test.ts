@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { SERVER_CERTIFICATE, SERVER_KEY } from "../../test/support/test-certificates.ts";
-import { missingBlock, normalizePem, pemCertificates, pemText, plainAuthorities } from "./pem-blocks.ts";
+import { missingBlock, normalizeCaLabels, normalizePem, pemCertificates, pemText } from "./pem-blocks.ts";
 
 /** The ways in which editors, mail programs and other tools mangle a PEM file. etcd accepts each of them. */
 const FORMS: Record<string, (pem: string) => string> = {
@@ -48,6 +48,6 @@ test("a file without the wanted block is rejected with the error message of etcd
 
 test("a TRUSTED CERTIFICATE with trust settings is not used as a CA, because the settings may restrict it", () => {
   const authorities = (...der: number[]): number =>
-    pemCertificates(plainAuthorities(pemText("TRUSTED CERTIFICATE", Uint8Array.from(der)))).length;
+    pemCertificates(normalizeCaLabels(pemText("TRUSTED CERTIFICATE", Uint8Array.from(der)))).length;
   assert.deepEqual([authorities(0x30, 0), authorities(0x30, 0, 0x30, 0)], [1, 0]);
 });

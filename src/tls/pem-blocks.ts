@@ -75,7 +75,7 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
  * Relabels "TRUSTED CERTIFICATE" and "X509 CERTIFICATE" blocks as "CERTIFICATE" in the {@link normalizePem} text of a
  * CA file. etcd accepts these OpenSSL labels in a CA file, but skips them in a certificate file.
  */
-export function plainAuthorities(pem: string): string {
+export function normalizeCaLabels(pem: string): string {
   return pem.replace(BLOCK, (block, label: string, body: string) => {
     if (label !== "TRUSTED CERTIFICATE" && label !== "X509 CERTIFICATE") return block;
     // A trusted certificate may be followed by OpenSSL trust settings, which can forbid some uses. Go rejects such a

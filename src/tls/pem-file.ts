@@ -4,8 +4,8 @@
  * DIVERGES: etcd accepts only PEM in ASCII (ADR 0020).
  */
 import { type DerElement, DerTag, derElementAt, readDer } from "../codec/der.ts";
-import { readTlsFile, TlsFileError } from "./followed-files.ts";
 import { normalizePem, pemText } from "./pem-blocks.ts";
+import { readTlsFile, TlsFileError } from "./watched-files.ts";
 
 /**
  * The PEM label for a DER structure, recognized by the tags of its first fields. `normalizePem()` later refines the
@@ -34,7 +34,7 @@ const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCR
  */
 export function readPemFile(path: string): string {
   const bytes = readTlsFile(path);
-  const format = foreignFormat(bytes);
+  const format = unsupportedFormat(bytes);
   if (format !== undefined) throw new TlsFileError(`${path} is ${format}`);
   return pemOf(bytes);
 }
@@ -102,7 +102,7 @@ function derLabel({ tag, contents }: DerElement): string | undefined {
  * Recognizes unsupported formats for certificates and keys. Returns a description that completes "FILE is ...", or
  * undefined.
  */
-export function foreignFormat(bytes: Uint8Array): string | undefined {
+export function unsupportedFormat(bytes: Uint8Array): string | undefined {
   const start = Buffer.from(bytes.subarray(0, 32)).toString("hex");
   if (PKCS12.test(start)) return "a PKCS #12 bundle (.p12, .pfx); convert it to PEM with `openssl pkcs12 -nodes`";
   if (JAVA_KEYSTORE.test(start)) return "a Java keystore; export its certificates and key as PEM";

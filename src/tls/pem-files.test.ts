@@ -24,7 +24,7 @@ import { tlsSettings } from "./tls-settings.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "pem-files-"));
 after(() => rmSync(folder, { recursive: true }));
-const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+const platform = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
 const [authority, retired] = [new CertificateAuthority("the CA"), new CertificateAuthority("the retired CA")];
 const { cert, key } = authority.issue();
 const old = retired.issue();
@@ -46,10 +46,10 @@ function use(texts: Partial<Record<"cert" | "key" | "ca", string | Uint8Array>>)
   const keyFile = write("key", texts.key ?? key);
   const trustedCaFile = write("ca", texts.ca ?? authority.cert);
   const flags = { cert: certFile, key: keyFile, cacert: trustedCaFile, serverName: "", insecureSkipVerify: false };
-  assert.notEqual(clientTls(flags, outside.clock).secureContext, undefined);
+  assert.notEqual(clientTls(flags, platform.clock).secureContext, undefined);
   const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile, trustedCaFile };
-  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
-  return (serverMaterial(settings, outside).current().ca as string[]).map((text) => `${text.trim()}\n`);
+  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", platform);
+  return (serverMaterial(settings, platform).current().ca as string[]).map((text) => `${text.trim()}\n`);
 }
 
 const labelled = (pem: string, label: string): string => pem.replace(/(BEGIN|END) [A-Z ]+/g, `$1 ${label}`);
@@ -154,8 +154,8 @@ test("a CA is also accepted under OpenSSL's other PEM labels", () => {
 test("in a member's certificate file, a block with one of OpenSSL's other labels is skipped, as in Go", () => {
   const certFile = write("cert", labelled(retired.cert, "TRUSTED CERTIFICATE") + cert);
   const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, certFile, keyFile: write("key", key) };
-  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", outside);
-  assert.equal(serverMaterial(settings, outside).current().cert, cert.trim());
+  const settings = tlsSettings({ ...DEFAULT_SERVER_CONFIG, peerTls }, "peer", platform);
+  assert.equal(serverMaterial(settings, platform).current().cert, cert.trim());
 });
 
 test("in the system's CA bundle, a broken block does not hide the CAs after it", () => {

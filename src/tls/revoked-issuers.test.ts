@@ -11,11 +11,11 @@ import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { PeerChain } from "../net/transport/socket/peer-chain.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
-import { FollowedFiles } from "./followed-files.ts";
 import { RevokedIssuers } from "./revoked-issuers.ts";
 import { listenerTls } from "./server-tls.ts";
 import type { RevokedCertificates } from "./tls-material.ts";
 import { tlsSettings } from "./tls-settings.ts";
+import { WatchedFiles } from "./watched-files.ts";
 
 const root = new CertificateAuthority("root");
 const middle = new CertificateAuthority("middle", root);
@@ -37,8 +37,8 @@ function listener(t: TestContext) {
     trustedCaFile: write("ca", root.cert),
     crlFile: write("crl", root.revocationList([revoked])),
   };
-  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
-  const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", outside), outside, false)!;
+  const platform = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  const tls = listenerTls(tlsSettings({ ...DEFAULT_SERVER_CONFIG, clientTls }, "client", platform), platform, false)!;
   /** Returns the outcome of verifying the client when it presents this issuer. */
   const verdict = (issuer: CertificateAuthority | undefined): string => {
     const chain = new PeerChain(new X509Certificate(client.cert).raw, () => undefined);
@@ -48,7 +48,7 @@ function listener(t: TestContext) {
     if (tls.verifyPeer!(chain, "127.0.0.1") !== undefined) return mock.callCount() === 0 ? "refused unread" : "refused";
     return mock.callCount() === 0 ? "known" : "read";
   };
-  return { verdict, write, clock: outside.clock };
+  return { verdict, write, clock: platform.clock };
 }
 
 test("a certificate's issuers are read until a chain without revoked issuers is seen, and not after that", (t) => {
@@ -85,7 +85,7 @@ test("a client that keeps presenting a revoked issuer is rechecked only after a 
 test("the caches of accepted and of rejected certificates each hold at most ten thousand entries", () => {
   for (const reason of [undefined, "revoked"]) {
     const list = { check: () => reason } as unknown as RevokedCertificates;
-    const known = new RevokedIssuers(list, new FollowedFiles([]), new NodeClock());
+    const known = new RevokedIssuers(list, new WatchedFiles([]), new NodeClock());
     const isRead = (id: number): boolean => {
       let wasRead = false;
       const issuers = () => {

@@ -8,8 +8,8 @@
  */
 import type { Clock } from "../io/clock.ts";
 import type { PeerChain } from "../net/transport/socket/peer-chain.ts";
-import type { FollowedFiles } from "./followed-files.ts";
 import type { RevokedCertificates } from "./tls-material.ts";
+import type { WatchedFiles } from "./watched-files.ts";
 
 /** The maximum number of entries in each cache. That many take about 2 MB. */
 const CACHE_ENTRIES_MAX = 10_000;
@@ -29,7 +29,7 @@ interface Rejection {
 
 export class RevokedIssuers {
   readonly #revoked: RevokedCertificates;
-  readonly #files: FollowedFiles;
+  readonly #files: WatchedFiles;
   readonly #clock: Clock;
   /** For each accepted leaf certificate, by fingerprint: the earliest expiry time of its issuers. */
   readonly #passedUntilMs: Map<string, number>;
@@ -37,7 +37,7 @@ export class RevokedIssuers {
   readonly #rejected: Map<string, Rejection>;
 
   /** `files`: the CRL and the trusted CA file. A change to either clears the caches. */
-  constructor(revoked: RevokedCertificates, files: FollowedFiles, clock: Clock) {
+  constructor(revoked: RevokedCertificates, files: WatchedFiles, clock: Clock) {
     this.#revoked = revoked;
     this.#files = files;
     this.#clock = clock;

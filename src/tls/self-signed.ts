@@ -13,8 +13,8 @@ import { mkdirForService, touchForService } from "../io/node/service-owner.ts";
 import type { Random } from "../io/random.ts";
 import { buildCertificate } from "./certificate-builder.ts";
 import { newEcKey } from "./ec-key.ts";
-import { TlsFileError } from "./followed-files.ts";
 import { pemText } from "./pem-blocks.ts";
+import { TlsFileError } from "./watched-files.ts";
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
 

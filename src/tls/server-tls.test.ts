@@ -19,8 +19,8 @@ import {
   folder,
   logged,
   logger,
-  outside,
   own,
+  platform,
   SERVER_FILES,
   serve,
   server,
@@ -36,7 +36,7 @@ import { checkAllowedNames, checkPeerAddress } from "./peer-names.ts";
 import { prepareTls } from "./server-tls.ts";
 
 test("clients with no certificate, one from another CA, or an expired one are rejected, and the reason is logged", async () => {
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), platform));
   assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
   assert.equal(await ask(port), undefined);
   assert.equal(await ask(port, own(stranger.issue({ commonName: "alice" }))), undefined);
@@ -69,7 +69,7 @@ test("clients with no certificate, one from another CA, or an expired one are re
 });
 
 test("a peer with a rejected certificate is logged once with its address, and differently from a peer that rejects ours", async () => {
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside), "peer");
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), platform), "peer");
   const expired = authority.issue({ notAfterMs: Date.now() - 1000 });
   assert.equal(await ask(port, own(expired)), undefined);
   assert.equal(await ask(port, { ...own(authority.issue()), ca: stranger.cert }), undefined);
@@ -87,7 +87,7 @@ test("a revoked certificate, or one from a revoked CA, is rejected on every list
   const [alice, bob, carol] = [authority.issue(), authority.issue(), intermediate.issue()];
   const throughIntermediate = { cert: carol.cert + intermediate.cert, key: carol.key };
   const crlFile = write(authority.revocationList([alice]));
-  const tls = prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true, crlFile }), outside);
+  const tls = prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true, crlFile }), platform);
   for (const which of ["client", "peer", "metrics"] as const) {
     const port = await serve(tls, which);
     assert.equal(await ask(port, own(alice)), undefined, which);
@@ -112,7 +112,7 @@ test("a revoked certificate, or one from a revoked CA, is rejected on every list
 test("an intermediate CA is trusted without its root, also after a reload", async () => {
   const intermediate = new CertificateAuthority("intermediate", authority);
   const trustedCaFile = write(intermediate.cert);
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile, clientCertAuth: true }), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile, clientCertAuth: true }), platform));
   const alice = own(intermediate.issue({ commonName: "alice" }));
   assert.equal(await ask(port, alice), "alice");
   assert.equal(await ask(port, own(authority.issue())), undefined, "its issuer is not");
@@ -128,7 +128,7 @@ test("without a CA file, the system's CAs verify clients and dialed peers, as in
     else process.env["SSL_CERT_FILE"] = before;
   });
   process.env["SSL_CERT_FILE"] = SERVER_FILES.trustedCaFile;
-  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "", clientCertAuth: true }), outside);
+  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "", clientCertAuth: true }), platform);
   const port = await serve(tls);
   assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
   assert.equal(await ask(port, own(stranger.issue())), undefined);
@@ -136,7 +136,7 @@ test("without a CA file, the system's CAs verify clients and dialed peers, as in
 });
 
 test("sessions are not resumed if client certificates are required, because a session would outlive a revocation", async () => {
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }), platform));
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
     let session: Buffer | undefined;
     const first = connectTls({ host: "127.0.0.1", port, ca: authority.cert, maxVersion, ...own(authority.issue()) });
@@ -156,7 +156,7 @@ test("sessions are not resumed if client certificates are required, because a se
 
 test("certificates and CA bundles are reloaded at each handshake, and a broken file leaves the last good one in use", async () => {
   const paths = { certFile: write(server.cert), keyFile: write(server.key), trustedCaFile: write(authority.cert) };
-  const port = await serve(prepareTls(configOf(paths), outside));
+  const port = await serve(prepareTls(configOf(paths), platform));
   const visitor = stranger.issue({ commonName: "visitor" });
   assert.equal(await ask(port, own(visitor)), undefined);
   writeFileSync(paths.trustedCaFile, authority.cert + stranger.cert);
@@ -190,28 +190,28 @@ test("truncated or non-base64 blocks in a PEM file are skipped, as in Go", async
     `${cutOff}\n${server.cert}-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n${cutOff}`,
   );
   const trustedCaFile = write(`${cutOff}\n${authority.cert}`);
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, certFile, trustedCaFile }), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, certFile, trustedCaFile }), platform));
   assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
 });
 
 test("only certificates with an allowed common name or host name are accepted", async () => {
-  const names = await serve(prepareTls(configOf({ ...SERVER_FILES, allowedCNs: ["alice", "bob"] }), outside), "peer");
+  const names = await serve(prepareTls(configOf({ ...SERVER_FILES, allowedCNs: ["alice", "bob"] }), platform), "peer");
   assert.equal(await ask(names, own(authority.issue({ commonName: "bob" }))), "bob");
   assert.equal(await ask(names, own(authority.issue({ commonName: "mallory" }))), undefined);
   assert.match(logged.join("\n"), /rejected connection on peer endpoint .*client certificate authentication failed/);
-  const hosts = await serve(prepareTls(configOf({ ...SERVER_FILES, allowedHostnames: ["etcd.local"] }), outside));
+  const hosts = await serve(prepareTls(configOf({ ...SERVER_FILES, allowedHostnames: ["etcd.local"] }), platform));
   assert.equal(await ask(hosts, own(authority.issue({ hosts: ["etcd.local"], commonName: "x" }))), "x");
   assert.equal(await ask(hosts, own(authority.issue({ hosts: ["other"], commonName: "etcd.local" }))), undefined);
 });
 
 test("peers must connect from a host in their certificate unless that check is disabled; clients may connect from anywhere", async () => {
   const elsewhere = own(authority.issue({ hosts: ["10.9.9.9"], commonName: "x" }));
-  const tls = prepareTls(configOf(SERVER_FILES), outside);
+  const tls = prepareTls(configOf(SERVER_FILES), platform);
   assert.equal(await ask(await serve(tls, "peer"), elsewhere), undefined);
   assert.match(logged.join("\n"), /x509: certificate is valid for 10\.9\.9\.9, not 127\.0\.0\.1/);
   assert.equal(await ask(await serve(tls, "metrics"), elsewhere), undefined);
   assert.equal(await ask(await serve(tls, "client"), elsewhere), "x");
-  const lax = prepareTls(configOf({ ...SERVER_FILES, skipClientSanVerification: true }), outside);
+  const lax = prepareTls(configOf({ ...SERVER_FILES, skipClientSanVerification: true }), platform);
   assert.equal(await ask(await serve(lax, "peer"), elsewhere), "x");
 });
 
@@ -247,12 +247,12 @@ test("special characters cannot make a certificate match another name", () => {
 });
 
 test("TLS and plaintext share an address that is listed with both schemes", async () => {
-  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside);
+  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), platform);
   const probe = await serve(tls);
   const transport = transports.pop()!;
   await transport.close(100);
   const both = new Transport({
-    clock: outside.clock,
+    clock: platform.clock,
     logger,
     http: (exchange) => exchange.respond(200, {}, exchange.connection.tls === undefined ? "plain" : "tls"),
     limits: { handshakeTimeoutMs: 1000 },
@@ -276,12 +276,12 @@ test("TLS and plaintext share an address that is listed with both schemes", asyn
 });
 
 test("a Unix socket uses TLS if its scheme is unixs", async () => {
-  const transport = new Transport({ clock: outside.clock, logger, http: (e) => e.respond(200, {}, "unix") });
+  const transport = new Transport({ clock: platform.clock, logger, http: (e) => e.respond(200, {}, "unix") });
   transports.push(transport);
   const path = join(folder, "sock");
   const url = parseGoUrl(`unixs://${path}`);
   assert.ok(url.ok);
-  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside);
+  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), platform);
   await listenAll(transport, [url.url], tls.client, { reusePort: false });
   const socket = connectTls({ path, ca: authority.cert, servername: "localhost" });
   socket.write("GET / HTTP/1.0\r\n\r\n");

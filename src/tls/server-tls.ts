@@ -13,7 +13,6 @@ import { isSecure } from "../base/go/go-url.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
-import { FollowedFiles } from "./followed-files.ts";
 import { checkAllowedNames, checkPeerAddress, SYSTEM_DNS } from "./peer-names.ts";
 import { RevokedIssuers } from "./revoked-issuers.ts";
 import type { ServerTlsConfig } from "./tls-config.ts";
@@ -21,12 +20,13 @@ import { dialMaterial, RevokedCertificates, requestsClientCertificates, serverMa
 import {
   describeTls,
   hasNoCertificate,
-  type TlsOutside,
+  type TlsPlatform,
   type TlsSettings,
   TlsSettingsError,
   tlsSettings,
   warnAboutPlaintextUrls,
 } from "./tls-settings.ts";
+import { WatchedFiles } from "./watched-files.ts";
 
 export interface ServerTls {
   /** TLS for the client listeners and the peer listeners. Each is undefined if it has no certificate. */
@@ -48,12 +48,12 @@ export interface ServerTls {
  * Loads and validates all TLS files and settings, and warns about URLs that will not use TLS. Throws TlsSettingsError
  * or TlsFileError.
  */
-export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): ServerTls {
-  const { logger } = outside;
-  const peer = tlsSettings(config, "peer", outside);
+export function prepareTls(config: ServerTlsConfig, platform: TlsPlatform): ServerTls {
+  const { logger } = platform;
+  const peer = tlsSettings(config, "peer", platform);
   if (!hasNoCertificate(peer)) logger.info("starting with peer TLS", describeTls(peer, config.cipherSuites));
   warnAboutPlaintextUrls(peer, config.listenPeerUrls, logger);
-  const client = tlsSettings(config, "client", outside);
+  const client = tlsSettings(config, "client", platform);
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
   warnAboutPlaintextUrls(client, clientUrls, logger);
   requireCertificates(config, client, peer);
@@ -61,10 +61,10 @@ export function prepareTls(config: ServerTlsConfig, outside: TlsOutside): Server
   // If no URL uses TLS, the certificate is ignored (as the warning above says), so its files need not exist.
   const isUsed = [...clientUrls, ...config.listenMetricsUrls].some(isSecure);
   return {
-    client: isUsed ? listenerTls(client, outside, false) : undefined,
-    peer: listenerTls(peer, outside, !peer.files.skipClientSanVerification),
-    metrics: isUsed ? listenerTls(client, outside, !client.files.skipClientSanVerification) : undefined,
-    dialPeers: dialTls(peer, outside),
+    client: isUsed ? listenerTls(client, platform, false) : undefined,
+    peer: listenerTls(peer, platform, !peer.files.skipClientSanVerification),
+    metrics: isUsed ? listenerTls(client, platform, !client.files.skipClientSanVerification) : undefined,
+    dialPeers: dialTls(peer, platform),
   };
 }
 
@@ -110,18 +110,18 @@ function quoted(names: readonly string[]): string {
  */
 export function listenerTls(
   settings: TlsSettings,
-  outside: TlsOutside,
+  platform: TlsPlatform,
   checksAddress: boolean,
 ): ListenerTls | undefined {
   if (hasNoCertificate(settings)) return undefined;
   requireConsistent(settings);
   const { files, kind } = settings;
-  const material = serverMaterial(settings, outside);
+  const material = serverMaterial(settings, platform);
   // Also validate the certificate that this member presents when it dials, so that errors surface at startup.
-  if (files.clientCertFile !== "") dialMaterial(settings, outside);
+  if (files.clientCertFile !== "") dialMaterial(settings, platform);
   const asks = requestsClientCertificates(settings);
-  const revoked = new RevokedCertificates(files.crlFile, outside.logger);
-  const issuers = new RevokedIssuers(revoked, new FollowedFiles([files.crlFile, files.trustedCaFile]), outside.clock);
+  const revoked = new RevokedCertificates(files.crlFile, platform.logger);
+  const issuers = new RevokedIssuers(revoked, new WatchedFiles([files.crlFile, files.trustedCaFile]), platform.clock);
   const checksNames = files.allowedCNs.length > 0 || files.allowedHostnames.length > 0;
   const checksRevocation = files.crlFile !== "";
   return {
@@ -144,14 +144,14 @@ export function listenerTls(
  * Returns a function to call before each connection for its TLS options. That function returns the same object until a
  * file changes. Throws TlsSettingsError or TlsFileError.
  */
-export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialTls {
+export function dialTls(settings: TlsSettings, platform: TlsPlatform): () => DialTls {
   if (!hasNoCertificate(settings)) requireConsistent(settings);
   const { files, isSelfSigned, serverName } = settings;
   // Without TLS files there is nothing to validate yet, so load lazily: reading the system's CAs takes tens of
   // milliseconds.
   const hasFiles = files.certFile !== "" || files.clientCertFile !== "" || files.trustedCaFile !== "";
-  let material = hasFiles ? dialMaterial(settings, outside) : undefined;
-  const revoked = new RevokedCertificates(files.crlFile, outside.logger);
+  let material = hasFiles ? dialMaterial(settings, platform) : undefined;
+  const revoked = new RevokedCertificates(files.crlFile, platform.logger);
   const checks: DialTls = {
     rejectUnauthorized: !isSelfSigned,
     ...(serverName === "" ? {} : { servername: serverName }),
@@ -172,7 +172,7 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
   let seen: object | undefined;
   let options: DialTls = checks;
   return () => {
-    material ??= dialMaterial(settings, outside);
+    material ??= dialMaterial(settings, platform);
     const now = material.current();
     if (now !== seen) {
       seen = now;

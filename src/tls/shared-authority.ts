@@ -5,7 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { isSecure } from "../base/go/go-url.ts";
 import { commonName } from "../codec/subject-name.ts";
-import { pemCertificates, plainAuthorities } from "./pem-blocks.ts";
+import { normalizeCaLabels, pemCertificates } from "./pem-blocks.ts";
 import { pemOf } from "./pem-file.ts";
 import type { ServerTlsConfig, TlsConfig } from "./tls-config.ts";
 
@@ -51,7 +51,7 @@ export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): st
 export function readCertificates(path: string, readFile: ReadFile): X509Certificate[] {
   if (path === "") return [];
   try {
-    return pemCertificates(plainAuthorities(pemOf(readFile(path)))).map((pem) => new X509Certificate(pem));
+    return pemCertificates(normalizeCaLabels(pemOf(readFile(path)))).map((pem) => new X509Certificate(pem));
   } catch {
     return [];
   }

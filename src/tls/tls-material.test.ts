@@ -22,7 +22,7 @@ import { type TlsSettings, tlsSettings } from "./tls-settings.ts";
 const folder = mkdtempSync(join(tmpdir(), "tls-material-"));
 after(() => rmSync(folder, { recursive: true }));
 const authority = new CertificateAuthority("the CA");
-const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+const platform = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
 
 function write(name: string, content: string | Uint8Array): string {
   writeFileSync(join(folder, name), content);
@@ -31,12 +31,12 @@ function write(name: string, content: string | Uint8Array): string {
 
 function peerSettings(files: Partial<TlsConfig>, discoverySrv = ""): TlsSettings {
   const peerTls = { ...DEFAULT_SERVER_CONFIG.peerTls, ...files };
-  return tlsSettings({ ...DEFAULT_SERVER_CONFIG, dataDir: folder, discoverySrv, peerTls }, "peer", outside);
+  return tlsSettings({ ...DEFAULT_SERVER_CONFIG, dataDir: folder, discoverySrv, peerTls }, "peer", platform);
 }
 
 test("peers found by DNS discovery are verified against the discovery domain, or against the dialed name if a CA file is set", () => {
   const proofs = (files: Partial<TlsConfig>): unknown[] => {
-    const { servername, checkServerIdentity } = dialTls(peerSettings(files, "our.domain"), outside)();
+    const { servername, checkServerIdentity } = dialTls(peerSettings(files, "our.domain"), platform)();
     const passes = (host: string): boolean => {
       const certificate = new X509Certificate(authority.issue({ hosts: [host] }).cert).toLegacyObject();
       return checkServerIdentity!("dialed.host", certificate) === undefined;
@@ -49,13 +49,13 @@ test("peers found by DNS discovery are verified against the discovery domain, or
 
 test("with auto-TLS, the CA file is not read and no client certificate is requested", () => {
   const settings = peerSettings({ autoTls: true, clientCertAuth: true, trustedCaFile: join(folder, "absent") });
-  assert.equal(listenerTls(settings, outside, false)!.requestCert, false);
-  assert.equal(dialTls(settings, outside)().rejectUnauthorized, false);
+  assert.equal(listenerTls(settings, platform, false)!.requestCert, false);
+  assert.equal(dialTls(settings, platform)().rejectUnauthorized, false);
 });
 
 test("a proxy that skips verification still rejects an unreadable CA file", () => {
   const settings = { ...peerSettings({ trustedCaFile: join(folder, "absent") }), isSelfSigned: true };
-  assert.throws(() => dialTls(settings, outside), /absent: no such file/);
+  assert.throws(() => dialTls(settings, platform), /absent: no such file/);
 });
 
 test("files that failed to load are retried without a further change, and the failure is logged once", (t) => {

@@ -10,17 +10,17 @@ import { reasonOf } from "../base/errors/failure-reason.ts";
 import type { Logger } from "../io/logger.ts";
 import type { WithSecondOpinion } from "../net/transport/socket/second-opinion.ts";
 import type { TlsMaterial } from "../net/transport/socket/tls-context.ts";
-import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
 import { type Purpose, permittedGoTrust } from "./go-trust.ts";
-import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts";
+import { missingBlock, normalizeCaLabels, pemCertificates } from "./pem-blocks.ts";
 import { readKeyFile, readPemFile } from "./pem-file.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
-import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
+import type { TlsPlatform, TlsSettings } from "./tls-settings.ts";
+import { readTlsFile, TlsFileError, WatchedFiles } from "./watched-files.ts";
 
 /** A value that is loaded from files, and reloaded when they change. `current()` returns the same object until then. */
 export class ReloadingValue<T> {
-  readonly #files: FollowedFiles;
+  readonly #files: WatchedFiles;
   readonly #load: () => T;
   readonly #logger: Logger;
   readonly #what: string;
@@ -29,7 +29,7 @@ export class ReloadingValue<T> {
 
   /** Loads the initial value, and throws if `load` throws. */
   constructor(paths: readonly string[], load: () => T, what: string, logger: Logger) {
-    this.#files = new FollowedFiles(paths);
+    this.#files = new WatchedFiles(paths);
     this.#load = load;
     this.#logger = logger;
     this.#what = what;
@@ -57,19 +57,19 @@ export class ReloadingValue<T> {
 }
 
 /** Loads a listener's certificate, key and CAs. Throws TlsFileError if they are unusable. */
-export function serverMaterial(settings: TlsSettings, outside: TlsOutside): ReloadingValue<TlsMaterial> {
+export function serverMaterial(settings: TlsSettings, platform: TlsPlatform): ReloadingValue<TlsMaterial> {
   const { files } = settings;
   const load = (): TlsMaterial =>
     usable({
-      ...keyPair(files.certFile, files.keyFile, outside),
-      ...(requestsClientCertificates(settings) ? authorities(files.trustedCaFile, "client", outside) : {}),
+      ...keyPair(files.certFile, files.keyFile, platform),
+      ...(requestsClientCertificates(settings) ? authorities(files.trustedCaFile, "client", platform) : {}),
       ...versionsOf(settings),
       // Disable session tickets. A resumed session skips certificate verification, even after the CA was removed or the
       // certificate was revoked.
       ...(requestsClientCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
     });
   const paths = [files.certFile, files.keyFile, files.trustedCaFile];
-  return new ReloadingValue(paths, load, `the TLS certificate for ${settings.kind} connections`, outside.logger);
+  return new ReloadingValue(paths, load, `the TLS certificate for ${settings.kind} connections`, platform.logger);
 }
 
 interface DialMaterial extends WithSecondOpinion {
@@ -81,23 +81,23 @@ interface DialMaterial extends WithSecondOpinion {
  * connections, because parsing an RSA key takes about as long as a handshake. The CRL is watched too, so that changing
  * it causes new connections.
  */
-export function dialMaterial(settings: TlsSettings, outside: TlsOutside): ReloadingValue<DialMaterial> {
+export function dialMaterial(settings: TlsSettings, platform: TlsPlatform): ReloadingValue<DialMaterial> {
   const { files } = settings;
   const hasOwn = files.clientCertFile !== "";
   const certFile = hasOwn ? files.clientCertFile : files.certFile;
   const keyFile = hasOwn ? files.clientKeyFile : files.keyFile;
   const load = (): DialMaterial => {
     const options: TlsMaterial = {
-      ...(certFile === "" ? {} : keyPair(certFile, keyFile, outside)),
+      ...(certFile === "" ? {} : keyPair(certFile, keyFile, platform)),
       ...(settings.isSelfSigned && files.trustedCaFile === ""
         ? {}
-        : authorities(files.trustedCaFile, "server", outside)),
+        : authorities(files.trustedCaFile, "server", platform)),
       ...versionsOf(settings),
     };
     return { secureContext: contextOf(options), secondOpinion: options.secondOpinion };
   };
   const paths = [certFile, keyFile, files.trustedCaFile, files.crlFile];
-  return new ReloadingValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, outside.logger);
+  return new ReloadingValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, platform.logger);
 }
 
 export function requestsClientCertificates(settings: TlsSettings): boolean {
@@ -118,7 +118,7 @@ function versionsOf(settings: TlsSettings): SecureContextOptions {
  */
 const GO_CURVES: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
 
-function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutside): SecureContextOptions {
+function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsPlatform): SecureContextOptions {
   const pem = readPemFile(certFile);
   const key = readKeyFile(keyFile);
   requireBlock(certFile, pem, "certificate");
@@ -149,9 +149,9 @@ function parsed<T>(path: string, parse: () => T): T {
   }
 }
 
-function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: TlsOutside): TlsMaterial {
+function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: TlsPlatform): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
-  const certificates = pemCertificates(plainAuthorities(readPemFile(path)));
+  const certificates = pemCertificates(normalizeCaLabels(readPemFile(path)));
   // Given no certificates, Node would fall back to its built-in CAs.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
@@ -179,14 +179,14 @@ function contextOf(options: SecureContextOptions): SecureContext {
 /** The revoked certificates from a CRL file, which is reloaded when it changes. */
 export class RevokedCertificates {
   readonly #path: string;
-  readonly #files: FollowedFiles;
+  readonly #files: WatchedFiles;
   readonly #logger: Logger;
   /** The revoked serial numbers, or an error message if the CRL could not be loaded. */
   #serials: ReadonlySet<string> | string;
 
   constructor(path: string, logger: Logger) {
     this.#path = path;
-    this.#files = new FollowedFiles([path]);
+    this.#files = new WatchedFiles([path]);
     this.#logger = logger;
     this.#serials = new Set();
     this.check([]);

@@ -12,7 +12,7 @@ import {
   configOf,
   folder,
   logged,
-  outside,
+  platform,
   SERVER_FILES,
   serve,
   server,
@@ -30,7 +30,7 @@ import { tlsSettings } from "./tls-settings.ts";
 
 test("a dialed peer needs an unrevoked certificate from the CA that matches the dialed name", async () => {
   const crlFile = write(authority.revocationList([]), "peer.crl");
-  const tls = prepareTls(configOf({ ...SERVER_FILES, crlFile }), outside);
+  const tls = prepareTls(configOf({ ...SERVER_FILES, crlFile }), platform);
   const port = await serve(tls, "peer");
   assert.equal(tls.dialPeers(), tls.dialPeers(), "the same object until a file changes");
   const dial = async (options: ConnectionOptions): Promise<string> => {
@@ -47,26 +47,27 @@ test("a dialed peer needs an unrevoked certificate from the CA that matches the 
     await dial({ ...tls.dialPeers(), servername: "else.where" }),
     /^x509: certificate is valid for localhost/,
   );
-  const allowing = (name: string) => prepareTls(configOf({ ...SERVER_FILES, allowedCNs: [name] }), outside).dialPeers();
+  const allowing = (name: string) =>
+    prepareTls(configOf({ ...SERVER_FILES, allowedCNs: [name] }), platform).dialPeers();
   assert.equal(await dial(allowing("server")), "connected");
   assert.equal(await dial(allowing("another")), "client certificate authentication failed");
   writeFileSync(crlFile, authority.revocationList([server]));
   assert.match(await dial(tls.dialPeers()), /revoked/);
-  const other = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: write(stranger.cert) }), outside);
+  const other = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: write(stranger.cert) }), platform);
   assert.match(await dial(other.dialPeers()), /unable to|self-signed/);
   const auto = configOf({ autoTls: true }, { dataDir: join(folder, "auto") });
-  assert.equal(prepareTls(auto, outside).dialPeers().rejectUnauthorized, false);
+  assert.equal(prepareTls(auto, platform).dialPeers().rejectUnauthorized, false);
 });
 
 test("a dialed peer's certificate must allow server authentication", async () => {
   const forClients = authority.issue({ serverAuth: false });
   const port = await serve(
-    prepareTls(configOf({ certFile: write(forClients.cert), keyFile: write(forClients.key) }), outside),
+    prepareTls(configOf({ certFile: write(forClients.cert), keyFile: write(forClients.key) }), platform),
   );
   const dialer = new NodeDialer({
-    clock: outside.clock,
+    clock: platform.clock,
     dialTimeoutMs: 60_000,
-    tls: prepareTls(configOf(SERVER_FILES), outside).dialPeers,
+    tls: prepareTls(configOf(SERVER_FILES), platform).dialPeers,
   });
   const { response } = dialer.dial({ method: "GET", url: `https://127.0.0.1:${port}/`, headers: {}, body: undefined });
   await assert.rejects(
@@ -76,9 +77,9 @@ test("a dialed peer's certificate must allow server authentication", async () =>
 });
 
 test("the command-line clients verify the server's name and CA, unless verification is disabled", async () => {
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }), platform));
   const flags = { cert: "", key: "", cacert: SERVER_FILES.trustedCaFile, serverName: "", insecureSkipVerify: false };
-  const asking = (more: Partial<ClientTlsFlags>) => ask(port, clientTls({ ...flags, ...more }, outside.clock));
+  const asking = (more: Partial<ClientTlsFlags>) => ask(port, clientTls({ ...flags, ...more }, platform.clock));
   const cacert = write(stranger.cert);
   assert.equal(await asking({}), "nobody");
   assert.equal(await asking({ serverName: "else.where" }), undefined);
@@ -140,20 +141,20 @@ test("unusable files and settings are rejected at startup with an error that nam
     [{ ...SERVER_FILES }, { cipherSuites: ["TLS_RSA_WITH_RC4_128_SHA"] }, /none of the cipher suites/],
     [{}, {}, /cannot listen on TLS for 127\.0\.0\.1:0: KeyFile and CertFile are not presented/],
   ];
-  for (const [tls, more, expected] of refused) assert.throws(() => prepareTls(configOf(tls, more), outside), expected);
+  for (const [tls, more, expected] of refused) assert.throws(() => prepareTls(configOf(tls, more), platform), expected);
   const plainPeers = { listenPeerUrls: [], listenClientUrls: [hostUrl("https", "127.0.0.1:1")] };
   assert.throws(
-    () => prepareTls(configOf({}, plainPeers), outside),
+    () => prepareTls(configOf({}, plainPeers), platform),
     /TLS key\/cert \(--cert-file, --key-file\) must be provided for client url https:\/\/127\.0\.0\.1:1 with HTTPS scheme/,
   );
   const metrics = { listenPeerUrls: [], listenClientUrls: [], listenMetricsUrls: [hostUrl("https", "127.0.0.1:1")] };
-  assert.throws(() => prepareTls(configOf({}, metrics), outside), /must be provided for metrics secure url/);
+  assert.throws(() => prepareTls(configOf({}, metrics), platform), /must be provided for metrics secure url/);
 });
 
 test("the configured cipher suites (by Go's names) and TLS versions are enforced", async () => {
   const suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
   const strict = { cipherSuites: [suite], tlsMaxVersion: "TLS1.2" as const };
-  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }, strict), outside));
+  const port = await serve(prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "" }, strict), platform));
   const agreed = async (options: ConnectionOptions): Promise<string> => {
     const socket = connectTls({ host: "127.0.0.1", port, ca: authority.cert, ...options });
     return once(socket, "secureConnect").then(
@@ -168,12 +169,12 @@ test("the configured cipher suites (by Go's names) and TLS versions are enforced
   assert.equal(await agreed({}), "TLSv1.2 ECDHE-ECDSA-AES256-GCM-SHA384");
   assert.equal(await agreed({ ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" }), "refused");
   assert.equal(await agreed({ minVersion: "TLSv1.3" }), "refused");
-  const demanding = prepareTls(configOf(SERVER_FILES, { tlsMinVersion: "TLS1.3" }), outside);
+  const demanding = prepareTls(configOf(SERVER_FILES, { tlsMinVersion: "TLS1.3" }), platform);
   assert.equal(await agreed(demanding.dialPeers()), "refused", "also where peers are dialed");
 });
 
 test("the default cipher suites all have forward secrecy", async () => {
-  const { ciphers } = tlsSettings(configOf(SERVER_FILES), "client", outside);
+  const { ciphers } = tlsSettings(configOf(SERVER_FILES), "client", platform);
   const offered = ciphers!.split(":").filter((suite) => !suite.startsWith("TLS_"));
   assert.ok(offered.length >= 4);
   for (const suite of offered) assert.match(suite, /^ECDHE-/);
@@ -184,7 +185,7 @@ test("a warning is logged for each URL on which the configured TLS settings are 
     listenClientUrls: [hostUrl("http", "127.0.0.1:2379")],
     listenPeerUrls: [hostUrl("http", "127.0.0.1:2380")],
   };
-  prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }, urls), outside);
+  prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }, urls), platform);
   for (const expected of [
     'scheme is http or unix while key and cert files are present; ignoring key and cert files {"client-url":"http://127.0.0.1:2379"}',
     'scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL {"client-url":"http://127.0.0.1:2379"}',
@@ -198,7 +199,7 @@ test("a warning is logged for each URL on which the configured TLS settings are 
 test("the client listeners' certificate files need not exist if no URL uses TLS", () => {
   const urls = [hostUrl("http", "127.0.0.1:0")];
   const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, certFile: "/nowhere/cert", keyFile: "/nowhere/key" };
-  const tls = prepareTls({ ...DEFAULT_SERVER_CONFIG, listenClientUrls: urls, clientTls }, outside);
+  const tls = prepareTls({ ...DEFAULT_SERVER_CONFIG, listenClientUrls: urls, clientTls }, platform);
   assert.deepEqual([tls.client, tls.metrics], [undefined, undefined]);
   logged.length = 0;
 });

@@ -28,7 +28,7 @@ export interface TlsSettings {
   readonly serverName: string;
 }
 
-export interface TlsOutside extends WithSecondOpinionPolicy {
+export interface TlsPlatform extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -48,8 +48,8 @@ export function hasNoCertificate(settings: TlsSettings): boolean {
  * Returns the effective settings, and generates the --auto-tls certificate if needed. Throws TlsSettingsError or
  * TlsFileError.
  */
-export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", outside: TlsOutside): TlsSettings {
-  const { logger } = outside;
+export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", platform: TlsPlatform): TlsSettings {
+  const { logger } = platform;
   const cipherChoice = chooseCiphers(config.cipherSuites);
   if (!cipherChoice.ok) throw new TlsSettingsError(cipherChoice.reason);
   if (cipherChoice.missing.length > 0)
@@ -62,7 +62,12 @@ export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", ou
       const urls: readonly GoUrl[] =
         kind === "client" ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : config.listenPeerUrls;
       const directory = join(config.dataDir, "fixtures", kind);
-      const pair = selfSignedCertificate({ directory, urls, validityYears: config.selfSignedCertValidity, ...outside });
+      const pair = selfSignedCertificate({
+        directory,
+        urls,
+        validityYears: config.selfSignedCertValidity,
+        ...platform,
+      });
       // As in etcd, auto-TLS discards the other TLS settings: a self-signed certificate could not pass the configured
       // CA or name checks.
       files = selfSignedFiles(pair);

@@ -6,7 +6,7 @@ import { pathToFileURL } from "node:url";
 import { parseMoment } from "../../src/backup/moment.ts";
 import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { Metadata } from "../../src/proto/generated/etcdserver.ts";
 import { startEtcd } from "../../src/server/index.ts";
@@ -83,7 +83,7 @@ test("members get the same cluster ID if and only if they restore the same state
       ...member,
       ...flags,
     );
-    const wal = await readWal(processSurroundings().environment.fileSystem, `${folder}/m${n}/member/wal`, {
+    const wal = await readWal(processContext().environment.fileSystem, `${folder}/m${n}/member/wal`, {
       index: 0,
       term: 0,
     });
@@ -111,7 +111,7 @@ test("a repeated restore gets a new cluster ID: automatically for one member, an
       `--data-dir=${dataDir}`,
       ...flags,
     );
-    const { fileSystem } = processSurroundings().environment;
+    const { fileSystem } = processContext().environment;
     const wal = await readWal(fileSystem, `${dataDir}/member/wal`, { index: 0, term: 0 });
     assert.ok(wal.ok);
     return { id: Metadata.decode(wal.contents.metadata).clusterID, stdout };

@@ -13,7 +13,7 @@ import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import type { MergeRequest, MergeResult } from "../../src/backup/writer/merging.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
@@ -21,7 +21,7 @@ import { MemoryStore } from "./memory-store.ts";
 import { HISTORY, pointAt, writeBase, writeLog } from "./sample-archive.ts";
 import { isMergedKey } from "./unmerged-twin.ts";
 
-const { environment } = processSurroundings();
+const { environment } = processContext();
 const LAST = 13;
 const POINTS = Array.from({ length: LAST }, (_, i) => pointAt(i + 1));
 

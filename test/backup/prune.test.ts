@@ -12,7 +12,7 @@ import { carryOutPruning, preparePruning } from "../../src/backup/prune/prune.ts
 import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { MemoryStore } from "./memory-store.ts";
@@ -56,7 +56,7 @@ async function prepare(store: ObjectStore, nowMs = 0): Promise<() => Promise<unk
     nowMs,
     cutoffMs: Number.POSITIVE_INFINITY,
   });
-  return () => carryOutPruning(processSurroundings().environment, archive, pruning, () => undefined);
+  return () => carryOutPruning(processContext().environment, archive, pruning, () => undefined);
 }
 
 test("prune prints a plan, and with --yes removes superseded histories but no foreign file", async (t) => {

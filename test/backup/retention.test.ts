@@ -6,7 +6,7 @@ import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { expireSnapshots, type SnapshotPolicy } from "../../src/backup/writer/snapshot-retention.ts";
 import { uploadSnapshot } from "../../src/backup/writer/snapshot-upload.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { ReplayedDatabase } from "../../src/offline/replay/replayed-database.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { MemoryStore } from "./memory-store.ts";
@@ -55,7 +55,7 @@ test("a count keeps the newest snapshots, never fewer after a clock jump, and ad
 });
 
 test("the snapshot of an idle cluster is the one that stays, also after the clock went back", async (t) => {
-  const { environment } = processSurroundings();
+  const { environment } = processContext();
   const path = `${scratchFolder(t)}/db`;
   await (await ReplayedDatabase.open(environment, path)).close();
   const store = new MemoryStore();

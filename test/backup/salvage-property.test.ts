@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { writeFinishedCompact, writeScheduledCompact } from "../../src/core/mvcc/compaction-marks.ts";
@@ -19,7 +19,7 @@ import { contentsOf, PAGE } from "../support/salvage.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
 const folder = scratchFolder();
-const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
+const environment = { ...processContext().environment, logger: SILENT_LOGGER };
 
 interface Change {
   key: string;

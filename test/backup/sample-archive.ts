@@ -6,7 +6,7 @@ import { anchorAfter, encodeEntries, UNKNOWN_ANCHOR } from "../../src/backup/arc
 import { prefetched } from "../../src/backup/store/object-store.ts";
 import type { ArchiveWriter } from "../../src/backup/writer/archive-writer.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
 import { ReplayedDatabase } from "../../src/offline/replay/replayed-database.ts";
@@ -29,7 +29,7 @@ function putAt(index: number, value: Uint8Array = utf8("secret value")): Entry {
 /** A base after entry `index`. */
 export function writeBase(writer: ArchiveWriter, index: number, value?: Uint8Array): Promise<void> {
   return withTemporaryDirectory(async (directory) => {
-    const database = await ReplayedDatabase.open(processSurroundings().environment, `${directory}/db`);
+    const database = await ReplayedDatabase.open(processContext().environment, `${directory}/db`);
     await database.apply(Array.from({ length: index }, (_, i) => putAt(i + 1, value)));
     await database.close();
     const bytes = readFileSync(`${directory}/db`);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import type { Report } from "../../src/doctor/report.ts";
 import { startEtcd } from "../../src/server/index.ts";
@@ -72,7 +72,7 @@ function rewind(): void {
 }
 
 async function ownerIn(path: string, walDir = ""): Promise<unknown> {
-  const location = { ...processSurroundings().environment, dirs: dataDir(path, walDir) };
+  const location = { ...processContext().environment, dirs: dataDir(path, walDir) };
   return (await surveyDataDir(location, { isThorough: false })).log.owner;
 }
 

@@ -19,7 +19,7 @@ import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import zlib, { crc32, deflateRawSync, gzipSync } from "node:zlib";
 import { ConsoleLogger } from "../../src/cli/etcdutl/console-logger.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { runEtcdutl } from "../../src/cli/etcdutl/run-etcdutl.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { decodeMeta, encodeMeta } from "../../src/codec/bolt/meta.ts";
@@ -32,7 +32,7 @@ import { until } from "../support/until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-restore-"));
 const at = (name: string): string => join(folder, name);
-const { environment } = processSurroundings();
+const { environment } = processContext();
 const AS_ROOT = { skip: process.geteuid?.() !== 0 && "needs root" };
 const SERVICE = 4321;
 let snapshot: Buffer;

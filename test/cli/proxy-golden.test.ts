@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
-import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
+import { SYSTEM_DNS } from "../../src/cli/proxy/proxy-context.ts";
 import { runProxy } from "../../src/cli/proxy/run-proxy.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
@@ -44,7 +44,7 @@ async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
     stderr: (text) => {
       stderr += text;
     },
-    lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : MACHINE_NAMES.lookupHost(host)),
+    lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : SYSTEM_DNS.lookupHost(host)),
     resolveSrv: noSuchHost,
   });
   // Which resolver was asked is the machine's affair; the recorded texts leave it out.

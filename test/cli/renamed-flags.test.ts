@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { type Outside, serverCommand } from "../../src/cli/config/server-command.ts";
+import { type ServerCommandDeps, serverCommand } from "../../src/cli/config/server-command.ts";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
 
-function told(outside: Partial<Outside>): { readonly status: number | undefined; readonly text: string } {
+function told(outside: Partial<ServerCommandDeps>): { readonly status: number | undefined; readonly text: string } {
   let text = "";
   const write = (more: string): void => {
     text += more;

@@ -130,7 +130,7 @@ test(`a client survives ${ROUNDS} restarts, changes of leader and lost endpoints
       failure = error;
     });
 
-    const goesOn = async (): Promise<void> => {
+    const isUnfinished = async (): Promise<void> => {
       const [writes, turnsBefore] = [acknowledged.length + WRITES_BETWEEN, turns];
       await until(
         () => {
@@ -148,18 +148,18 @@ test(`a client survives ${ROUNDS} restarts, changes of leader and lost endpoints
     let changes = 0;
     for (let round = 0; round < ROUNDS; round++) {
       await cluster.restart(random.pick(cluster.members), random.chance(0.5) ? "SIGTERM" : "SIGKILL");
-      await goesOn();
+      await isUnfinished();
 
       if (await moveLeader(admin, random)) changes++;
-      await goesOn();
+      await isUnfinished();
 
       const proxy = random.pick(proxies);
       proxy.refuses = true;
       proxy.cut();
       await delay(random.integer(300));
-      await goesOn();
+      await isUnfinished();
       proxy.refuses = false;
-      await goesOn();
+      await isUnfinished();
       if (round === Math.floor(ROUNDS / 5)) heapEarly = heapBytes();
     }
     const heapLate = heapBytes();

@@ -192,9 +192,9 @@ test("a discovery service that does not respond is retried with growing back-off
       return timer;
     }
   }
-  const outside = { clock: new HastyClock(), logger: { ...SILENT_LOGGER, with: () => ({ ...SILENT_LOGGER, warn }) } };
+  const platform = { clock: new HastyClock(), logger: { ...SILENT_LOGGER, with: () => ({ ...SILENT_LOGGER, warn }) } };
   const urls = "m1=http://127.0.0.1:1";
-  assert.equal(await joinByDiscovery({ ...config.discovery, endpoints }, { id: 1n, urls }, outside), urls);
+  assert.equal(await joinByDiscovery({ ...config.discovery, endpoints }, { id: 1n, urls }, platform), urls);
   assert.equal(pauses.join(" "), "2s 4s 8s 16s 32s 1m4s 2m8s 4m16s 4m16s");
 });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
-import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
+import { SYSTEM_DNS } from "../../src/cli/proxy/proxy-context.ts";
 import { srvClients } from "../../src/client/connection/srv-clients.ts";
 import { endpointAddress } from "../../src/net/transport/client/endpoint-address.ts";
 import { hostAddresses, MACHINE_SOURCES } from "../../src/net/transport/socket/host-lookup.ts";
@@ -26,7 +26,7 @@ test("members, clients and proxies use the DNS search list", async (t) => {
 
   await t.test("the search list applies to a relative domain", async () => {
     assert.deepEqual(await MACHINE_RESOLVER.srv("_etcd-client._tcp.etcd"), [{ host: "a.test", port: 2379 }]);
-    for (const resolve of [undefined, MACHINE_NAMES.resolveSrv])
+    for (const resolve of [undefined, SYSTEM_DNS.resolveSrv])
       assert.deepEqual((await srvClients("etcd", "", resolve)).endpoints, ["http://a.test.:2379"]);
     await assert.rejects(srvClients("etcd.", ""), /no such host/);
   });
@@ -34,7 +34,7 @@ test("members, clients and proxies use the DNS search list", async (t) => {
   await t.test("the search list does not apply to the target of an SRV record", async () => {
     const { host } = endpointAddress("http://a.test.:2379").target as { host: string };
     assert.deepEqual(await hostAddresses(host), ["10.0.0.1"]);
-    assert.deepEqual(await MACHINE_NAMES.lookupHost("a.test."), ["10.0.0.1"]);
-    await assert.rejects(MACHINE_NAMES.lookupHost("."), /no such host/);
+    assert.deepEqual(await SYSTEM_DNS.lookupHost("a.test."), ["10.0.0.1"]);
+    await assert.rejects(SYSTEM_DNS.lookupHost("."), /no such host/);
   });
 });

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { after, test } from "node:test";
 import { rawBytes } from "../../src/base/text/raw-text.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import type { Child, Listing } from "../../src/console/protocol.ts";
 import { startConsole } from "../../src/console/start-console.ts";
@@ -15,7 +15,7 @@ import { jsonValue, message, protobufValue } from "../support/kubernetes-values.
 const etcd = await startEtcd();
 const cluster = { endpoints: [etcd.clientUrl] };
 const client = new EtcdClient(cluster);
-const options = { environment: processSurroundings().environment, target: { cluster }, port: 0, assets: new Map() };
+const options = { environment: processContext().environment, target: { cluster }, port: 0, assets: new Map() };
 const reader = await startConsole({ ...options, allowWrites: false });
 const writer = await startConsole({ ...options, allowWrites: true });
 after(async () => {

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { startConsole } from "../../src/console/start-console.ts";
 import { metricValue } from "../../src/doctor/metrics.ts";
@@ -65,7 +65,7 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
   const reaches = (state: string): Promise<void> =>
     until(async () => (await client.maintenance.followStatus())?.state === state, state);
   const page = await startConsole({
-    environment: processSurroundings().environment,
+    environment: processContext().environment,
     target: { cluster: { endpoints: [url] } },
     port: 0,
     assets: new Map(),

@@ -1,7 +1,7 @@
 /** The console's plans, leases and changes of access on a real member, without a browser. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { lockOutWarning } from "../../src/console/data/lock-out.ts";
 import type { Preview } from "../../src/console/protocol.ts";
@@ -14,7 +14,7 @@ import { until } from "../support/until.ts";
 const etcd = await startEtcd();
 const cluster = { endpoints: [etcd.clientUrl] };
 const client = new EtcdClient(cluster);
-const options = { environment: processSurroundings().environment, target: { cluster }, port: 0, assets: new Map() };
+const options = { environment: processContext().environment, target: { cluster }, port: 0, assets: new Map() };
 const reader = await startConsole({ ...options, allowWrites: false });
 const writer = await startConsole({ ...options, allowWrites: true });
 const { url } = writer;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { archivedTimes } from "../../src/inspect/archive-times.ts";
 import { keyHistory } from "../../src/inspect/history.ts";
@@ -41,7 +41,7 @@ async function withSource(
   use: (source: Source) => Promise<unknown>,
   options?: OpenOptions,
 ): Promise<void> {
-  const source = await openSource({ ...processSurroundings().environment, logger: SILENT_LOGGER }, location, options);
+  const source = await openSource({ ...processContext().environment, logger: SILENT_LOGGER }, location, options);
   await withClosing(source, () => use(source));
 }
 

@@ -65,7 +65,7 @@ for (const lease of [0n, 1n])
     };
     const request = DeleteRangeRequest.create({ key: utf8("/"), rangeEnd: utf8("0") });
     const deletion = new LongDeleteRange(store, request, false, 500);
-    while (!deletion.step()) hub.prepare(deletion.takeComing());
+    while (!deletion.step()) hub.prepare(deletion.takeNewEvents());
     checkMemory("staged");
     const { events, revision } = deletion.finish(undefined);
     hub.notify(events, revision);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
-import { settlement } from "../../src/base/settlement.ts";
+import { deferred } from "../../src/base/deferred.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
@@ -110,7 +110,7 @@ test("the owners of all keys in a range are asked to release them together befor
   const names = Array.from({ length: 20 }, (_, i) => `many${i}`);
   // Asked one after the other, they would own the first keys again before the last is free.
   let asked = 0;
-  const together = settlement();
+  const together = deferred();
   const txnGate = async (): Promise<void> => {
     if (++asked === names.length) together.resolve();
     await together.promise;

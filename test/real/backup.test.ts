@@ -31,13 +31,13 @@ function ageKey(folder: string): { identity: string; recipient: string } {
   return { identity, recipient: run(["age-keygen", "-y", identity]).stdout.trim() };
 }
 
-function lineOf(kv: KeyValue): string {
+function historiesInLineage(kv: KeyValue): string {
   return [kv.key, kv.value, kv.createRevision, kv.modRevision, kv.version, kv.lease].join();
 }
 
 async function contents(client: EtcdClient) {
   const { kvs } = await client.range({ prefix: "/" });
-  const keys = kvs.map(lineOf);
+  const keys = kvs.map(historiesInLineage);
   return {
     keys,
     leases: await client.leases.list(),
@@ -72,7 +72,7 @@ test(
     const stop = new AbortController();
     t.after(() => stop.abort());
     const watching = (async () => {
-      for await (const { kv } of watcher) history[kv.modRevision] = lineOf(kv);
+      for await (const { kv } of watcher) history[kv.modRevision] = historiesInLineage(kv);
     })();
     const load = Array.from({ length: 4 }, async (_, writer) => {
       for (let i = 0; !stop.signal.aborted; i++)

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { keyHistory } from "../../src/inspect/history.ts";
 import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
@@ -38,7 +38,7 @@ for (const program of ["etcd", "etcd-3.6"] as const) {
     const history = await writeHistory(client);
     await checkSource(new ClusterSource(client), history);
     await member.stop("SIGKILL");
-    const stopped = await openSource(processSurroundings().environment, options.dataDir);
+    const stopped = await openSource(processContext().environment, options.dataDir);
     await withClosing(stopped, () => checkSource(stopped, history));
 
     member = await startMember(options);

@@ -9,7 +9,7 @@ import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js"
 import { EMPTY_BYTES, latin1, utf8 } from "../../src/base/bytes.ts";
 import { EtcdError } from "../../src/base/errors/etcd-error.ts";
 import { applyDeleteRange } from "../../src/core/kv/delete-range.ts";
-import { inOnePiece } from "../../src/core/kv/encoded-pieces.ts";
+import { inOneBuffer } from "../../src/core/kv/encoded-chunks.ts";
 import { applyPut } from "../../src/core/kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../../src/core/kv/range.ts";
 import { RangeStream } from "../../src/core/kv/range-stream.ts";
@@ -150,12 +150,12 @@ test("random requests get the same bytes from a real etcd and from our store", {
         const put = random.put();
         const execute = (): Uint8Array => {
           checkPutRequest(put);
-          return inOnePiece(applyPut(store, put, header).response!);
+          return inOneBuffer(applyPut(store, put, header).response!);
         };
         await compare("KV/Put", PutRequest.encode(put), execute, PutRequest.toJson(put));
       } else if (kind < 68) {
         const deletion = random.deletion();
-        const execute = (): Uint8Array => inOnePiece(applyDeleteRange(store, deletion, header).response!);
+        const execute = (): Uint8Array => inOneBuffer(applyDeleteRange(store, deletion, header).response!);
         await compare("KV/DeleteRange", DeleteRangeRequest.encode(deletion), execute, deletion);
       } else if (kind < 94) {
         const txn = random.txn(2);
@@ -164,7 +164,7 @@ test("random requests get the same bytes from a real etcd and from our store", {
           checkTxnRequest(txn, 128);
           return isTxnReadonly(txn)
             ? answerReadonlyTxn(store, txn, header)
-            : inOnePiece(applyTxn(store, txn, header).response!);
+            : inOneBuffer(applyTxn(store, txn, header).response!);
         };
         await compare("KV/Txn", TxnRequest.encode(txn), execute, TxnRequest.toJson(txn));
       } else if (kind < 96) {

@@ -127,15 +127,15 @@ function* messagesOf(bytes: Buffer): Generator<HttpMessage> {
       yield { head, body: bytes.subarray(at, at + Number(length)) };
       at += Number(length);
     } else if (/\ntransfer-encoding: chunked/i.test(head)) {
-      const pieces: Buffer[] = [];
+      const chunks: Buffer[] = [];
       for (;;) {
         const line = bytes.indexOf("\r\n", at);
         const size = line < 0 ? Number.NaN : Number.parseInt(bytes.toString("latin1", at, line), 16);
         if (!(size > 0)) break;
-        pieces.push(bytes.subarray(line + 2, line + 2 + size));
+        chunks.push(bytes.subarray(line + 2, line + 2 + size));
         at = line + 2 + size + 2;
       }
-      yield { head, body: Buffer.concat(pieces) };
+      yield { head, body: Buffer.concat(chunks) };
       at = bytes.indexOf("0\r\n\r\n", at) + 5;
       if (at < 5) return;
     } else {

@@ -133,14 +133,14 @@ test("the leader and the follower report a database transfer's bytes, and the fo
   const { member } = leader.running!;
   for (let i = 0; i < 4; i++) await put(cluster, leader, `large${i}`, "v".repeat(1e6));
   const send = member.peers.sendSnapshot.bind(member.peers);
-  async function* slowly(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const piece of pieces) {
+  async function* slowly(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of chunks) {
       await sleep(member.clock, piece.length / 250);
       yield piece;
     }
   }
-  t.mock.method(member.peers, "sendSnapshot", (...[message, { totalBytes, pieces }]: Parameters<typeof send>) =>
-    send(message, { totalBytes, pieces: slowly(pieces) }),
+  t.mock.method(member.peers, "sendSnapshot", (...[message, { totalBytes, chunks }]: Parameters<typeof send>) =>
+    send(message, { totalBytes, chunks: slowly(chunks) }),
   );
   await fallBehind(cluster, leader, follower);
   follower.disk.inject({ operations: ["read"], path: "snap/db", stallMs: 12_000 });

@@ -56,7 +56,7 @@ for (const [what, place] of Object.entries(PLACES)) {
     await put(cluster, leader, "first", VALUE);
     await cluster.run(200);
     const backUp = async (): Promise<void> => {
-      for await (const _ of (await leader.running!.maintenance.snapshot()).pieces);
+      for await (const _ of (await leader.running!.maintenance.snapshot()).chunks);
     };
     await cluster.await(backUp(), 1000, "a backup");
     damage(leader);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { WRITE_ELSEWHERE } from "../../src/base/errors/damage-refusal.ts";
+import { RETRY_WRITE_MESSAGE } from "../../src/base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { wholeBody } from "../../src/net/transport/http/http-exchange.ts";
 import { withoutChecksum } from "../../src/offline/replay/snapshot-checksum.ts";
@@ -49,7 +49,7 @@ test("a leader with a damaged database hands over and rejects its clients until 
   const read = await unaryCall(cluster, leader, KVService.range.path, READ);
   assert.match(read.error!.message, /disk is damaged: data\/member\/snap\/db: page \d+ at offset \d+: checksum/);
   const write = await unaryCall(cluster, leader, KVService.put.path, WRITE);
-  assert.deepEqual([write.error?.code, write.error?.message], [GrpcCode.Unavailable, WRITE_ELSEWHERE]);
+  assert.deepEqual([write.error?.code, write.error?.message], [GrpcCode.Unavailable, RETRY_WRITE_MESSAGE]);
   assert.deepEqual(leader.running!.maintenance.status().errors, [read.error!.message]);
   await cluster.run(10_000);
   assert.equal(logged(cluster, "the database is damaged").length, 1);

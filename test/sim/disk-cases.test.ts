@@ -251,7 +251,7 @@ test("members whose disks are full lose nothing: a leader hands over, and a foll
       victim.running!.member.state.store.revision === other.running!.member.state.store.revision;
     assert.ok(await cluster.runUntil(isEqual, 20_000), "it has caught up");
     const request = PutRequest.encode(PutRequest.create({ key: utf8("k"), value: new Uint8Array(1000) }));
-    assert.ok(await cluster.runUntil(() => victim.running!.kv.hasRoomForPut(request), 5000), "it takes writes again");
+    assert.ok(await cluster.runUntil(() => victim.running!.kv.hasSpaceForPut(request), 5000), "it takes writes again");
   }
 });
 
@@ -361,10 +361,10 @@ test("a member whose WAL runs out of space, as on btrfs, rejects writes, lists a
   leader.disk.inject({ operations: ["write"], path: ".wal", times: 3, code: "ENOSPC" });
   const waiting = requestPut(leader, "key");
   await cluster.run(500);
-  assert.equal(kv.hasRoomForPut(request), false);
+  assert.equal(kv.hasSpaceForPut(request), false);
   assert.deepEqual(await alarms(), [AlarmType.NOSPACE]);
   await cluster.await(waiting, 5000, "the put");
-  assert.equal(kv.hasRoomForPut(request), true);
+  assert.equal(kv.hasSpaceForPut(request), true);
   assert.deepEqual(await alarms(), []);
 });
 

@@ -221,7 +221,7 @@ test("a full disk refuses writes with NOSPACE, reads go on, and it recovers when
     try {
       let refused = 0;
       for (let i = 0; i < 400 && refused < 20; i++) {
-        if (kv.hasRoomForPut(large)) {
+        if (kv.hasSpaceForPut(large)) {
           await put();
           // Small as they are, segments would be filled before it is known that there is no room for the next one.
           await world.run(2);
@@ -238,7 +238,7 @@ test("a full disk refuses writes with NOSPACE, reads go on, and it recovers when
       assert.equal(member.state.alarms.get(0).length, 0, "no alarm outlives the shortage");
       node.disk.capacityBytes = 1e12;
       await world.run(5000);
-      assert.ok(kv.hasRoomForPut(large), "there is space again");
+      assert.ok(kv.hasSpaceForPut(large), "there is space again");
       const before = written;
       for (let i = 0; i < 30; i++) await put();
       assert.equal(written, before + 30);

@@ -32,7 +32,7 @@ export class DiskHarm {
     const { cluster, random, later } = this.#tools;
     cluster.blameDisk(node);
     node.disk.capacityBytes = node.disk.usedBytes + random.integer(60_000);
-    later(8000, () => this.makeRoom(node));
+    later(8000, () => this.freeDiskSpace(node));
   }
 
   /** There is room for small files, or on another volume, but none for those. */
@@ -41,17 +41,17 @@ export class DiskHarm {
     cluster.blameDisk(node);
     const path = KINDS_OF_FILES[random.integer(KINDS_OF_FILES.length)]!;
     node.disk.inject({ operations: TAKES_ROOM, path, skip: random.integer(3), times: 1e9, code: "ENOSPC" });
-    later(6000, () => this.makeRoom(node));
+    later(6000, () => this.freeDiskSpace(node));
   }
 
   moveAway(node: SimulatedNode): void {
     const { cluster, later } = this.#tools;
     cluster.blameDisk(node);
     node.disk.isMovedAway = true;
-    later(8000, () => this.makeRoom(node));
+    later(8000, () => this.freeDiskSpace(node));
   }
 
-  makeRoom(node: SimulatedNode): void {
+  freeDiskSpace(node: SimulatedNode): void {
     node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
     node.disk.clearFaults();
     const { isActive, crash } = this.#tools;

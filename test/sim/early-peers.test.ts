@@ -44,12 +44,12 @@ async function startBeside(status: number) {
   const node = new SimulatedNode({ name: "a", world: clock, random, log: new LogRing(), diskLatencyMs: 20 });
   const initialCluster = new Map([...node.config.initialCluster, ["b", ["http://b:2380"]]]);
   const config = { ...node.config, initialCluster, autoMaintenance: true };
-  const outside = { clock, random, fileSystem: node.disk, logger: SILENT_LOGGER };
-  const peers = createPeers({ ...outside, config, dialer: promptPeer(clock, status) });
+  const platform = { clock, random, fileSystem: node.disk, logger: SILENT_LOGGER };
+  const peers = createPeers({ ...platform, config, dialer: promptPeer(clock, status) });
   const network = { ...peers.network, verifyFirstStart: async () => initialCluster };
   const ends: Error[] = [];
   const { member } = await clock.runUntil(
-    runMember(config, outside, { network, onEnd: (reason) => ends.push(reason) }).then((running) => {
+    runMember(config, platform, { network, onEnd: (reason) => ends.push(reason) }).then((running) => {
       peers.attach(running);
       return running;
     }),

@@ -6,7 +6,7 @@
 
 import { latin1, latin1Bytes, utf8, utf8Text } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { inOnePiece } from "../../src/core/kv/encoded-pieces.ts";
+import { inOneBuffer } from "../../src/core/kv/encoded-chunks.ts";
 import { executeRange } from "../../src/core/kv/range.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 import {
@@ -160,7 +160,7 @@ export class KvClient {
       this.#node = nodes[random.integer(nodes.length)]!;
     const node = this.#node;
     const running = node.running!;
-    if (!this.#readsOnly && !running.kv.hasRoomForPut(SMALL_PUT)) {
+    if (!this.#readsOnly && !running.kv.hasSpaceForPut(SMALL_PUT)) {
       void running.kv.noSpaceRefusal();
       this.#node = undefined;
       this.#think();
@@ -233,7 +233,7 @@ export class KvClient {
   ): void {
     this.#patience(node, call, (settle) => {
       running.member.proposer.propose(request.field, request.bytes, running.member.state.auth.rootInfo(), {
-        settle: (response, error) => settle(error === undefined ? () => answered(inOnePiece(response!)) : undefined),
+        settle: (response, error) => settle(error === undefined ? () => answered(inOneBuffer(response!)) : undefined),
       });
     });
   }

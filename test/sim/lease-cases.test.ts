@@ -266,11 +266,11 @@ test("renewals that queue up for a frozen leader go only to the next leader, and
     mock.calls.filter((call) => call.arguments[0].join() === leader.peerUrls.join()).length;
   leader.process.stop();
   const renewals = Promise.all(Array.from({ length: 10_000 }, () => leases.renew(77n, undefined)));
-  assert.equal(leases.hasRoomForRenewals(), false);
+  assert.equal(leases.hasRenewalCapacity(), false);
   await cluster.await(renewals, 5000, "the renewals");
   const sent = sentToOld();
   await cluster.run(10_000);
-  assert.deepEqual([leases.hasRoomForRenewals(), sentToOld()], [true, sent]);
+  assert.deepEqual([leases.hasRenewalCapacity(), sentToOld()], [true, sent]);
 });
 
 test("a new leader does not deny a lease whose grant it has yet to apply", async () => {

@@ -13,7 +13,7 @@ import { planRestore, type RestorePlan, type RestoreTarget } from "../../src/bac
 import { snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
 import { type ArchiveWriter, StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { latin1 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { executeRange } from "../../src/core/kv/range.ts";
 import { sleep } from "../../src/io/clock.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
@@ -33,7 +33,7 @@ import { requestPut } from "./serving-cluster.ts";
 
 export const RETENTION_MS = 20_000;
 const TUNING = { intervalMs: 200, heartbeatMs: 2000, surveyMs: 1000, retentionCheckMs: 1000, baseMs: 4000 };
-const { environment } = processSurroundings();
+const { environment } = processContext();
 
 export interface Write {
   readonly key: string;

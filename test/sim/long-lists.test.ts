@@ -132,9 +132,9 @@ for (const fate of ["is cancelled", "has waited too long", "is beyond the quota"
     for (let i = 0; i < KEYS; i++) await put(cluster, leader, `k${i}`, "a".repeat(VALUE_BYTES));
     const { member, kv } = leader.running!;
     const call = new FakeCall();
-    if (fate === "is beyond the quota") t.mock.method(member.state.quota, "hasRoom", () => false);
+    if (fate === "is beyond the quota") t.mock.method(member.state.quota, "hasSpace", () => false);
     // As if the quota had been reached after the check of the request.
-    t.mock.method(kv, "hasRoomForTxn", () => true);
+    t.mock.method(kv, "hasSpaceForTxn", () => true);
     const { prepare } = LargeRange.prototype;
     t.mock.method(LargeRange.prototype, "prepare", function (this: LargeRange, ...args: Parameters<typeof prepare>) {
       if (fate === "is cancelled") call.cancel();

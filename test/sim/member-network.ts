@@ -8,10 +8,10 @@
  */
 import { type Message, Message as MessageCodec, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";
+import { isReadFailure } from "../../src/server/member/disk-error-guard.ts";
 import type { MemberHost } from "../../src/server/member/member-host.ts";
 import type { MemberNetwork } from "../../src/server/member/member-parts.ts";
 import type { PeerTransport } from "../../src/server/member/peer-transport.ts";
-import { isReadFailure } from "../../src/server/member/reading-turns.ts";
 import type { RunningMember } from "../../src/server/start/running-member.ts";
 import type { Listener, SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -122,7 +122,7 @@ class SimulatedPeers implements PeerTransport, Listener {
 
   async sendSnapshot(
     message: Message,
-    database: { readonly totalBytes: number; readonly pieces: AsyncIterable<Uint8Array> },
+    database: { readonly totalBytes: number; readonly chunks: AsyncIterable<Uint8Array> },
   ): Promise<boolean> {
     const target = this.#target(message.to);
     const running = target?.running;
@@ -157,7 +157,7 @@ class SimulatedPeers implements PeerTransport, Listener {
         },
       );
     try {
-      for await (const piece of database.pieces) {
+      for await (const piece of database.chunks) {
         if (!isUp() || stored === false) return false;
         channel.push(piece.slice());
         await sleep(this.#process, network.delayMs());

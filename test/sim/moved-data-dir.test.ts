@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DATA_DIR_LOOK_MS } from "../../src/server/member/upkeep/data-dir-watch.ts";
+import { DATA_DIR_CHECK_MS } from "../../src/server/member/upkeep/data-dir-watch.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkEqual, settle } from "./final-checks.ts";
 import { Nemesis } from "./nemesis.ts";
@@ -13,7 +13,7 @@ import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
 
 async function moveAway(cluster: SimulatedCluster, node: SimulatedNode): Promise<void> {
   node.disk.isMovedAway = true;
-  await cluster.run(2 * DATA_DIR_LOOK_MS);
+  await cluster.run(2 * DATA_DIR_CHECK_MS);
 }
 
 test("a leader whose files were moved away hands over, and catches up when they are back", async () => {
@@ -52,13 +52,13 @@ test("a member stops though a write waits for its files", async () => {
 test("a defragmentation that ends while the files are away fails, and the member goes on", async () => {
   const { cluster, leader: node } = await clusterOf(1, 1);
   cluster.blameDisk(node);
-  node.disk.inject({ operations: ["write"], path: "db.tmp", stallMs: 3 * DATA_DIR_LOOK_MS });
+  node.disk.inject({ operations: ["write"], path: "db.tmp", stallMs: 3 * DATA_DIR_CHECK_MS });
   const refused = assert.rejects(node.running!.maintenance.defragment(), /no such file/);
   await cluster.run(500);
   await moveAway(cluster, node);
   await cluster.await(refused, 5000, "the defragmentation");
   node.disk.isMovedAway = false;
-  await cluster.run(2 * DATA_DIR_LOOK_MS);
+  await cluster.run(2 * DATA_DIR_CHECK_MS);
   await put(cluster, node, "after", "1");
   await cluster.await(node.running!.maintenance.defragment(), 5000, "the next defragmentation");
 });
@@ -79,12 +79,12 @@ for (const what of ["its files", "room"]) {
   test(`a member stops though the record of its snapshot waits for ${what}`, async () => {
     const { cluster, leader: node } = await clusterOf(1, 1, { snapshotCount: 10 });
     cluster.blameDisk(node);
-    node.disk.inject({ operations: ["syncDirectory"], path: "snap", stallMs: 3 * DATA_DIR_LOOK_MS });
+    node.disk.inject({ operations: ["syncDirectory"], path: "snap", stallMs: 3 * DATA_DIR_CHECK_MS });
     for (let i = 0; i < 12; i++) await put(cluster, node, "key", `${i}`);
     await cluster.run(500);
     if (what === "its files") node.disk.isMovedAway = true;
     else node.disk.inject({ operations: ["write"], path: ".wal", code: "ENOSPC", times: Number.POSITIVE_INFINITY });
-    await cluster.run(5 * DATA_DIR_LOOK_MS);
+    await cluster.run(5 * DATA_DIR_CHECK_MS);
     await cluster.await(node.stopInProcess(), 3000, "the stop");
     assert.deepEqual(node.disk.openPaths("all"), []);
   });

@@ -305,7 +305,7 @@ export class Nemesis {
     this.#links.clear();
     network.weather.loss = 0;
     for (const node of nodes) {
-      this.#disks.makeRoom(node);
+      this.#disks.freeDiskSpace(node);
       if (node.process.stopped) node.process.continue();
       if (node.process.alive && node.end !== undefined) this.#cluster.crash(node, this.#random.chance(0.5));
       if (!node.process.alive) this.#cluster.start(node);

@@ -7,8 +7,8 @@
  * over between lives.
  */
 
+import { deferred } from "../../src/base/deferred.ts";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { settlement } from "../../src/base/settlement.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import type { RepairEnvironment } from "../../src/server/cluster/repair/repair-environment.ts";
@@ -18,7 +18,7 @@ import { type MemberNetwork, NO_NETWORK } from "../../src/server/member/member-p
 import { handOverLeadership } from "../../src/server/member/raft/leadership-transfer.ts";
 import type { Bcrypt } from "../../src/server/services/auth/password-hasher.ts";
 import type { LaunchPlan } from "../../src/server/start/launch-plan.ts";
-import { type Life, MemberLoop } from "../../src/server/start/member-loop.ts";
+import { MemberLoop, type MemberRun } from "../../src/server/start/member-loop.ts";
 import { type RunningMember, runMember } from "../../src/server/start/running-member.ts";
 import { dataDir } from "../../src/storage/data-dir.ts";
 import type { SimulatedClock } from "./clock.ts";
@@ -255,17 +255,17 @@ export class SimulatedNode {
     this.disk.isMovedAway = false;
     this.end = undefined;
     const config = { ...this.config, ...options.config };
-    const outside = { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger };
+    const platform = { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger };
     const closing = new AbortController();
     const usual = {
-      ...outside,
+      ...platform,
       ...NOBODY,
       config,
       dirs: dataDir(config.dataDir, config.walDir),
       closed: closing.signal,
     };
     const environment = options.ports?.environment(usual) ?? usual;
-    const first = settlement<RunningMember>();
+    const first = deferred<RunningMember>();
     let hasStarted = false;
     this.lives++;
     this.startedMs = this.#world.now();
@@ -275,8 +275,8 @@ export class SimulatedNode {
       this.end = reason as Error;
       this.onEnd?.(this.end);
     };
-    const launch = async (plan: LaunchPlan): Promise<Life> => {
-      const ended = settlement<Error>();
+    const launch = async (plan: LaunchPlan): Promise<MemberRun> => {
+      const ended = deferred<Error>();
       this.#onMemberEnd = (reason) => {
         this.end = reason;
         if (options.ports === undefined) this.onEnd?.(reason);
@@ -285,7 +285,7 @@ export class SimulatedNode {
       const network = plan.network(options.network ?? NO_NETWORK);
       const onEnd = (reason: Error): void => (process.alive ? this.#onMemberEnd?.(reason) : undefined);
       if (hasStarted) [this.lives, this.startedMs, this.end] = [this.lives + 1, this.#world.now(), undefined];
-      const running = await runMember(plan.config, outside, {
+      const running = await runMember(plan.config, platform, {
         network,
         stored: plan.stored,
         bcrypt: TOY_BCRYPT,

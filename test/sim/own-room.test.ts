@@ -52,7 +52,7 @@ test("on a nearly full disk, each new WAL segment triggers a snapshot, which rel
   const write = async (): Promise<boolean> => {
     for (let i = 0; i < 50; i++) await put(cluster, node, "key", "v".repeat(12_000));
     await cluster.run(1000);
-    return await cluster.await(node.running!.member.snapshotFiles.makeRoom(), 5000, "the purge");
+    return await cluster.await(node.running!.member.snapshotFiles.freeDiskSpace(), 5000, "the purge");
   };
   assert.equal(await write(), false);
   node.disk.availableBytes = async () => 1000;

@@ -7,7 +7,7 @@ import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { Lessor } from "../../src/core/lease/lessor.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { Raft } from "../../src/core/raft/raft.ts";
-import { answerReadIndex } from "../../src/core/raft/read-index.ts";
+import { respondToReadIndex } from "../../src/core/raft/read-index.ts";
 import { StateType } from "../../src/core/raft/state-type.ts";
 import { LOCAL_APPEND_THREAD, MessageType, NONE } from "../../src/core/raft/types.ts";
 import type { WatchStream } from "../../src/core/watch/watch-stream.ts";
@@ -94,7 +94,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
               !this.committedEntryInCurrentTerm()
             )
               return original.call(this, message);
-            answerReadIndex(this, message, this.log.committed);
+            respondToReadIndex(this, message, this.log.committed);
             return undefined;
           },
       ),

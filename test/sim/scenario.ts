@@ -130,7 +130,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   // Room for a few small writes.
   const proposalWindowBytes = random.chance(0.2) ? 50 : 2 << 20;
   // With so few, most writes of several keys put the watchers behind.
-  const watchLooksMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
+  const watchMatchesMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
   const savedIndexDatabaseBytesMin = random.chance(0.6) ? 0 : Number.POSITIVE_INFINITY;
   const bulkRestoreKeysMin = random.chance(0.5) ? 0 : Number.POSITIVE_INFINITY;
   const logMemoryEntries = [0, 5, 100][random.integer(3)]!;
@@ -150,7 +150,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     keysPerStep,
     writeStepsMs,
     proposalWindowBytes,
-    watchLooksMax,
+    watchMatchesMax,
     quotaBackendBytes,
     strictReconfigCheck,
     savedIndexDatabaseBytesMin,

@@ -189,7 +189,7 @@ async function readSnapshot(running: RunningMember): Promise<number> {
   const snapshot = await running.maintenance.snapshot();
   let bytes = 0;
   try {
-    for await (const piece of snapshot.pieces) bytes += piece.length;
+    for await (const piece of snapshot.chunks) bytes += piece.length;
   } finally {
     snapshot.close();
   }

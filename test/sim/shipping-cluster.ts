@@ -9,7 +9,7 @@ import { type Reached, type SnapshotOptions, snapshotAt } from "../../src/backup
 import { verifyHistory } from "../../src/backup/restore/verify.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { EMPTY_BYTES, latin1 } from "../../src/base/bytes.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { executeRange } from "../../src/core/kv/range.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import type { Store } from "../../src/core/mvcc/store.ts";
@@ -28,7 +28,7 @@ import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { put } from "./serving-cluster.ts";
 
-const { environment } = processSurroundings();
+const { environment } = processContext();
 
 export interface ShippingOptions {
   readonly seed?: number;

@@ -5,7 +5,7 @@ import { type Decrypter, generateIdentity, identityToRecipient } from "age-encry
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { type ArchiveEncrypter, loadEncrypter } from "../../src/backup/archive/encryption.ts";
 import { snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
 import type { SimulatedNode } from "./node.ts";
 import { ShippingCluster, unreachable } from "./shipping-cluster.ts";
@@ -45,7 +45,7 @@ async function start(members: number, first: number | undefined, isRecorded = tr
     },
     async assertRestores(key: number): Promise<void> {
       const reader = new Archive(archive.store, { decrypt: (data: Data) => shift(data, -key) } as Decrypter);
-      const { environment } = processSurroundings();
+      const { environment } = processContext();
       const reached = await withTemporaryDirectory((directory) =>
         snapshotAt(environment, reader, {}, `${directory}/db`),
       );

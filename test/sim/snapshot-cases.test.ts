@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
+import { deferred } from "../../src/base/deferred.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import { settlement } from "../../src/base/settlement.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import { DowngradeAction, RangeRequest, RangeStreamResponse } from "../../src/proto/generated/rpc.ts";
@@ -171,7 +171,7 @@ test("a client's snapshot download completes even if a leader's snapshot replace
   await cluster.run(1000);
   let bytes = 0;
   const read = async (): Promise<void> => {
-    for await (const piece of backup.pieces) bytes += piece.length;
+    for await (const piece of backup.chunks) bytes += piece.length;
   };
   await cluster.await(read(), 1000, "the rest");
   assert.equal(bytes, backup.totalBytes);
@@ -309,7 +309,7 @@ test("a downgrade is validated against the snapshot that arrived while it waited
 
 test("a stop waits for a snapshot that is being saved", async (t) => {
   const { cluster, leader } = await clusterOf(1, 1, { snapshotCount: 5 });
-  const saved = settlement<void>();
+  const saved = deferred<void>();
   const save = t.mock.method(leader.running!.member.snapshotFiles, "save", () => saved.promise);
   for (let i = 0; i < 6; i++) await put(cluster, leader, "key", "value");
   assert.ok(await cluster.runUntil(() => save.mock.callCount() > 0, 5000));

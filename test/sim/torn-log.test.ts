@@ -65,7 +65,7 @@ test("a member restarts from its snapshot even if the WAL does not record those 
   cluster.start(torn);
   await cluster.run(5000);
   // Without word from a leader it would keep the segment for others.
-  await cluster.await(torn.running!.member.snapshotFiles.makeRoom(), 1000, "the purge");
+  await cluster.await(torn.running!.member.snapshotFiles.freeDiskSpace(), 1000, "the purge");
   const names = await cluster.await(torn.disk.list("data/member/wal"), 1000, "the files");
   assert.ok(!names.some((name) => name.startsWith("0000000000000000-")), "the first segment is purged");
   cluster.crash(torn, false);

@@ -46,9 +46,9 @@ for (const removed of ["", "member/wal", "member/snap/db"])
     await assert.rejects(client.delete("before"), REFUSAL);
     assert.match((await client.maintenance.status()).errors[0]!, REFUSAL);
     assert.deepEqual([await statusOf("/livez"), await statusOf("/readyz")], [200, 503]);
-    const pieces: Buffer[] = [];
-    for await (const piece of client.maintenance.snapshot()) pieces.push(Buffer.from(piece));
-    assert.ok(Buffer.concat(pieces).includes("acknowledged"));
+    const chunks: Buffer[] = [];
+    for await (const piece of client.maintenance.snapshot()) chunks.push(Buffer.from(piece));
+    assert.ok(Buffer.concat(chunks).includes("acknowledged"));
   });
 
 test("a member takes writes again when its directory is moved back", async (t) => {

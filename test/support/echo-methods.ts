@@ -99,18 +99,18 @@ function replyInPieces(call: ServerCall, message: Uint8Array): void {
  * byte: how many memories it took.
  */
 function replyInLentPieces(call: ServerCall, message: Uint8Array): void {
-  const [pieces = 0, bytes = 0] = numbers(message);
+  const [chunks = 0, bytes = 0] = numbers(message);
   const memories = new Set<ArrayBufferLike>();
   let sent = 0;
-  let room = call.beginMessage(pieces * bytes + 1);
+  let room = call.beginMessage(chunks * bytes + 1);
   const more = (): void => {
     room = true;
-    while (sent < pieces && room) {
+    while (sent < chunks && room) {
       const piece = call.lend(bytes);
       memories.add(piece.buffer);
       room = call.continueMessage(piece.fill(sent++ & 0xff));
     }
-    if (sent < pieces) return;
+    if (sent < chunks) return;
     call.continueMessage(Uint8Array.of(Math.min(255, memories.size)));
     call.end();
   };

@@ -19,7 +19,7 @@ export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {
   username: "",
   password: "",
   token: "",
-  onNoAnswer: () => undefined,
+  onNoResponse: () => undefined,
 };
 
 export class PlayedConnection {

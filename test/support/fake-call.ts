@@ -52,19 +52,19 @@ export class FakeCall implements ServerCall {
     return --this.room > 0;
   }
   /** A call that is to take so many messages gets them one by one. */
-  get roomBytes(): number {
+  get freeSendBytes(): number {
     return Number.isFinite(this.room) ? 0 : Number.POSITIVE_INFINITY;
   }
   sendRun(run: Uint8Array, messages: number): boolean {
     let sent = 0;
-    let hasRoom = true;
+    let hasSpace = true;
     forEachMessage(run, (message) => {
       sent++;
-      hasRoom = this.send(message);
+      hasSpace = this.send(message);
     });
     assert.equal(sent, messages);
     assert.ok(run.length <= RUN_BYTES_MAX);
-    return hasRoom;
+    return hasSpace;
   }
   beginMessage(messageBytes: number): boolean {
     this.#missingBytes = messageBytes;

@@ -69,13 +69,13 @@ export class LocalCluster {
   }
 
   async startMember(at: number, config: Partial<ServerConfig> = {}): Promise<void> {
-    const outside = {
+    const platform = {
       clock: new NodeClock(),
       random: new NodeRandom(),
       fileSystem: new NodeFileSystem({ log: this.#logger }),
       logger: this.#logger,
     };
-    this.members[at]!.server = await startEtcdServer({ ...this.#configs[at]!, ...config }, outside);
+    this.members[at]!.server = await startEtcdServer({ ...this.#configs[at]!, ...config }, platform);
   }
 
   async stopMember(at: number): Promise<void> {

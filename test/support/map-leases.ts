@@ -15,8 +15,8 @@ export class NoLeases implements LeaseHooks {
     return false;
   }
   detach(): void {}
-  detachAhead(): void {}
-  showDetached(): void {}
+  detachPending(): void {}
+  commitDetached(): void {}
   forget(): void {}
 }
 
@@ -45,11 +45,11 @@ export class MapLeases implements LeaseHooks {
     if (!this.keys.get(lease)?.delete(key)) return;
     this.#leaseOf.delete(key);
   }
-  detachAhead(lease: bigint, key: string): void {
+  detachPending(lease: bigint, key: string): void {
     this.#leaseOf.delete(key);
     this.#detachedAhead.push([lease, key]);
   }
-  showDetached(): void {
+  commitDetached(): void {
     for (const [lease, key] of this.#detachedAhead.splice(0)) this.keys.get(lease)?.delete(key);
   }
   forget(key: string): void {

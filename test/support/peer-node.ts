@@ -41,10 +41,10 @@ export class RememberingServer implements PeerServer {
     return this.clusterMembers;
   }
   async saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
-    const pieces: Uint8Array[] = [];
-    for await (const chunk of chunks) pieces.push(chunk.slice());
+    const received: Uint8Array[] = [];
+    for await (const chunk of chunks) received.push(chunk.slice());
     if (this.refusal !== undefined) throw this.refusal;
-    const bytes = Buffer.concat(pieces);
+    const bytes = Buffer.concat(received);
     this.databases.set(index, bytes);
     return bytes.length;
   }

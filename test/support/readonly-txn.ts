@@ -12,9 +12,9 @@ export function answerReadonlyTxn(store: Store, request: TxnRequest, header: Res
   try {
     while (!large.prepare(store.backend));
     const bytes = large.messageBytes(header);
-    const pieces: Uint8Array[] = [];
-    while (!large.isWritten) pieces.push(large.nextPiece(store.backend, header)!);
-    return Buffer.concat(pieces, bytes);
+    const chunks: Uint8Array[] = [];
+    while (!large.isWritten) chunks.push(large.nextChunk(store.backend, header)!);
+    return Buffer.concat(chunks, bytes);
   } finally {
     large.close();
   }

@@ -1,6 +1,6 @@
 /** Reads damaged sources, and damages database files, for the tests of salvage. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
 import { openSource } from "../../src/inspect/source/open-source.ts";
 import { withClosing } from "../../src/io/closing.ts";
@@ -17,7 +17,7 @@ export interface Contents {
 
 /** With `reportPath`, as `--salvage` reads it. */
 export async function contentsOf(location: string, reportPath?: string): Promise<Contents> {
-  const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
+  const environment = { ...processContext().environment, logger: SILENT_LOGGER };
   const salvage = reportPath === undefined ? undefined : { entryCheck, reportPath };
   const source = await openSource(environment, location, { salvage });
   return await withClosing(source, async () => {

@@ -25,7 +25,7 @@ const note = (message: string, fields?: LogFields): void => {
   logged.push(`${message} ${JSON.stringify(fields)}`);
 };
 export const logger: Logger = recordingLogger(note);
-export const outside: { clock: NodeClock; random: NodeRandom; logger: Logger } = {
+export const platform: { clock: NodeClock; random: NodeRandom; logger: Logger } = {
   clock: new NodeClock(),
   random: new NodeRandom(),
   logger,
@@ -70,7 +70,7 @@ export async function serve(
   schemes: readonly string[] = ["https"],
 ): Promise<number> {
   const transport = new Transport({
-    clock: outside.clock,
+    clock: platform.clock,
     logger,
     http: (exchange) => exchange.respond(200, {}, exchange.connection.tls?.peerCommonName || "nobody"),
   });

@@ -188,7 +188,7 @@ export class KeepAliveCall {
   }
 
   #canStartConcurrently(id: bigint): boolean {
-    if (this.#inFlight.length >= IN_FLIGHT_MAX || this.#unidentified > 0 || !this.#server.hasRoomForRenewals())
+    if (this.#inFlight.length >= IN_FLIGHT_MAX || this.#unidentified > 0 || !this.#server.hasRenewalCapacity())
       return false;
     // Clients repeat a request until they get a response. Forwarding the duplicates concurrently would gain nothing.
     return this.#inFlight.every((each) => each.id !== id);

@@ -6,7 +6,7 @@
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import type { LargeAnswer } from "../../core/kv/large-answer.ts";
+import type { LargeResponse } from "../../core/kv/large-response.ts";
 import { encodeRangeResponse } from "../../core/kv/range.ts";
 import { planRange } from "../../core/kv/range-plan.ts";
 import { checkRangeRequest, checkRangeStreamRequest } from "../../core/kv/request-validation.ts";
@@ -109,7 +109,7 @@ export class KvReads {
     }
   }
 
-  #streamLarge(large: LargeAnswer, read: TimedRead): void {
+  #streamLarge(large: LargeResponse, read: TimedRead): void {
     this.#server.streamLarge(large, read.call).then(
       () => {
         read.span?.end();

@@ -3,8 +3,8 @@
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import type { EncodedResponse } from "../../core/kv/encoded-pieces.ts";
-import type { LargeAnswer } from "../../core/kv/large-answer.ts";
+import type { EncodedResponse } from "../../core/kv/encoded-chunks.ts";
+import type { LargeResponse } from "../../core/kv/large-response.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { Store } from "../../core/mvcc/store.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -41,8 +41,8 @@ export interface KvServer {
    * Returns true if the request fits within the quota and the free disk space, or if {@link propose} will reject it
    * anyway.
    */
-  hasRoomForPut(request: Uint8Array): boolean;
-  hasRoomForTxn(request: TxnRequest): boolean;
+  hasSpaceForPut(request: Uint8Array): boolean;
+  hasSpaceForTxn(request: TxnRequest): boolean;
   /** Resolves with the error for a write that does not fit, once the NOSPACE alarm is raised. */
   noSpaceRefusal(): Promise<EtcdError>;
   /** Throws if the caller lacks permission to read the range. `identity` is undefined while authentication is off. */
@@ -58,7 +58,7 @@ export interface KvServer {
     call: ServerCall,
   ): Promise<Uint8Array>;
   /** Streams a large response in chunks, with back-pressure, from a fixed view of the database. */
-  streamLarge(large: LargeAnswer, call: ServerCall): Promise<void>;
+  streamLarge(large: LargeResponse, call: ServerCall): Promise<void>;
   /** Serves RangeStream: sends the range at one revision as messages of bounded size. */
   rangeStream(request: RangeRequest, call: ServerCall): Promise<void>;
   /** Records a finished read in etcd_server_request_duration_seconds, and logs it if it was slow. */

@@ -29,7 +29,7 @@ for (const [name, request] of Object.entries(READS)) {
       store: new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c }),
       header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }),
       txnOpsMax: 128,
-      hasRoomForTxn: () => true,
+      hasSpaceForTxn: () => true,
       waitRead: (settle) => void waiting.push(() => settle(undefined)),
       waitTurn: (settle) => settle(undefined),
       checkRange: noteCaller,
@@ -58,7 +58,7 @@ test("transactions that wait for authentication or a read index survive reuse of
   gate.identify = (_call, settle) => void waiting.push(() => settle(undefined, undefined));
   const server: Partial<KvServer> = {
     txnOpsMax: 128,
-    hasRoomForTxn: () => true,
+    hasSpaceForTxn: () => true,
     now: () => 0,
     waitRead: (_settle, _call, read) => void waiting.push(() => seen.push(TxnRequest.encode(read as TxnRequest))),
     propose: (_field, write) => void seen.push(write),

@@ -10,12 +10,12 @@
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import { EncodedPieces, type EncodedResponse } from "../../core/kv/encoded-pieces.ts";
+import { EncodedChunks, type EncodedResponse } from "../../core/kv/encoded-chunks.ts";
+import { LargeWriteResponse } from "../../core/kv/large-write-response.ts";
 import { checkDeleteRangeRequest, checkTxnRequest, putRequestFault } from "../../core/kv/request-validation.ts";
 import { mayHaveLongResponse } from "../../core/kv/response-estimate.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
-import { WriteAnswer } from "../../core/kv/write-answer.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { GrpcMethod, ServerCall, UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import { CompactionRequest, DeleteRangeRequest, KVService, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -41,20 +41,22 @@ class ProposedCall implements WaitingCall {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
     if (error !== undefined) this.call.fail(error);
-    else if (response instanceof EncodedPieces) this.#replyInChunks(response);
+    else if (response instanceof EncodedChunks) this.#replyInChunks(response);
     else this.call.reply(response!);
   }
 
-  #replyInChunks(response: EncodedPieces): void {
+  #replyInChunks(response: EncodedChunks): void {
     const { call } = this;
-    const { pieces } = response;
-    if (pieces.every((chunk) => chunk instanceof Uint8Array)) {
-      sendChunks(call, pieces);
+    const { chunks } = response;
+    if (chunks.every((chunk) => chunk instanceof Uint8Array)) {
+      sendChunks(call, chunks);
       call.end();
       return;
     }
     const server = this.#server;
-    server.streamLarge(new WriteAnswer(server.store, response), call).catch((thrown) => call.fail(wireError(thrown)));
+    server
+      .streamLarge(new LargeWriteResponse(server.store, response), call)
+      .catch((thrown) => call.fail(wireError(thrown)));
   }
 
   get abandoned(): boolean {
@@ -132,7 +134,7 @@ function putMethod(gate: CallGate, server: KvServer): UnaryMethod {
         return;
       }
       if (!isAdmitted(gate, call)) return;
-      if (!server.hasRoomForPut(message)) {
+      if (!server.hasSpaceForPut(message)) {
         refuseForSpace(server, call);
         return;
       }
@@ -200,7 +202,7 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
       const request = decoded(call, TxnRequest.decode, message);
       if (request === undefined) return;
       const startMs = server.now();
-      if (!server.hasRoomForTxn(request)) {
+      if (!server.hasSpaceForTxn(request)) {
         if (isAdmitted(gate, call)) refuseForSpace(server, call);
         return;
       }

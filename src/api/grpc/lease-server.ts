@@ -29,7 +29,7 @@ export interface LeaseServer {
    */
   leaseRenew(id: bigint, identity: AuthInfo | undefined, call: ServerCall, settle: RenewSettle): void;
   /** Returns false while so many renewals are pending that each stream should run only one at a time. */
-  hasRoomForRenewals(): boolean;
+  hasRenewalCapacity(): boolean;
   /**
    * Returns the lease's TTL as the leader sees it. If the request sets `keys`, the caller needs permission to read
    * them. Rejects with LeaseNotFound.

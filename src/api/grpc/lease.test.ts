@@ -41,7 +41,7 @@ class World {
         ? Promise.resolve({ id, ttl: 9, grantedTTL: 10, keys: EMPTY_BYTES })
         : Promise.reject(etcdError(id === 8n ? "LeaderChanged" : "LeaseNotFound")),
     leaseLeases: () => Promise.reject(etcdError("PermissionDenied")),
-    hasRoomForRenewals: () => this.renewals.length < 1000,
+    hasRenewalCapacity: () => this.renewals.length < 1000,
     now: () => this.nowMs,
     nextTurn: (callback) => void this.turns.push(callback),
   };

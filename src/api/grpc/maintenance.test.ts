@@ -13,7 +13,7 @@ test("Snapshot stops reading once its call has failed, as when the client requir
       snapshot: async () => ({
         totalBytes: 1000,
         storageVersion: "3.7.0",
-        pieces: (async function* () {
+        chunks: (async function* () {
           while (piecesRead < 1000) {
             failWhen(++piecesRead);
             yield new Uint8Array(1);
@@ -28,8 +28,8 @@ test("Snapshot stops reading once its call has failed, as when the client requir
     )!;
     assert.ok(method.kind === "stream");
     const call = new FakeCall();
-    failWhen = (pieces) => {
-      if (pieces === 3) call.fail(etcdError("NoLeader"));
+    failWhen = (chunks) => {
+      if (chunks === 3) call.fail(etcdError("NoLeader"));
     };
     method.open(call);
     call.onHalfClose!();
@@ -62,8 +62,8 @@ for (const [name, atOnce] of [
   test(`at most ${atOnce} calls of ${name} run concurrently, and those cancelled in the queue never start`, async () => {
     const ends: (() => void)[] = [];
     const work = (): Promise<never> => new Promise((_resolve, reject) => ends.push(() => reject(new Error("done"))));
-    const pieces = { [Symbol.asyncIterator]: () => ({ next: work }) };
-    const snapshot = async () => ({ storageVersion: "", pieces, close: () => undefined });
+    const chunks = { [Symbol.asyncIterator]: () => ({ next: work }) };
+    const snapshot = async () => ({ storageVersion: "", chunks, close: () => undefined });
     const server = { hash: work, hashKv: work, snapshot } as unknown as MaintenanceServer;
     const method = maintenanceMethods(new OpenGate(), server).get(`/etcdserverpb.Maintenance/${name}`)!;
     const calls = Array.from({ length: 20 }, () => new FakeCall());

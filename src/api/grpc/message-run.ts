@@ -30,7 +30,7 @@ export class MessageRun {
     this.#at = 0;
     this.#messages = 0;
     this.#repeatedEvents = 0;
-    this.#bytesMax = Math.min(RUN_BYTES_MAX, call.roomBytes);
+    this.#bytesMax = Math.min(RUN_BYTES_MAX, call.freeSendBytes);
   }
 
   /** Returns true if a message of this size fits in the run. The size is at most {@link RUN_MESSAGE_BYTES_MAX}. */
@@ -44,7 +44,7 @@ export class MessageRun {
     writeResponse(this.#buffer, at, response, headerField, messageBytes);
     this.#at = at + messageBytes;
     this.#messages++;
-    if (response.given > 1) this.#repeatedEvents += response.eventCount;
+    if (response.deliveredCount > 1) this.#repeatedEvents += response.eventCount;
   }
 
   /** Sends the run and starts a new one. Returns false if the call's send buffer is full. */

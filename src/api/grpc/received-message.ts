@@ -3,7 +3,7 @@
  * handler returns, so it must be copied to be used later.
  */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
-import { isGathered } from "../../codec/grpc/envelope.ts";
+import { isReassembled } from "../../codec/grpc/envelope.ts";
 import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
@@ -12,7 +12,7 @@ import { malformedRequest } from "./malformed-message.ts";
  * allocating an ArrayBuffer for each would cost more than the copying.
  */
 export function copied(message: Uint8Array): Uint8Array {
-  if (isGathered(message)) return message;
+  if (isReassembled(message)) return message;
   const copy = allocateForRequest(message.length);
   copy.set(message);
   return copy;

@@ -32,7 +32,7 @@ export interface DatabaseSnapshot {
   readonly totalBytes: number;
   /** The storage version, such as "3.7.0". Empty for files from releases that did not record one. */
   readonly storageVersion: string;
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
   /** Returns the SHA-256 of all chunks. Call it once, after the last chunk. */
   digest(): Uint8Array;
   /** Releases the database view that keeps the copy consistent, and stops the iteration of chunks. */
@@ -80,9 +80,9 @@ async function streamSnapshot(
       drain.sent(call.send(head.before, blob, head.after));
       return drain.wait();
     };
-    const pieces = snapshot.pieces[Symbol.asyncIterator]();
+    const chunks = snapshot.chunks[Symbol.asyncIterator]();
     for (;;) {
-      const { done, value: chunk } = await chunkReads.run(() => pieces.next(), call);
+      const { done, value: chunk } = await chunkReads.run(() => chunks.next(), call);
       if (done) break;
       call.charge.set("list", chunk.length);
       for (let at = 0; at < chunk.length && !call.finished; at += BLOB_BYTES) {

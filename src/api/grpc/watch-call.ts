@@ -218,7 +218,7 @@ export class WatchCall implements WatchSignals {
     if (pause) {
       this.#receivingPaused = true;
       this.#call.pauseReceiving();
-    } else if (this.#stream.hasRoom) {
+    } else if (this.#stream.hasSpace) {
       this.#receivingPaused = false;
       this.#call.resumeReceiving();
     }

@@ -3,7 +3,7 @@
  * DIVERGES: etcd responds with a bare 404.
  */
 import type { Logger } from "../../io/logger.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { HttpRouter } from "./router.ts";
 

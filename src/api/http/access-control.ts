@@ -8,8 +8,8 @@
  */
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import { type Logger, shortened } from "../../io/logger.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { type Logger, truncateForLog } from "../../io/logger.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 
@@ -63,7 +63,7 @@ export class AccessControl {
     if (request.connection.tls !== undefined) return undefined;
     const host = hostName(request.header("host") ?? "");
     if (this.#hosts === undefined || this.#hosts.has(host)) return undefined;
-    this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: shortened(host) });
+    this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: truncateForLog(host) });
     return { status: 421, text: unknownHostText(host) };
   }
 

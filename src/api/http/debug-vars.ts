@@ -3,7 +3,7 @@
  * memory statistics and the memory held for clients.
  */
 import { type JsonValue, stringifyBigJson } from "../../base/text/big-json.ts";
-import { isMethod } from "../../net/transport/http/http-answer.ts";
+import { isMethod } from "../../net/transport/http/http-error.ts";
 import type { HttpRouter } from "./router.ts";
 
 /** Maps each variable's name to a function that returns its current value. The output is sorted by name. */

@@ -4,7 +4,7 @@
  */
 import { totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { unfilledBuffer } from "../../base/platform.ts";
+import { uninitializedBuffer } from "../../base/platform.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -249,7 +249,7 @@ export class GatewayCall implements ServerCall {
     return false;
   }
 
-  get roomBytes(): number {
+  get freeSendBytes(): number {
     return Math.max(0, HIGH_WATER_BYTES - this.bufferedBytes);
   }
 
@@ -297,7 +297,7 @@ export class GatewayCall implements ServerCall {
 
   /** Always allocates a new buffer, because the receiver may retain it. */
   lend(bytes: number): Uint8Array {
-    return new Uint8Array(unfilledBuffer(bytes));
+    return new Uint8Array(uninitializedBuffer(bytes));
   }
 
   reply(...parts: Uint8Array[]): void {

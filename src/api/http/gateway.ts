@@ -83,7 +83,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       return;
     }
     const announcedBytes = Number(exchange.header("content-length")) || 0;
-    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge, caller: exchange };
+    const body = { chunks: exchange.bodyStream(), announcedBytes, charge: exchange.charge, caller: exchange };
     const input = new JsonInput(body, route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
     const deadlineMs = timeoutMs === undefined || timeoutMs === 0 ? undefined : clock.now() + timeoutMs;

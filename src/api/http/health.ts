@@ -3,7 +3,7 @@
  */
 
 import type { Logger } from "../../io/logger.ts";
-import { httpError, isMethod } from "../../net/transport/http/http-answer.ts";
+import { httpError, isMethod } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { AlarmType, AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import type { HttpRouter } from "./router.ts";

@@ -62,10 +62,10 @@ test("large responses, including lists in transactions, yield the same JSON in s
     const whole = JSON.stringify(codec.toJson(codec.decode(bytes)));
     const cut = [40, 1000, 300_000].map((bytesMax) => onDemand(bytes, () => 1 + random.integer(bytesMax)));
     for (const message of [ArrivingMessage.of([bytes]), ...cut]) {
-      const pieces: string[] = [];
-      for await (const piece of jsonChunks(codec, message, new NodeClock())) pieces.push(piece);
-      assert.equal(pieces.join(""), whole);
-      assert.ok(Math.max(...pieces.map(({ length }) => length)) < 400_000);
+      const chunks: string[] = [];
+      for await (const piece of jsonChunks(codec, message, new NodeClock())) chunks.push(piece);
+      assert.equal(chunks.join(""), whole);
+      assert.ok(Math.max(...chunks.map(({ length }) => length)) < 400_000);
     }
   }
 });
@@ -76,7 +76,7 @@ test("a response that is aborted while its reader waits fails instead of looking
     const message = new ArrivingMessage(bytes.length);
     message.add(bytes.subarray(0, arrived));
     setImmediate(() => message.abort("compacted"));
-    const pieces = jsonChunks(RangeResponse as MessageCodec<object>, message, new NodeClock());
-    await assert.rejects(pieces.next(), new BrokenOffError("compacted"));
+    const chunks = jsonChunks(RangeResponse as MessageCodec<object>, message, new NodeClock());
+    await assert.rejects(chunks.next(), new BrokenOffError("compacted"));
   }
 });

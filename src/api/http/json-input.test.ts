@@ -30,13 +30,13 @@ class CountingClock extends NodeClock {
 }
 
 /** Returns the input of a client that sends `text` and then waits for a response. */
-function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new LongJobs(clock)): JsonInput {
+function openStream(text: string, chunkBytes: number, clock: Clock, jobs = new LongJobs(clock)): JsonInput {
   const source = (async function* () {
-    for (let at = 0; at < text.length; at += pieceBytes) yield utf8(text.slice(at, at + pieceBytes));
+    for (let at = 0; at < text.length; at += chunkBytes) yield utf8(text.slice(at, at + chunkBytes));
     assert.fail("waits for more than was sent");
   })();
   return new JsonInput(
-    { pieces: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
+    { chunks: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
     TxnRequest as MessageCodec<object>,
     { bytesMax: 1 << 20, clock, jobs, conversions: new Semaphore({ activeMax: 2 }) },
   );
@@ -70,7 +70,7 @@ test("the input yields to the event loop while it converts a request with many s
       yield body;
     })();
     const input = new JsonInput(
-      { pieces: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
+      { chunks: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
       TxnRequest as MessageCodec<object>,
       {
         bytesMax: 1 << 20,

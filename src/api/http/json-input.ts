@@ -2,7 +2,7 @@
  * Reads a gateway request body as a stream of JSON values, and converts each into an encoded protobuf message. Errors
  * have the texts of Go's encoding/json (invalid JSON) and protojson (valid JSON that does not match the message).
  */
-import type { Asker } from "../../base/cancellation.ts";
+import type { QueuedCaller } from "../../base/cancellation.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { GrowingBytes } from "../../base/memory/growing-bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
@@ -23,7 +23,7 @@ const OVERHEAD_BYTES = 512;
 const SHORT_BYTES = 16_384;
 
 export interface JsonSource {
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
   /** The body's declared total length, or 0 if it is unknown. */
   readonly announcedBytes: number;
   /**
@@ -32,7 +32,7 @@ export interface JsonSource {
    */
   readonly charge: Charge;
   /** The requesting client. If it disconnects, a large value that is queued for conversion is dropped. */
-  readonly caller: Asker;
+  readonly caller: QueuedCaller;
 }
 
 export interface JsonInputOptions {
@@ -70,7 +70,7 @@ export class JsonInput {
   readonly #clock: Clock;
   readonly #jobs: LongJobs;
   readonly #conversions: Semaphore;
-  readonly #caller: Asker;
+  readonly #caller: QueuedCaller;
   readonly #announcedBytes: number;
   readonly #charge: Charge;
   readonly #scanner: JsonScanner;
@@ -82,7 +82,7 @@ export class JsonInput {
   #final: boolean;
 
   constructor(source: JsonSource, codec: MessageCodec<object>, options: JsonInputOptions) {
-    this.#source = source.pieces[Symbol.asyncIterator]();
+    this.#source = source.chunks[Symbol.asyncIterator]();
     this.#announcedBytes = Math.min(source.announcedBytes, options.bytesMax);
     this.#codec = codec;
     this.#bytesMax = options.bytesMax;

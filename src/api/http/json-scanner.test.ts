@@ -5,13 +5,13 @@ import { utf8, utf8Text } from "../../base/bytes.ts";
 import { JsonScanner } from "./json-scanner.ts";
 
 /** Scans a text in chunks, and returns all values and the final result. */
-function scanAll(text: string, pieceBytes: number): { values: string[]; end: string } {
+function scanAll(text: string, chunkBytes: number): { values: string[]; end: string } {
   const scanner = new JsonScanner();
   const bytes = utf8(text);
   const values: string[] = [];
   let base = 0;
   let scanned = 0;
-  for (let end = Math.min(pieceBytes, bytes.length); ; ) {
+  for (let end = Math.min(chunkBytes, bytes.length); ; ) {
     const isFinal = end === bytes.length;
     const buffer = bytes.subarray(base, end);
     const result = scanner.scan(buffer, scanned, isFinal);
@@ -24,7 +24,7 @@ function scanAll(text: string, pieceBytes: number): { values: string[]; end: str
     }
     if (isFinal) return { values, end: "" };
     scanned = buffer.length;
-    end = Math.min(end + pieceBytes, bytes.length);
+    end = Math.min(end + chunkBytes, bytes.length);
   }
 }
 
@@ -33,8 +33,8 @@ test("the scanner finds a stream's values wherever the chunk boundaries are", ()
     fc.property(
       fc.array(fc.oneof(fc.json(), fc.constantFrom("12", "-0.5e+7", "true", "null", '"\\u00e4\\n"')), { maxLength: 4 }),
       fc.integer({ min: 1, max: 9 }),
-      (values, pieceBytes) => {
-        assert.deepEqual(scanAll(` ${values.join(" \n")}`, pieceBytes), { values, end: "" });
+      (values, chunkBytes) => {
+        assert.deepEqual(scanAll(` ${values.join(" \n")}`, chunkBytes), { values, end: "" });
       },
     ),
   );

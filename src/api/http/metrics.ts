@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { utf8 } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { MetricFamilies } from "./metric-families.ts";
 

@@ -4,7 +4,7 @@
  */
 import type { Cancellable } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { HttpRouter } from "./router.ts";
 

@@ -3,7 +3,7 @@
  * the same responses as from Go's ServeMux.
  */
 import { percentEncoder } from "../../base/text/percent-encoding.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 
 const escapePath = percentEncoder(/[-$&+,./:;=@\w~!'()*]/);

@@ -11,7 +11,7 @@ interface Seen {
   failure: CloseCode | undefined;
 }
 
-function read(pieces: readonly Uint8Array[], messageBytesMax = 1 << 20): Seen {
+function read(chunks: readonly Uint8Array[], messageBytesMax = 1 << 20): Seen {
   const seen: Seen = { messages: [], pings: [], closed: false, failure: undefined };
   const reader = new FrameReader(
     {
@@ -26,7 +26,7 @@ function read(pieces: readonly Uint8Array[], messageBytesMax = 1 << 20): Seen {
     },
     messageBytesMax,
   );
-  for (const piece of pieces) reader.push(piece);
+  for (const piece of chunks) reader.push(piece);
   return seen;
 }
 
@@ -72,10 +72,10 @@ test("fragments are reassembled even with control frames between them", () => {
 test("the cost of a large message in many small fragments or chunks is linear in its size", () => {
   const payload = Buffer.alloc(4 << 20, "x");
   const whole = masked(frame(Opcode.Text, payload));
-  const pieces: Uint8Array[] = [];
-  for (let at = 0; at < whole.length; at += 200) pieces.push(whole.subarray(at, at + 200));
+  const chunks: Uint8Array[] = [];
+  for (let at = 0; at < whole.length; at += 200) chunks.push(whole.subarray(at, at + 200));
   const startMs = cpuMs();
-  assert.equal(read(pieces, 8 << 20).messages[0]?.length, payload.length);
+  assert.equal(read(chunks, 8 << 20).messages[0]?.length, payload.length);
   const tookMs = cpuMs() - startMs;
   assert.ok(tookMs < 10_000, `${tookMs} ms`);
 

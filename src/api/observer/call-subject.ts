@@ -5,7 +5,7 @@
 import { EMPTY_BYTES, idHex, latin1 } from "../../base/bytes.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
-import { shortened } from "../../io/logger.ts";
+import { truncateForLog } from "../../io/logger.ts";
 import type { ResignRequest } from "../../proto/generated/election.ts";
 import type { LockRequest } from "../../proto/generated/lock.ts";
 import type { AuthRoleGrantPermissionRequest, PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -94,7 +94,7 @@ function namedSubject(method: MethodInfo, request: object): CallSubject {
     const value = Reflect.get(request, field.property) as string | string[] | number | bigint | boolean;
     if (typeof value === "bigint") details[field.name] = idHex(value);
     else if (typeof value === "number") details[field.name] = field.enum?.nameByValue.get(value) ?? value;
-    else details[field.name] = typeof value === "boolean" ? value : shortened(String(value));
+    else details[field.name] = typeof value === "boolean" ? value : truncateForLog(String(value));
   }
   const { perm } = request as Partial<AuthRoleGrantPermissionRequest>;
   if (perm !== undefined) details.permission = PERMISSION_NAMES[perm.permType] ?? perm.permType;

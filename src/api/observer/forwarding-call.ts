@@ -63,8 +63,8 @@ export class ForwardingCall implements ServerCall {
     return this.inner.bufferedBytes;
   }
 
-  get roomBytes(): number {
-    return this.inner.roomBytes;
+  get freeSendBytes(): number {
+    return this.inner.freeSendBytes;
   }
 
   get charge(): ServerCall["charge"] {

@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import type { Decrypter, Encrypter } from "age-encryption";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { detectEncoding } from "../../base/text/byte-order-mark.ts";
 import { sha256 } from "./envelope.ts";
 
 const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
@@ -62,7 +62,7 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
 async function readText(path: string): Promise<string> {
   try {
     const bytes = await readFile(path);
-    return new TextDecoder(markedEncoding(bytes)).decode(bytes);
+    return new TextDecoder(detectEncoding(bytes)).decode(bytes);
   } catch (error) {
     throw new ToolError(`cannot read identity file ${path}: ${reasonOf(error)}`);
   }

@@ -127,7 +127,7 @@ function unsuperseded(candidates: readonly Outline[], links: readonly Link[]): O
  * Returns the IDs in a backup history's lineage: the history, its ancestors, and their twins (the other kind of backup
  * of the same cluster).
  */
-export function lineOf({ links }: Lineage, id: string): string[] {
+export function historiesInLineage({ links }: Lineage, id: string): string[] {
   const related = new Set([id]);
   for (const each of related)
     for (const { claimant, history, relation } of links) {

@@ -4,7 +4,7 @@
  */
 import type { HistoryKind, Point } from "../archive/object-names.ts";
 import { isAhead, looksRestored } from "./inferred-claims.ts";
-import { hasLapsed, type Lineage, lineageOf, lineOf, nextSequence, withTwins } from "./lineage.ts";
+import { hasLapsed, historiesInLineage, type Lineage, lineageOf, nextSequence, withTwins } from "./lineage.ts";
 import type { Claim, Note, Parent, Shipment } from "./note.ts";
 import { historyOfOrigin, type Origin, type RestoreOrigin } from "./origin.ts";
 import type { Outline } from "./outline.ts";
@@ -76,7 +76,7 @@ function restoreClaim(lineage: Lineage, target: Outline, { parent, sightings }: 
   const hasForked = !seen.isDiscarded && hasLapsed({ end: seen.end, lapsesOn: "revision" }, target);
   return {
     history: target.id,
-    relation: lineOf(lineage, parent.history).includes(target.id) ? "ancestor" : "rejected",
+    relation: historiesInLineage(lineage, parent.history).includes(target.id) ? "ancestor" : "rejected",
     end: hasForked ? seen.end : target.end,
     lapsesOn: "object",
   };
@@ -131,7 +131,7 @@ function withInherited(lineage: Lineage, direct: readonly Claim[]): Claim[] {
 
 /** Returns the note that makes a backup history the only head, until another history gets a new revision. */
 export function choiceNote(lineage: Lineage, chosen: string): Note {
-  const related = lineOf(lineage, chosen);
+  const related = historiesInLineage(lineage, chosen);
   const claims = lineage.outlines
     .filter(({ id }) => id !== chosen)
     .map(

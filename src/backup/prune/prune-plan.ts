@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { comparePositions } from "../archive/object-names.ts";
-import { type Lineage, lineageOf, lineOf, parentOf, withTwins } from "../lineage/lineage.ts";
+import { historiesInLineage, type Lineage, lineageOf, parentOf, withTwins } from "../lineage/lineage.ts";
 import type { Outline } from "../lineage/outline.ts";
 
 /**
@@ -55,7 +55,7 @@ export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
  * none.
  */
 function lossOf(lineage: Lineage, { id, end }: Outline): string | undefined {
-  const related = lineOf(lineage, lineage.heads[0]!);
+  const related = historiesInLineage(lineage, lineage.heads[0]!);
   const own = withTwins(lineage, id);
   const restoredAt = lineage.outlines
     .filter((each) => related.includes(each.id))

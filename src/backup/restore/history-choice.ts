@@ -12,7 +12,7 @@ import { beganEmpty } from "../lineage/inferred-claims.ts";
 import { type Lineage, parentOf } from "../lineage/lineage.ts";
 import { pointText } from "../moment.ts";
 
-export const SEVERAL_LINES = "the archive holds histories that do not continue each other";
+export const SEVERAL_LINEAGES = "the archive holds histories that do not continue each other";
 
 export interface Candidate {
   readonly id: string;

@@ -21,7 +21,7 @@ import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { RESTORE_TERM } from "../../core/start/findings.ts";
 import { MARKERS, RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
-import { allTried, withClosing } from "../../io/closing.ts";
+import { runAllSteps, withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { LogRuns } from "../../offline/salvage/log-runs.ts";
@@ -86,7 +86,7 @@ export async function withOldDataLocked<T>(
 ): Promise<T> {
   const segments = (await segmentsIn(fileSystem, logDir(dirs))).slice(-1).map((name) => joinPath(logDir(dirs), name));
   const files: File[] = [];
-  return await withClosing({ close: () => allTried(files.map((file) => () => file.close())) }, async () => {
+  return await withClosing({ close: () => runAllSteps(files.map((file) => () => file.close())) }, async () => {
     for (const path of [databasePath(dirs.dataDir), ...segments]) {
       if ((await fileSystem.stat(path)) === undefined) continue;
       files.push(await fileSystem.open(path, "read"));

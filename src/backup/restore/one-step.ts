@@ -22,7 +22,7 @@ import { joinPath } from "../../io/join-path.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { type LeaseCount, ReplayedDatabase } from "../../offline/replay/replayed-database.ts";
 import { stateDigest } from "../../offline/replay/state-digest.ts";
-import { requireRightPlace } from "../../offline/snapshot/restore-place.ts";
+import { requireCorrectDirectoryLevel } from "../../offline/snapshot/restore-place.ts";
 import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../../offline/snapshot/snapshot-restore.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
@@ -81,17 +81,17 @@ type Prepared = Omit<Restored, "aside">;
 
 /** Restores one member. Rejects with ToolError or FileError. */
 export async function restoreInOneStep(
-  outside: ToolEnvironment,
+  platform: ToolEnvironment,
   options: OneStepOptions,
   source: OneStepSource,
 ): Promise<Restored> {
   // Log only warnings. The info messages of `snapshot restore` would bury the report.
-  const environment = { ...outside, logger: { ...SILENT_LOGGER, warn: outside.logger.warn.bind(outside.logger) } };
+  const environment = { ...platform, logger: { ...SILENT_LOGGER, warn: platform.logger.warn.bind(platform.logger) } };
   const { fileSystem } = environment;
   const { dataDir, walDir, name, seats } = options;
   if (seats !== undefined) requireSeat(seats, { name, listName: "--initial-cluster" });
   await requireDirectories(fileSystem, options);
-  await requireRightPlace(fileSystem, dataDir);
+  await requireCorrectDirectoryLevel(fileSystem, dataDir);
   const isNew = (await fileSystem.stat(dataDir)) === undefined;
   const dataRoot = await firstMissing(environment, dataDir);
   const logRoots = walDir === "" ? [] : [await firstMissing(environment, walDir)];

@@ -24,7 +24,7 @@ export function withCopyHint(error: unknown): unknown {
 }
 
 /** Plans the restore in the named backup history, or in this archive's copy of it. Rejects with ToolError. */
-export async function planPrintedLine(
+export async function planPrintedCommand(
   archive: Archive,
   target: RestoreTarget,
   onProgress: (text: string) => void,

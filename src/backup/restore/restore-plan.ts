@@ -8,11 +8,11 @@ import type { Archive } from "../archive/archive.ts";
 import { type Catalog, type History, listArchive, listEnds, listNamed } from "../archive/catalog.ts";
 import type { BaseManifest } from "../archive/envelope.ts";
 import { comparePositions, type Point } from "../archive/object-names.ts";
-import { type Lineage, lineOf, parentOf, uncertainAncestors } from "../lineage/lineage.ts";
+import { historiesInLineage, type Lineage, parentOf, uncertainAncestors } from "../lineage/lineage.ts";
 import { restoreOrigin } from "../lineage/new-notes.ts";
 import type { RestoreOrigin } from "../lineage/origin.ts";
 import { momentText, pointText } from "../moment.ts";
-import { HistoryChoiceError, SEVERAL_LINES } from "./history-choice.ts";
+import { HistoryChoiceError, SEVERAL_LINEAGES } from "./history-choice.ts";
 import { type Goal, type Location, locations, precedes } from "./locate.ts";
 
 /**
@@ -158,7 +158,7 @@ export function headsOf({ histories, lineage }: Catalog): History[] {
 
 function newestState(catalog: Catalog): Found {
   const heads = headsOf(catalog);
-  if (heads.length > 1) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
+  if (heads.length > 1) throw new HistoryChoiceError(SEVERAL_LINEAGES, catalog, heads);
   const [head] = heads;
   if (head === undefined) throw new ToolError("the archive has no complete base yet");
   const unfinished = catalog.lineage.outlines.filter(({ id, isCandidate }) => id > head.id && !isCandidate);
@@ -212,10 +212,10 @@ function stateInLineage(catalog: Catalog, all: readonly Location[], goal: Goal):
   if (heads.length > 1) {
     const found = bestOf(catalog, all, goal);
     const rivals = heads.filter(({ id }) => id !== found.history.id && !isBefore(lineage, found, id));
-    if (rivals.length > 0) throw new HistoryChoiceError(SEVERAL_LINES, catalog, withHeads(catalog, all));
-    return { ...found, warnings: [...found.warnings, `${SEVERAL_LINES}; this state is from before they parted`] };
+    if (rivals.length > 0) throw new HistoryChoiceError(SEVERAL_LINEAGES, catalog, withHeads(catalog, all));
+    return { ...found, warnings: [...found.warnings, `${SEVERAL_LINEAGES}; this state is from before they parted`] };
   }
-  const related = lineOf(lineage, heads[0]!.id);
+  const related = historiesInLineage(lineage, heads[0]!.id);
   const inLineage = all.filter(({ history }) => related.includes(history.id));
   if (inLineage.length === 0) {
     const reason = `${goalText(goal)} is only in a history that was set aside`;
@@ -236,7 +236,7 @@ function stateInLineage(catalog: Catalog, all: readonly Location[], goal: Goal):
 
 /** Returns one location in each other backup history whose data at the goal is not an ancestor of the chosen state. */
 function passedOver(lineage: Lineage, chosen: Found, all: readonly Location[]): Found[] {
-  const related = lineOf(lineage, chosen.history.id);
+  const related = historiesInLineage(lineage, chosen.history.id);
   const restoredFrom = (ids: readonly string[]) =>
     lineage.outlines.flatMap((outline) => (ids.includes(outline.id) ? (parentOf(outline) ?? []) : []));
   const hasOtherData = ({ history: { id, clusterId }, point }: Location): boolean => {
@@ -263,8 +263,8 @@ function passedOverWarning({ history: { id }, point }: Found): string {
  * time.
  */
 function isBefore(lineage: Lineage, { history, point }: Found, head: string): boolean {
-  const shared = lineOf(lineage, history.id);
-  const own = lineOf(lineage, head).filter((id) => !shared.includes(id));
+  const shared = historiesInLineage(lineage, history.id);
+  const own = historiesInLineage(lineage, head).filter((id) => !shared.includes(id));
   const outlines = lineage.outlines.filter(({ id }) => own.includes(id));
   return outlines.length > 0 && outlines.every(({ id, first }) => id > history.id && first.timeMs > point.timeMs);
 }

@@ -10,7 +10,7 @@ import type { AgentConnectOpts } from "agent-base";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { exclusions } from "../../net/transport/client/proxy-from-environment.ts";
-import { plainAuthorities } from "../../tls/pem-blocks.ts";
+import { normalizeCaLabels } from "../../tls/pem-blocks.ts";
 import { readPemFile } from "../../tls/pem-file.ts";
 
 export const IDLE_TIMEOUT_MS = 20_000;
@@ -123,7 +123,7 @@ function proxyUrl(env: NodeJS.ProcessEnv, name: string): URL {
 
 function readAuthorities(path: string): string {
   try {
-    const pem = plainAuthorities(readPemFile(path)).trim();
+    const pem = normalizeCaLabels(readPemFile(path)).trim();
     if (!pem.includes("-----BEGIN CERTIFICATE-----")) throw new Error("it holds no PEM certificate");
     return pem;
   } catch (error) {

@@ -58,7 +58,7 @@ async function inspect(
   writer: ArchiveWriter,
   { path, timeMs, clusterId }: FetchedSnapshot,
 ): Promise<{ point: Point; samples: Samples; history: string }> {
-  // Pass an environment without `makeRoomForKeys`, which would restart the program with a larger heap.
+  // Pass an environment without `ensureHeapForKeys`, which would restart the program with a larger heap.
   const { revision } = await snapshotStatus({ fileSystem, clock, logger, resolve }, path);
   const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false });
   return await withClosing(bolt, async () => {

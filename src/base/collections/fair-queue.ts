@@ -41,7 +41,7 @@ export class FairQueue<T> {
    * Evicts an item so that `party` can add one: removes and returns the oldest item of the party with the most items.
    * Returns undefined if that party would then have fewer items than `party`.
    */
-  displaceFor(party: string): T | undefined {
+  evictFor(party: string): T | undefined {
     let most = (this.#parties.get(party)?.size ?? 0) + 1;
     let longest: TransientMap<T, true> | undefined;
     for (const other of this.#parties.keys()) {

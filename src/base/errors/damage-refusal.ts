@@ -13,7 +13,7 @@ export const DAMAGED_PREFIX = "etcdserver: this member's disk is damaged: ";
  * The error for a write that was rejected before it had any effect. etcd's Go client retries a write on another member
  * only after Unavailable with exactly this text (client/v3/retry.go, isSafeRetryMutableRPC).
  */
-export const WRITE_ELSEWHERE = "there is no connection available";
+export const RETRY_WRITE_MESSAGE = "there is no connection available";
 
 export function damageRefusal(damage: DamageError): EtcdError {
   return textError(GrpcCode.Unavailable, DAMAGED_PREFIX + damage.message);

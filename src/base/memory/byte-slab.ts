@@ -5,7 +5,7 @@
  * backend's write buffer.
  */
 import { assert } from "../assert.ts";
-import { unfilledBuffer } from "../platform.ts";
+import { uninitializedBuffer } from "../platform.ts";
 
 const SLAB_BYTES = 64 * 1024;
 /** Arrays longer than this get their own buffer instead of a part of a slab. */
@@ -33,9 +33,9 @@ export class ByteSlab {
   take(bytes: number): Uint8Array {
     // Reject NaN (from an undefined length), which would make all later allocations overlap.
     assert(bytes >= 0, "a size is a number");
-    if (bytes > this.#sharedBytesMax) return new Uint8Array(unfilledBuffer(bytes));
+    if (bytes > this.#sharedBytesMax) return new Uint8Array(uninitializedBuffer(bytes));
     if (this.#used + bytes > this.#slab.byteLength) {
-      this.#slab = unfilledBuffer(this.#slabBytes);
+      this.#slab = uninitializedBuffer(this.#slabBytes);
       this.#used = 0;
     }
     const view = new Uint8Array(this.#slab, this.#used, bytes);

@@ -6,11 +6,11 @@
  *
  * The message itself is never changed. The spare bytes belong to the first caller that wraps it.
  */
-import { unfilledBuffer } from "../platform.ts";
+import { uninitializedBuffer } from "../platform.ts";
 
 /**
  * Space for the isWrapped byte, a protobuf tag and the longest length prefix. It is less than an HTTP/2 frame header,
- * which is how `isGathered` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
+ * which is how `isReassembled` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
  */
 const HEADROOM_BYTES = 8;
 /** Space for the outer message's fields that follow the inner message, enough for one or two name strings. */
@@ -18,7 +18,7 @@ const TAILROOM_BYTES = 128;
 
 /** Allocates `size` uninitialized bytes with headroom and tailroom. The caller must overwrite all of them. */
 export function allocateWithHeadroom(size: number): Uint8Array {
-  const memory = new Uint8Array(unfilledBuffer(HEADROOM_BYTES + size + TAILROOM_BYTES));
+  const memory = new Uint8Array(uninitializedBuffer(HEADROOM_BYTES + size + TAILROOM_BYTES));
   memory[0] = 0;
   return memory.subarray(HEADROOM_BYTES, HEADROOM_BYTES + size);
 }

@@ -2,7 +2,7 @@
  * One reusable buffer for a sequence of short-lived messages. Callers get newly allocated memory while the buffer is in
  * use, or if a message does not fit. So a late or missing release costs allocations, but never overwrites data.
  */
-import { unfilledBuffer } from "../platform.ts";
+import { uninitializedBuffer } from "../platform.ts";
 
 export class ReusedBuffer {
   readonly #bytesMax: number;
@@ -16,7 +16,7 @@ export class ReusedBuffer {
   /** Returns `length` bytes with arbitrary contents. The caller must overwrite all of them. */
   take(length: number): Uint8Array {
     if (this.#inUse !== undefined || length > this.#bytesMax) return new Uint8Array(length);
-    this.#buffer ??= unfilledBuffer(this.#bytesMax);
+    this.#buffer ??= uninitializedBuffer(this.#bytesMax);
     this.#inUse = new Uint8Array(this.#buffer, 0, length);
     return this.#inUse;
   }

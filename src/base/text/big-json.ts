@@ -81,13 +81,13 @@ export function stringifyBigJson(value: JsonValue): string {
  * Yields the output of {@link stringifyBigJson} in chunks, followed by `end`. For results that may be too long for one
  * string.
  */
-export function* bigJsonPieces(value: JsonValue, end: string): Generator<string> {
+export function* bigJsonChunks(value: JsonValue, end: string): Generator<string> {
   let separator = "";
   if (isList(value)) {
     yield "[";
     for (let i = 0; i < value.length; i++) {
       yield separator;
-      yield* bigJsonPieces(value.at(i)!, "");
+      yield* bigJsonChunks(value.at(i)!, "");
       separator = ",";
     }
     yield `]${end}`;
@@ -96,7 +96,7 @@ export function* bigJsonPieces(value: JsonValue, end: string): Generator<string>
     for (const [name, item] of value as JsonMap) {
       if (item === undefined) continue;
       yield `${separator}${quoteJson(name)}:`;
-      yield* bigJsonPieces(item, "");
+      yield* bigJsonChunks(item, "");
       separator = ",";
     }
     yield `}${end}`;

@@ -20,13 +20,13 @@ export function firstWord(line: string): string {
   return /\P{White_Space}+/u.exec(line)?.[0] ?? "";
 }
 
-export function withoutMark(line: string): string {
+export function withoutByteOrderMark(line: string): string {
   return line.replace(/^\ufeff/, "");
 }
 
 /** Returns the first line as an editor shows it: without a byte order mark or line ending. */
 export function visibleLine(line: string): string {
-  return withoutMark(line).split(/[\r\n]/, 1)[0]!;
+  return withoutByteOrderMark(line).split(/[\r\n]/, 1)[0]!;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Command specs of `etcdutl backup` and `etcdctl backup`. */
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
@@ -27,14 +27,14 @@ const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
   "skip-hash-check": { usage: "Has no effect: checksums are always checked" },
 };
 
-export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
+export function etcdutlBackup(commandContext: CommandContext): Extension {
   const list: CommandSpec = {
     use: "list <URL>",
     short: "Shows the histories, restorable periods, gaps and sizes of a backup",
     long: "Shows the histories of a backup, with their restorable periods, gaps and sizes. Changes nothing, and needs no key.",
     example: `  etcdutl backup list /var/backups/etcd
   etcdutl backup list 's3://bucket/etcd?region=eu-west-1' --write-out json`,
-    run: async (invocation) => (await import("./list.ts")).list(surroundings, invocation),
+    run: async (invocation) => (await import("./list.ts")).list(commandContext, invocation),
   };
   const verify: CommandSpec = {
     use: "verify <URL>",
@@ -51,7 +51,7 @@ Exits with status 1 if any part cannot be restored.`,
         usage: "Also replay the whole log in $TMPDIR and compare the results",
       },
     ],
-    run: async (invocation) => (await import("./verify.ts")).verify(surroundings, invocation),
+    run: async (invocation) => (await import("./verify.ts")).verify(commandContext, invocation),
   };
   const restore: CommandSpec = {
     use: "restore <URL> --data-dir {output dir} [options]",
@@ -88,7 +88,7 @@ for each other member is printed. With --output it only writes a snapshot file, 
         usage: "Write a snapshot file instead of a data directory; - is stdout",
       },
     ],
-    run: async (invocation) => (await import("./restore.ts")).restore(surroundings, invocation),
+    run: async (invocation) => (await import("./restore.ts")).restore(commandContext, invocation),
   };
   const choose: CommandSpec = {
     use: "choose <URL> --history {ID}",
@@ -96,7 +96,7 @@ for each other member is printed. With --output it only writes a snapshot file, 
     long: `Records in the archive which history holds the newest state, where several do not continue each other.
 Later restores use it without --history. Removes nothing. 'etcdutl backup list' shows the IDs.`,
     example: "  etcdutl backup choose /var/backups/etcd --history ID",
-    run: async (invocation) => (await import("./choose.ts")).choose(surroundings, invocation),
+    run: async (invocation) => (await import("./choose.ts")).choose(commandContext, invocation),
   };
   const check: CommandSpec = {
     use: "check <URL>",
@@ -105,7 +105,7 @@ Later restores use it without --history. Removes nothing. 'etcdutl backup list' 
 removes objects in a folder of its own. Run it as the member's user, with the member's credentials.`,
     example: `  etcdutl backup check /var/backups/etcd
   etcdutl backup check 'azblob://container/etcd?account=NAME'`,
-    run: async (invocation) => (await import("./check.ts")).check(surroundings, invocation),
+    run: async (invocation) => (await import("./check.ts")).check(commandContext, invocation),
   };
   const prune: CommandSpec = {
     use: "prune <URL>",
@@ -122,7 +122,7 @@ removes objects in a folder of its own. Run it as the member's user, with the me
       },
       { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
     ],
-    run: async (invocation) => (await import("./prune.ts")).prune(surroundings, invocation),
+    run: async (invocation) => (await import("./prune.ts")).prune(commandContext, invocation),
   };
   const commands = [list, verify, restore, choose, check, prune].map((command) => ({
     ...command,

@@ -1,7 +1,7 @@
 /** Output and progress of the backup commands. */
 
 import type { Lineage } from "../../backup/lineage/lineage.ts";
-import { SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
+import { SEVERAL_LINEAGES } from "../../backup/restore/history-choice.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
@@ -45,7 +45,7 @@ export function firstLines(label: string, lines: readonly string[]): string[] {
 export function conflictLines({ heads }: Pick<Lineage, "heads">, url: string): string[] {
   if (heads.length < 2) return [];
   return [
-    `warning: ${SEVERAL_LINES}, so a restore needs --history. To choose once, run one of:`,
+    `warning: ${SEVERAL_LINEAGES}, so a restore needs --history. To choose once, run one of:`,
     ...heads.map(
       (id) => `  ${shellCommand(changing`etcdutl backup choose ${absoluteArchiveUrl(url)} --history=${id}`)}`,
     ),

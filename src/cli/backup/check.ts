@@ -1,11 +1,11 @@
 /** `etcdutl backup check`: tests whether a store has the permissions and behaviour that backups need. */
 import { checkStore } from "../../backup/check/store-check.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { resultFormat } from "./backup-output.ts";
 
-export async function check({ stdout, stderr }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+export async function check({ stdout, stderr }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
   const abort = new AbortController();
   const interrupt = (): void => {

@@ -7,13 +7,13 @@ import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
 import { headsOf, planRestore, selectHistories } from "../../backup/restore/restore-plan.ts";
 import { StoreWriter } from "../../backup/writer/archive-writer.ts";
 import { NodeRandom } from "../../io/node/random.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { withHistoryCommands } from "./history-commands.ts";
 
-export async function choose({ environment, stdout }: CommandSurroundings, invocation: Invocation): Promise<void> {
+export async function choose({ environment, stdout }: CommandContext, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const url = args[0]!;
   const format = resultFormat(flags);

@@ -10,14 +10,14 @@ import { selectHistories } from "../../backup/restore/restore-plan.ts";
 import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";
 
 const ENCRYPTION_TEXTS = { all: "encrypted", partial: "partly in plaintext", none: "not encrypted" } as const;
 
-export async function list({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+export async function list({ environment, stdout }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
   const name = historyOf(flags);
   const { catalog, histories } = await withArchive(args[0]!, flags, async (archive) => {

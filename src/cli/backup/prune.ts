@@ -3,21 +3,21 @@
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { pointText } from "../../backup/moment.ts";
 import { carryOutPruning, preparePruning } from "../../backup/prune/prune.ts";
-import { HistoryChoiceError, SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
+import { HistoryChoiceError, SEVERAL_LINEAGES } from "../../backup/restore/history-choice.ts";
 import { headsOf } from "../../backup/restore/restore-plan.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { repeatedCommand } from "./history-commands.ts";
 
-export async function prune({ environment, stdout }: CommandSurroundings, invocation: Invocation): Promise<void> {
+export async function prune({ environment, stdout }: CommandContext, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const { clock } = environment;
   const url = absoluteArchiveUrl(args[0]!);
@@ -34,7 +34,7 @@ export async function prune({ environment, stdout }: CommandSurroundings, invoca
     const heads = headsOf(catalog);
     const choose = (id: string): PrintedCommand => changing`etcdutl backup choose ${url} --history=${id}`;
     if (heads.length > 1)
-      throw new HistoryChoiceError(`nothing was removed: ${SEVERAL_LINES}`, catalog, heads).withCommands(choose);
+      throw new HistoryChoiceError(`nothing was removed: ${SEVERAL_LINEAGES}`, catalog, heads).withCommands(choose);
     const pruning = await preparePruning(archive, catalog, { nowMs, cutoffMs, only });
     const histories = pruning.verdicts.map((verdict) => {
       const history = catalog.histories.find(({ id }) => id === verdict.id);

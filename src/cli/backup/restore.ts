@@ -7,7 +7,7 @@ import type { Archive } from "../../backup/archive/archive.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines, otherCommands, type SourceText } from "../../backup/restore/one-step-text.ts";
-import { planPrintedLine, withCopyHint } from "../../backup/restore/own-archive.ts";
+import { planPrintedCommand, withCopyHint } from "../../backup/restore/own-archive.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
@@ -22,7 +22,7 @@ import { SILENT_LOGGER } from "../../io/logger.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { DEFAULT_PEER_URL, warnOfDefaultPeerUrl } from "../../offline/snapshot/restore-advice.ts";
 import { requireVacant } from "../../offline/snapshot/restore-staging.ts";
-import type { CommandSurroundings, ToolEnvironment } from "../../offline/tool-environment.ts";
+import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -57,10 +57,7 @@ interface Outcome extends Reached {
   readonly oneStep?: { readonly lines: readonly string[]; readonly fields: object };
 }
 
-export async function restore(
-  { environment, stdout, stderr }: CommandSurroundings,
-  invocation: Invocation,
-): Promise<void> {
+export async function restore({ environment, stdout, stderr }: CommandContext, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const url = absoluteArchiveUrl(args[0]!);
   const format = resultFormat(flags);
@@ -151,7 +148,7 @@ async function toFile(
 
 async function toMember(request: Request): Promise<Outcome> {
   const { environment, archive, url, flags, target, onProgress } = request;
-  const plan = await (flags.changed("expect-state") ? planPrintedLine : listAndPlan)(archive, target, onProgress);
+  const plan = await (flags.changed("expect-state") ? planPrintedCommand : listAndPlan)(archive, target, onProgress);
   const options = oneStepOptions(request.invocation, defaultRevisionBump(plan), request.fixed);
   let built: Reached | undefined;
   const restored = await restoreInOneStep(environment, options, {

@@ -12,12 +12,12 @@ import { responseBody, StreamEnded } from "../../net/transport/client/response-b
 import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
 import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import { withoutChecksum, writeChunks } from "../../offline/replay/snapshot-checksum.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 
 /** A download that receives nothing for this long fails, so that later scheduled backups still run. */
 const STALL_MS = 120_000;
 
-export interface DownloadDeps extends CommandSurroundings {
+export interface DownloadDeps extends CommandContext {
   readonly client: EtcdClient;
   readonly hasTlsFlags: boolean;
   readonly route: SnapshotRoute;

@@ -26,7 +26,7 @@ import { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { withClient } from "../etcdctl/connection/flag-client.ts";
-import { processSurroundings } from "../etcdutl/process-surroundings.ts";
+import { processContext } from "../etcdutl/process-context.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { type DownloadDeps, download } from "./run-download.ts";
@@ -45,7 +45,7 @@ interface Schedule extends DownloadDeps {
 
 export async function run(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  const surroundings = processSurroundings();
+  const commandContext = processContext();
   try {
     const everyMs = flags.durationMs("every");
     const retentionMs = flags.durationMs("retention");
@@ -63,13 +63,13 @@ export async function run(invocation: Invocation): Promise<void> {
     await withClosing(writer, () =>
       withClient(invocation, (client, { endpoints, tls }) => {
         const schedule = {
-          ...surroundings,
+          ...commandContext,
           url: absoluteArchiveUrl(args[0]!),
           client,
           endpoints,
           hasTlsFlags: tls !== undefined,
           route: new SnapshotRoute((warning, { endpoint, reason }) =>
-            surroundings.stderr(`Warning: ${warning} (${terminalText(`${endpoint}: ${reason}`)})\n`),
+            commandContext.stderr(`Warning: ${warning} (${terminalText(`${endpoint}: ${reason}`)})\n`),
           ),
           archive: new Archive(store),
           writer,
@@ -80,7 +80,7 @@ export async function run(invocation: Invocation): Promise<void> {
       }),
     );
   } catch (error) {
-    throw toolExit(error, surroundings.environment.logger);
+    throw toolExit(error, commandContext.environment.logger);
   }
 }
 

@@ -5,7 +5,7 @@ import { selectHistories } from "../../backup/restore/restore-plan.ts";
 import { type VerifyOptions, verifyHistory } from "../../backup/restore/verify.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
-import type { CommandSurroundings, ToolEnvironment } from "../../offline/tool-environment.ts";
+import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";
@@ -30,7 +30,7 @@ const LEVELS = {
   replay: "are complete, match their checksums and replay to the recorded states",
 } as const;
 
-export async function verify({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+export async function verify({ environment, stdout }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
   const check = (replayPath?: string): Promise<Report> =>
     withArchive(args[0]!, flags, (archive) =>

@@ -54,10 +54,10 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
   }
   if (config.listenPeerUrls.some(isSecure) && peerTls.certFile !== "") {
     const authorities = readCertificates(peerTls.trustedCaFile, sources.readFile);
-    const isAsked = peerTls.trustedCaFile !== "" || peerTls.clientCertAuth;
+    const isRequested = peerTls.trustedCaFile !== "" || peerTls.clientCertAuth;
     const common = (chain: Chain, dials: boolean): (string | undefined)[] => [
       timeFault(chain[0]!, nowMs),
-      dials && isAsked ? usageFault(chain[0]!, "clientAuth", "the members that this one dials") : undefined,
+      dials && isRequested ? usageFault(chain[0]!, "clientAuth", "the members that this one dials") : undefined,
       authorities.length === 0 || isSignedBy(chain, authorities)
         ? undefined
         : `is not signed by a CA in ${nameOf("peer-trusted-ca-file")}, or lacks an intermediate CA. Members with that CA file reject it`,

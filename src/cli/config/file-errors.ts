@@ -46,14 +46,14 @@ export function fileErrors(config: ServerConfig, readFile: ReadFile): string[] {
 }
 
 function loadTls(config: ServerConfig, kind: "client" | "peer"): void {
-  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  const platform = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
   // Disable --auto-tls, which would write a certificate to disk.
   const withoutAuto = {
     ...config,
     clientTls: { ...config.clientTls, autoTls: false },
     peerTls: { ...config.peerTls, autoTls: false },
   };
-  const settings = tlsSettings(withoutAuto, kind, outside);
+  const settings = tlsSettings(withoutAuto, kind, platform);
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls];
-  if (kind === "peer" || clientUrls.some(isSecure)) listenerTls(settings, outside, false);
+  if (kind === "peer" || clientUrls.some(isSecure)) listenerTls(settings, platform, false);
 }

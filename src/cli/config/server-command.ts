@@ -37,7 +37,7 @@ import { validateDraft } from "./validate.ts";
 import { rotationWarnings, validateLogging } from "./validate-logging.ts";
 import { typingHint, yamlText } from "./yaml-document.ts";
 
-export interface Outside {
+export interface ServerCommandDeps {
   /** The program name, followed by its arguments. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -64,7 +64,7 @@ export type ServerCommand =
       readonly defaultDataDir: boolean;
     };
 
-interface Context extends Outside {
+interface Context extends ServerCommandDeps {
   /** True for `--check-config`, which prints plain lines instead of logging and opens no log file. */
   readonly isCheck: boolean;
   /** Warnings collected so far, to be printed or logged later. */
@@ -78,7 +78,7 @@ const EARLY_LOG: LoggingConfig = { level: "info", format: "json", outputs: ["std
 const DEFAULT_PEER_URL = "http://localhost:2380";
 const DEFAULT_CLIENT_URL = "http://localhost:2379";
 
-export function serverCommand(deps: Outside): ServerCommand {
+export function serverCommand(deps: ServerCommandDeps): ServerCommand {
   const flags = new FlagSet(SERVER_FLAGS);
   const parsed = flags.parse(deps.args.slice(1));
   if (parsed.kind === "help") {

@@ -142,8 +142,8 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
   // Peer allow lists and revocation lists also apply to outgoing connections, so they always have some effect.
   // `harmfulValue` warns about them instead.
-  const isAsked = tls.clientCertAuth || tls.trustedCaFile !== "";
-  return isAsked ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
+  const isRequested = tls.clientCertAuth || tls.trustedCaFile !== "";
+  return isRequested ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
 }
 
 /** The size of the smallest database file: four pages. */

@@ -14,9 +14,9 @@ import {
   type ServerConfig,
   TLS_VERSIONS,
   type TlsVersion,
-  timingRefusal,
+  validateTiming,
 } from "../../server/config/config.ts";
-import { ownRefusal } from "../../server/config/options/option-table.ts";
+import { validateOwnSettings } from "../../server/config/options/option-table.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
 export interface Warning {
@@ -35,7 +35,7 @@ export interface Validation {
 /** Validates all settings except logging, which the caller has already validated. */
 export function validateDraft(draft: ConfigDraft, logging: LoggingConfig): Validation {
   const warnings: Warning[] = [];
-  const reason = refusal(draft, warnings) ?? ownRefusal(draft, ({ name }) => `--${name}`);
+  const reason = refusal(draft, warnings) ?? validateOwnSettings(draft, ({ name }) => `--${name}`);
   if (reason !== undefined)
     return { warnings, result: { ok: false, reason, advertiseMissing: reason === ADVERTISE_MISSING } };
   return { warnings, result: { ok: true, config: configOf(draft, logging) } };
@@ -73,7 +73,7 @@ function refusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
   if ((token !== "") !== endpoints.length > 0) return "both --discovery-token and --discovery-endpoints must be set";
   if (endpoints.some((endpoint) => endpoint.trim() === ""))
     return "--discovery-endpoints must not contain empty endpoints";
-  const timing = timingRefusal(draft);
+  const timing = validateTiming(draft);
   if (timing !== undefined) return timing;
   if (draft.advertiseClientUrls === undefined) return ADVERTISE_MISSING;
   if (draft.autoCompaction.mode === "") return "undefined auto-compaction-mode";

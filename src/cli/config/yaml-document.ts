@@ -1,7 +1,7 @@
 /** Parses YAML as Go's sigs.k8s.io/yaml does, with its error messages. */
 
 import type { Document, ScalarTag, YAMLParseError } from "yaml";
-import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { detectEncoding } from "../../base/text/byte-order-mark.ts";
 import { packageRequire } from "../../io/package-files.ts";
 
 interface RefusedYaml {
@@ -34,7 +34,7 @@ function refused(reason: string): RefusedYaml {
  * would be misread.
  */
 export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text: string } | RefusedYaml {
-  const encoding = markedEncoding(bytes);
+  const encoding = detectEncoding(bytes);
   try {
     return { ok: true, text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
   } catch {

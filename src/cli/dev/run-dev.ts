@@ -8,7 +8,7 @@ import { SILENT_LOGGER } from "../../io/logger.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { consoleSettings, flagInRange, interruption } from "../console-flags.ts";
-import { processSurroundings } from "../etcdutl/process-surroundings.ts";
+import { processContext } from "../etcdutl/process-context.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { writeOut } from "../print/output.ts";
 import { startDemo } from "./demo-traffic.ts";
@@ -47,7 +47,7 @@ async function start(
   const cluster = { endpoints, timeoutMs: CALL_TIMEOUT_MS };
   const { url } = await startConsole({
     ...settings,
-    environment: { ...processSurroundings().environment, logger: SILENT_LOGGER },
+    environment: { ...processContext().environment, logger: SILENT_LOGGER },
     target: { cluster },
     backup: { url: backupUrl, identityFiles: [] },
     members,

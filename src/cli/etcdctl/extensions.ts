@@ -6,7 +6,7 @@ import { ETCDCTL_BACKUP } from "../backup/backup-commands.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { CONSOLE_FLAGS } from "../console-flags.ts";
-import { processSurroundings } from "../etcdutl/process-surroundings.ts";
+import { processContext } from "../etcdutl/process-context.ts";
 import { snapshotCommand } from "../etcdutl/snapshot-commands.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { INSPECTION, SOURCE_FLAGS } from "./commands/inspect/inspect-commands.ts";
@@ -16,18 +16,18 @@ import { INSPECTION, SOURCE_FLAGS } from "./commands/inspect/inspect-commands.ts
  * flags.
  */
 function snapshotFileCommands(): Extension {
-  const surroundings = processSurroundings();
+  const commandContext = processContext();
   const adapt = (spec: CommandSpec): CommandSpec => ({
     ...spec,
     async run(invocation) {
       try {
         await spec.run?.(invocation);
       } catch (error) {
-        throw toolExit(error, surroundings.environment.logger);
+        throw toolExit(error, commandContext.environment.logger);
       }
     },
   });
-  return { under: "snapshot", commands: snapshotCommand(surroundings).commands!.map(adapt) };
+  return { under: "snapshot", commands: snapshotCommand(commandContext).commands!.map(adapt) };
 }
 
 const MEMBER_SHRINK: Extension = {

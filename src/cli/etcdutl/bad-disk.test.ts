@@ -235,8 +235,8 @@ test("a migration fails, even with --force, if the WAL entries after the snapsho
 
 test("a database with neither a storage version nor a term is not migrated, even with --force", async () => {
   const { disk, etcdutl } = await machine();
-  const outside = { fileSystem: disk, clock: new NodeClock(), logger: SILENT_LOGGER };
-  const backend = await BoltBackend.open({ ...outside, path: DATABASE, cacheBytes: 1 << 20 });
+  const platform = { fileSystem: disk, clock: new NodeClock(), logger: SILENT_LOGGER };
+  const backend = await BoltBackend.open({ ...platform, path: DATABASE, cacheBytes: 1 << 20 });
   for (const key of ["storageVersion", "term"]) backend.delete(Bucket.Meta, utf8(key));
   backend.endBatch();
   await backend.close();

@@ -5,7 +5,7 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { RELEASE_LINE } from "../../base/release.ts";
-import { type CommandSurroundings, requireFile, storageFailure } from "../../offline/tool-environment.ts";
+import { type CommandContext, requireFile, storageFailure } from "../../offline/tool-environment.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
@@ -14,7 +14,7 @@ import { RELATED_TO_ETCDUTL } from "../related-commands.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
 
-export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
+export function etcdutlProgram(commandContext: CommandContext): ProgramSpec {
   return {
     use: "etcdutl",
     short: "An administrative command line tool for etcd3.",
@@ -38,17 +38,17 @@ export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
       },
     ],
     commands: [
-      defragCommand(surroundings),
-      snapshotCommand(surroundings),
-      hashKvCommand(surroundings),
-      versionCommand(surroundings),
-      migrateCommand(surroundings),
+      defragCommand(commandContext),
+      snapshotCommand(commandContext),
+      hashKvCommand(commandContext),
+      versionCommand(commandContext),
+      migrateCommand(commandContext),
       COMPLETION_COMMAND,
     ],
   };
 }
 
-function defragCommand({ environment }: CommandSurroundings): CommandSpec {
+function defragCommand({ environment }: CommandContext): CommandSpec {
   return {
     use: "defrag",
     short: "Defragments the storage of the etcd",
@@ -78,7 +78,7 @@ function defragCommand({ environment }: CommandSurroundings): CommandSpec {
   };
 }
 
-function hashKvCommand({ environment, stdout }: CommandSurroundings): CommandSpec {
+function hashKvCommand({ environment, stdout }: CommandContext): CommandSpec {
   return {
     use: "hashkv <filename>",
     short: "Prints the KV history hash of a given file",
@@ -108,7 +108,7 @@ function hashKvCommand({ environment, stdout }: CommandSurroundings): CommandSpe
   };
 }
 
-function migrateCommand({ environment }: CommandSurroundings): CommandSpec {
+function migrateCommand({ environment }: CommandContext): CommandSpec {
   return {
     use: "migrate",
     short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
@@ -155,7 +155,7 @@ function migrateCommand({ environment }: CommandSurroundings): CommandSpec {
   };
 }
 
-function versionCommand({ stdout }: CommandSurroundings): CommandSpec {
+function versionCommand({ stdout }: CommandContext): CommandSpec {
   return {
     use: "version",
     short: "Prints the version of etcdutl",

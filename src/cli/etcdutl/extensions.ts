@@ -2,7 +2,7 @@
  * The commands and flags that etcd's etcdutl lacks. Short specs are declared here, and longer ones in their own files.
  */
 
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import { etcdutlBackup } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
@@ -14,7 +14,7 @@ import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
 const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
 
-function recoverCommand(surroundings: CommandSurroundings): Extension {
+function recoverCommand(commandContext: CommandContext): Extension {
   return {
     commands: [
       {
@@ -46,13 +46,13 @@ the command for each other one. With --name it writes a cluster of one, and neve
           { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },
         ],
         formats: () => ["simple"],
-        run: async (invocation) => (await import("./recover.ts")).runRecover(surroundings, invocation),
+        run: async (invocation) => (await import("./recover.ts")).runRecover(commandContext, invocation),
       },
     ],
   };
 }
 
-function verifyCommand(surroundings: CommandSurroundings): Extension {
+function verifyCommand(commandContext: CommandContext): Extension {
   return {
     commands: [
       {
@@ -68,17 +68,16 @@ Exits with status 1 if anything is damaged.
           { name: "wal-dir", kind: "string", default: "", usage: "The member's --wal-dir, if any", isDirectory: true },
         ],
         formats: () => ["simple"],
-        run: async (invocation) => (await import("./verify.ts")).runVerify(surroundings, invocation),
+        run: async (invocation) => (await import("./verify.ts")).runVerify(commandContext, invocation),
       },
     ],
   };
 }
 
-export const ETCDUTL_EXTENSIONS: readonly ((surroundings: CommandSurroundings) => Extension | readonly Extension[])[] =
-  [
-    // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
-    etcdutlBackup,
-    recoverCommand,
-    verifyCommand,
-    () => COMMAND_HELP,
-  ];
+export const ETCDUTL_EXTENSIONS: readonly ((commandContext: CommandContext) => Extension | readonly Extension[])[] = [
+  // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
+  etcdutlBackup,
+  recoverCommand,
+  verifyCommand,
+  () => COMMAND_HELP,
+];

@@ -39,7 +39,7 @@ export async function hashKeyValues(environment: ToolEnvironment, options: HashO
   const { fileSystem, clock } = environment;
   const { path, revision } = options;
   await requireFile(fileSystem, path);
-  environment.makeRoomForKeys?.(path);
+  environment.ensureHeapForKeys?.(path);
   return await withUnpacked(environment, path, async (plainPath) => {
     const bolt = await withOpenErrors(
       withLockWait(clock, options.lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path: plainPath })),
@@ -163,9 +163,9 @@ class NoopLeaseHooks implements LeaseHooks {
 
   detach(): void {}
 
-  detachAhead(): void {}
+  detachPending(): void {}
 
-  showDetached(): void {}
+  commitDetached(): void {}
 
   forget(): void {}
 }

@@ -13,10 +13,10 @@ import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import { saveLossReport } from "../../offline/salvage/loss-report.ts";
 import { type Scratch, withScratch } from "../../offline/salvage/scratch.ts";
-import type { CommandSurroundings, ToolEnvironment } from "../../offline/tool-environment.ts";
+import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
 import { ConflictError } from "../../recover/agreement.ts";
 import { readArchiveSource } from "../../recover/archive-source.ts";
-import { ARCHIVE_NAME, knownLoss, planFromSources, witnessName } from "../../recover/chosen-sources.ts";
+import { ARCHIVE_NAME, knownLoss, planFromSources, sourceName } from "../../recover/chosen-sources.ts";
 import { requireClusterDown } from "../../recover/live-members.ts";
 import { checkNewMember, type NewMember, writeNewMember } from "../../recover/new-member.ts";
 import { planRecovery, type RecoveryPlan } from "../../recover/recovery-plan.ts";
@@ -36,9 +36,9 @@ import { wantsSalvage } from "./salvage-flags.ts";
 
 const REVISION_BUMP_MAX = 2 ** 50;
 
-export async function runRecover(surroundings: CommandSurroundings, invocation: Invocation): Promise<void> {
+export async function runRecover(commandContext: CommandContext, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  const { environment } = surroundings;
+  const { environment } = commandContext;
   const walDirs = flags.list("source-wal-dir");
   if (args.length === 0)
     throw badArgs("recover needs the data directory of a stopped member").withHint(
@@ -55,7 +55,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
   for (const path of args) {
     const { fileSystem } = environment;
     if ((await fileSystem.stat(path))?.isDirectory && (await fileSystem.stat(databasePath(path))))
-      environment.makeRoomForKeys?.(databasePath(path));
+      environment.ensureHeapForKeys?.(databasePath(path));
   }
   await withScratch(async (scratch) => {
     const directories: StoppedMember[] = [];
@@ -78,7 +78,7 @@ export async function runRecover(surroundings: CommandSurroundings, invocation: 
         makePlan(environment, directories, flags, scratch),
       );
       const revisionBump = member.revisionBump + (plan.archive?.revisionsAhead ?? 0);
-      await executePlan(surroundings, plan, { ...member, revisionBump }, flags);
+      await executePlan(commandContext, plan, { ...member, revisionBump }, flags);
     } catch (error) {
       throw error instanceof ConflictError ? withCommands(error, invocation, directories) : error;
     } finally {
@@ -119,7 +119,7 @@ async function makePlan(
 function withCommands(error: ConflictError, invocation: Invocation, directories: readonly StoppedMember[]): ToolError {
   const choices = error.groups.map((group) => {
     const has = (name: string): boolean => group.some((each) => each.name === name);
-    const kept = directories.map((each) => has(witnessName(each)));
+    const kept = directories.map((each) => has(sourceName(each)));
     const dropped = ["--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
     const repeated = narrowedCommand(invocation, kept, {}).filter(
       (word) => !dropped.some((start) => word.startsWith(start)),
@@ -164,7 +164,7 @@ function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCom
 }
 
 async function executePlan(
-  { environment, stdout }: CommandSurroundings,
+  { environment, stdout }: CommandContext,
   plan: RecoveryPlan,
   member: NewMember | OneStepOptions,
   flags: FlagSet,

@@ -2,7 +2,7 @@
  * Runs one etcdutl command and returns its exit status. Used by the program, and by tests that run etcdutl in-process.
  */
 
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import { withExtensions } from "../cobra/extension.ts";
 import { reportExit, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";
@@ -12,12 +12,12 @@ import { toolExit } from "./tool-exit.ts";
 /**
  * Exit statuses: 0 success, 1 failure, 2 the database is locked, 4 unsupported output format, 128 invalid arguments.
  */
-export async function runEtcdutl(args: readonly string[], surroundings: CommandSurroundings): Promise<number> {
-  const { stdout, stderr } = surroundings;
+export async function runEtcdutl(args: readonly string[], commandContext: CommandContext): Promise<number> {
+  const { stdout, stderr } = commandContext;
   try {
-    const extensions = ETCDUTL_EXTENSIONS.flatMap((create) => create(surroundings));
-    return await runProgram(withExtensions(etcdutlProgram(surroundings), extensions), args, { stdout, stderr });
+    const extensions = ETCDUTL_EXTENSIONS.flatMap((create) => create(commandContext));
+    return await runProgram(withExtensions(etcdutlProgram(commandContext), extensions), args, { stdout, stderr });
   } catch (error) {
-    return reportExit(toolExit(error, surroundings.environment.logger), surroundings);
+    return reportExit(toolExit(error, commandContext.environment.logger), commandContext);
   }
 }

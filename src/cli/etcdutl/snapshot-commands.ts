@@ -8,7 +8,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../offline/snapshot/restore-advice.ts";
-import { type CommandSurroundings, requireFile } from "../../offline/tool-environment.ts";
+import { type CommandContext, requireFile } from "../../offline/tool-environment.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -19,20 +19,20 @@ import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 /** The default of --initial-memory-map-size. The flag is accepted for compatibility and has no effect. */
 const INITIAL_MAP_BYTES = 10_737_418_240n;
 
-export function snapshotCommand(surroundings: CommandSurroundings): CommandSpec {
+export function snapshotCommand(commandContext: CommandContext): CommandSpec {
   return {
     use: "snapshot <subcommand>",
     short: "Manages etcd node snapshots",
-    commands: [restoreCommand, statusCommand].map((command) => readingStdin(command, surroundings)),
+    commands: [restoreCommand, statusCommand].map((command) => readingStdin(command, commandContext)),
   };
 }
 
 /** Wraps a command so that the file name "-" means stdin. DIVERGES: etcdutl treats "-" as a file. */
 function readingStdin(
-  command: (surroundings: CommandSurroundings, isStream?: boolean) => CommandSpec,
-  surroundings: CommandSurroundings,
+  command: (commandContext: CommandContext, isStream?: boolean) => CommandSpec,
+  commandContext: CommandContext,
 ): CommandSpec {
-  const spec = command(surroundings);
+  const spec = command(commandContext);
   return {
     ...spec,
     async run(invocation) {
@@ -40,16 +40,16 @@ function readingStdin(
       if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
       const { withPipedSnapshot } = await import("../../offline/snapshot/piped-snapshot.ts");
       // Disable the restart with a larger heap: the restarted process could not read stdin again.
-      const { makeRoomForKeys: _restart, ...environment } = surroundings.environment;
+      const { ensureHeapForKeys: _restart, ...environment } = commandContext.environment;
       const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
       await withPipedSnapshot(process.stdin, { fileSystem: environment.fileSystem, mayBeDamaged }, async (path) => {
-        await command({ ...surroundings, environment }, true).run!({ ...invocation, args: [path] });
+        await command({ ...commandContext, environment }, true).run!({ ...invocation, args: [path] });
       });
     },
   };
 }
 
-function statusCommand({ environment, stdout }: CommandSurroundings, isStream = false): CommandSpec {
+function statusCommand({ environment, stdout }: CommandContext, isStream = false): CommandSpec {
   return {
     use: "status <filename>",
     short: "Gets backend snapshot status of a given file",
@@ -146,7 +146,7 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-function restoreCommand(surroundings: CommandSurroundings, isStream = false): CommandSpec {
+function restoreCommand(commandContext: CommandContext, isStream = false): CommandSpec {
   return {
     use: "restore <filename> --data-dir {output dir} [options]",
     short: "Restores an etcd member snapshot to an etcd directory",
@@ -154,13 +154,13 @@ function restoreCommand(surroundings: CommandSurroundings, isStream = false): Co
     async run(invocation) {
       const { args, flags } = invocation;
       if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
-      if (!isOneStep(flags)) return await restore(surroundings, invocation);
-      await (await import("./snapshot-member.ts")).restoreSnapshotMember(surroundings, invocation, isStream);
+      if (!isOneStep(flags)) return await restore(commandContext, invocation);
+      await (await import("./snapshot-member.ts")).restoreSnapshotMember(commandContext, invocation, isStream);
     },
   };
 }
 
-async function restore({ environment, stderr }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
+async function restore({ environment, stderr }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const bump = flags.bigint("bump-revision");
   if (bump > 0n !== flags.bool("mark-compacted"))
     throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs).withHint(

@@ -12,14 +12,14 @@ import { terminalLines, terminalText } from "../../base/text/terminal-text.ts";
 import { lossSentences, saveLossReport } from "../../offline/salvage/loss-report.ts";
 import { salvageSnapshot, withSalvageHint } from "../../offline/salvage/salvaged-snapshot.ts";
 import { withSnapshotSource } from "../../offline/snapshot/snapshot-restore.ts";
-import { type CommandSurroundings, requireFile } from "../../offline/tool-environment.ts";
+import { type CommandContext, requireFile } from "../../offline/tool-environment.ts";
 import { entryCheck } from "../../server/member/entry-check.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { oneStepOptions } from "./one-step-options.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
 
 export async function restoreSnapshotMember(
-  { environment, stdout, stderr }: CommandSurroundings,
+  { environment, stdout, stderr }: CommandContext,
   invocation: Invocation,
   isStream: boolean,
 ): Promise<void> {
@@ -28,7 +28,7 @@ export async function restoreSnapshotMember(
   const options = oneStepOptions(invocation, SNAPSHOT_REVISION_BUMP);
   const skipHashCheck = flags.bool("skip-hash-check");
   await requireFile(environment.fileSystem, path);
-  environment.makeRoomForKeys?.(path);
+  environment.ensureHeapForKeys?.(path);
   const salvage = async (target: string): Promise<void> => {
     const { report } = await salvageSnapshot(environment, { path, entryCheck }, target);
     for (const sentence of lossSentences(report)) stderr(`Warning: ${terminalText(sentence)}\n`);

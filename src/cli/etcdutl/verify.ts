@@ -17,7 +17,7 @@ import { joinPath } from "../../io/join-path.ts";
 import { isUnreadable } from "../../io/uncached.ts";
 import { verifySnapshot } from "../../offline/snapshot/snapshot-copy.ts";
 import { withUnpacked } from "../../offline/snapshot/unpack.ts";
-import { type CommandSurroundings, requireFile, type ToolEnvironment } from "../../offline/tool-environment.ts";
+import { type CommandContext, requireFile, type ToolEnvironment } from "../../offline/tool-environment.ts";
 import { entryCheck } from "../../server/member/entry-check.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
@@ -34,10 +34,7 @@ interface Verdict {
 
 const damaged = (text: string): Verdict => ({ isDamaged: true, text: `damaged: ${text}` });
 
-export async function runVerify(
-  { environment, stdout }: CommandSurroundings,
-  { args, flags }: Invocation,
-): Promise<void> {
+export async function runVerify({ environment, stdout }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const [path] = args;
   if (path === undefined || args.length > 1)
     throw new ToolError("verify needs exactly one data directory or snapshot file", ExitCode.BadArgs);

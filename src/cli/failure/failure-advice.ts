@@ -17,8 +17,8 @@ import { ListenError } from "../../server/cluster/listeners.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
-import { TlsFileError } from "../../tls/followed-files.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
+import { TlsFileError } from "../../tls/watched-files.ts";
 import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
 
 const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";

@@ -4,7 +4,7 @@
  */
 
 import { idHex } from "../../base/bytes.ts";
-import { bigJsonPieces, type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
+import { bigJsonChunks, type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
 import { base64 } from "../../proto/base64.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
@@ -169,7 +169,7 @@ export class JsonPrinter extends MessagePrinter {
   }
 
   #print(value: JsonValue): void {
-    writeChunkedText(this.write, bigJsonPieces(value, "\n"));
+    writeChunkedText(this.write, bigJsonChunks(value, "\n"));
   }
 
   /** Go encodes an empty (nil) slice as null. */

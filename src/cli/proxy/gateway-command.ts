@@ -15,10 +15,10 @@ import { listenTarget, TcpGateway } from "../../proxy/gateway/tcp-gateway.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
-import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
+import { announceReady, type ProxyContext } from "./proxy-context.ts";
 import { ProxyStartError, startOrExit } from "./start-error.ts";
 
-export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
+export function gatewayCommand(proxyContext: ProxyContext): CommandSpec {
   return {
     use: "gateway <subcommand>",
     short: "gateway related command",
@@ -62,8 +62,8 @@ export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
           },
         ],
         run: ({ flags }) => {
-          const logger = surroundings.openLogger("info");
-          return startOrExit(startGateway(flags, surroundings, logger), logger, surroundings);
+          const logger = proxyContext.openLogger("info");
+          return startOrExit(startGateway(flags, proxyContext, logger), logger, proxyContext);
         },
       },
     ],
@@ -73,15 +73,15 @@ export function gatewayCommand(surroundings: ProxySurroundings): CommandSpec {
 const refusal = (text: string): ProxyStartError => new ProxyStartError("stdout", text);
 
 /** Resolves once the gateway is listening. */
-async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, logger: ServerLogger): Promise<void> {
-  logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: [...surroundings.commandLine] });
+async function startGateway(flags: FlagSet, proxyContext: ProxyContext, logger: ServerLogger): Promise<void> {
+  logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: [...proxyContext.commandLine] });
   const discovery = {
     domain: flags.text("discovery-srv"),
     serviceName: flags.text("discovery-srv-name"),
     insecure: flags.bool("insecure-discovery"),
     trustedCaFile: flags.text("trusted-ca-file"),
   };
-  const discovered = await discoveredClients(discovery, { logger, clock: surroundings.clock }, surroundings.resolveSrv);
+  const discovered = await discoveredClients(discovery, { logger, clock: proxyContext.clock }, proxyContext.resolveSrv);
   const given = discovered.endpoints.length === 0;
   const endpoints = given ? splitUrlList(flags.list("endpoints")).map(withoutScheme) : discovered.endpoints;
   const records = [...discovered.records];
@@ -93,14 +93,14 @@ async function startGateway(flags: FlagSet, surroundings: ProxySurroundings, log
     }
   }
   const listenAddress = flags.text("listen-addr");
-  const own = await ownAddresses(listenAddress, surroundings);
-  for (const record of records) await checkNoLoop(record, own, listenAddress, surroundings);
+  const own = await ownAddresses(listenAddress, proxyContext);
+  for (const record of records) await checkNoLoop(record, own, listenAddress, proxyContext);
   if (endpoints.length === 0) throw refusal("no endpoints found\n");
 
   const gateway = new TcpGateway({
-    picker: new EndpointPicker(records, surroundings.random),
+    picker: new EndpointPicker(records, proxyContext.random),
     retryDelayMs: flags.durationMs("retry-delay"),
-    clock: surroundings.clock,
+    clock: proxyContext.clock,
     logger: logger.with({ caller: "tcpproxy/userspace.go" }),
   });
   try {
@@ -133,7 +133,7 @@ interface OwnAddresses {
   readonly port: string;
 }
 
-async function ownAddresses(address: string, { lookupHost }: ProxySurroundings): Promise<OwnAddresses> {
+async function ownAddresses(address: string, { lookupHost }: ProxyContext): Promise<OwnAddresses> {
   const parts = splitHostPort(address);
   if (!parts.ok) throw refusal(`failed to validate listen address: ${address}\n`);
   let found: readonly string[];
@@ -152,7 +152,7 @@ async function checkNoLoop(
   { target, port }: SrvRecord,
   own: OwnAddresses,
   listenAddress: string,
-  { lookupHost }: ProxySurroundings,
+  { lookupHost }: ProxyContext,
 ): Promise<void> {
   let found: readonly string[];
   try {

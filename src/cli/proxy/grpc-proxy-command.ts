@@ -21,19 +21,19 @@ import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts
 import { TLS_VERSIONS, type TlsVersion } from "../../server/config/config.ts";
 import { CERTIFICATE_OPTIONS } from "../../server/config/options/certificates.ts";
 import { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
-import type { TlsOutside } from "../../tls/tls-settings.ts";
+import type { TlsPlatform } from "../../tls/tls-settings.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
 import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
-import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
+import { announceReady, type ProxyContext } from "./proxy-context.ts";
 import { ProxyStartError, startOrExit } from "./start-error.ts";
 
 const SECOND_OPINION = CERTIFICATE_OPTIONS.tlsSecondOpinion;
 
-export function grpcProxyCommand(surroundings: ProxySurroundings): CommandSpec {
+export function grpcProxyCommand(proxyContext: ProxyContext): CommandSpec {
   return {
     use: "grpc-proxy <subcommand>",
     short: "grpc-proxy related command",
@@ -42,7 +42,7 @@ export function grpcProxyCommand(surroundings: ProxySurroundings): CommandSpec {
         use: "start",
         short: "start the grpc proxy",
         flags: [...GRPC_PROXY_FLAGS, { ...SECOND_OPINION, usage: SECOND_OPINION.help, isExtension: true }],
-        run: ({ flags }) => startGrpcProxy(flags, surroundings),
+        run: ({ flags }) => startGrpcProxy(flags, proxyContext),
       },
     ],
   };
@@ -53,24 +53,24 @@ const RECEIVE_BYTES_DEFAULT = 2 ** 31 - 1;
 
 const refusal = (text: string): ProxyStartError => new ProxyStartError("stderr", text);
 
-async function startGrpcProxy(flags: FlagSet, surroundings: ProxySurroundings): Promise<void> {
+async function startGrpcProxy(flags: FlagSet, proxyContext: ProxyContext): Promise<void> {
   const reason = grpcProxyRefusal(flags);
   if (reason !== undefined) {
-    surroundings.stderr(`${reason}\n`);
+    proxyContext.stderr(`${reason}\n`);
     throw new CommandExit(1, undefined);
   }
-  const logger = surroundings.openLogger(flags.bool("debug") ? "debug" : "info");
-  return startOrExit(serve(flags, surroundings, logger), logger, surroundings);
+  const logger = proxyContext.openLogger(flags.bool("debug") ? "debug" : "info");
+  return startOrExit(serve(flags, proxyContext, logger), logger, proxyContext);
 }
 
 /** Resolves once the proxy is serving. */
-async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: ServerLogger): Promise<void> {
+async function serve(flags: FlagSet, proxyContext: ProxyContext, root: ServerLogger): Promise<void> {
   const logger = root.with({ caller: "etcdmain/grpc_proxy.go" });
   const secondOpinions = new SecondOpinionPolicy(flags.bool(SECOND_OPINION.name), logger);
-  const outside: TlsOutside = { clock: surroundings.clock, random: surroundings.random, logger, secondOpinions };
+  const platform: TlsPlatform = { clock: proxyContext.clock, random: proxyContext.random, logger, secondOpinions };
   const own = orThrow(
-    () => ownTlsSettings(flags, outside),
-    (reason) => refusal(`${goLogTime(surroundings.clock.wallNow())} ${reason}\n`),
+    () => ownTlsSettings(flags, platform),
+    (reason) => refusal(`${goLogTime(proxyContext.clock.wallNow())} ${reason}\n`),
   );
   if (own !== undefined) logger.info("gRPC proxy server TLS", { "tls-info": own.text });
   const address = flags.text("listen-addr");
@@ -78,7 +78,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
   const listenTls =
     own &&
     orThrow(
-      () => ownListenerTls(own, address, outside, false),
+      () => ownListenerTls(own, address, platform, false),
       (reason) => {
         logger.fatal("failed to create TLS listener", { error: reason });
         return new CommandExit(1, undefined);
@@ -86,13 +86,13 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
     );
   logger.info("listening for gRPC proxy client requests", { address });
 
-  const cluster = await clusterOptions(flags, surroundings, outside);
-  const ownTls = own && ownDialTls(own, outside);
+  const cluster = await clusterOptions(flags, proxyContext, platform);
+  const ownTls = own && ownDialTls(own, platform);
   const advertiseClientUrl = flags.text("advertise-client-url");
   if (advertiseClientUrl !== "")
     logger.info("create proxy client", { grpcProxyAdvertiseClientURL: advertiseClientUrl });
   if (flags.bool("enable-pprof")) logger.info("gRPC proxy enabled pprof", { path: "/debug/pprof" });
-  const metrics = await metricsOptions(flags, own, outside);
+  const metrics = await metricsOptions(flags, own, platform);
   if (metrics !== undefined) logger.info("gRPC proxy listening for metrics", { address: metrics.text });
   try {
     await GrpcProxy.start(
@@ -108,7 +108,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
         concurrentStreamsMax: flags.number("max-concurrent-streams") || Number.POSITIVE_INFINITY,
         advertiseClientUrl,
         ownTls,
-        schemeTls: schemeTls(outside),
+        schemeTls: schemeTls(platform),
         resolverPrefix: flags.text("resolver-prefix"),
         resolverTtlSeconds: flags.number("resolver-ttl"),
         hostName: hostname(),
@@ -119,7 +119,7 @@ async function serve(flags: FlagSet, surroundings: ProxySurroundings, root: Serv
         enablePprof: flags.bool("enable-pprof"),
         metrics,
       },
-      { clock: surroundings.clock, logger, secondOpinions },
+      { clock: proxyContext.clock, logger, secondOpinions },
     );
   } catch (error) {
     const { code, address: failed = "" } = error as NodeJS.ErrnoException & { address?: string };
@@ -139,19 +139,19 @@ type ClusterOptions = Pick<
 
 async function clusterOptions(
   flags: FlagSet,
-  { resolveSrv }: ProxySurroundings,
-  outside: TlsOutside,
+  { resolveSrv }: ProxyContext,
+  platform: TlsPlatform,
 ): Promise<ClusterOptions> {
-  const { logger } = outside;
+  const { logger } = platform;
   const discovery = {
     domain: flags.text("discovery-srv"),
     serviceName: flags.text("discovery-srv-name"),
     insecure: flags.bool("insecure-discovery"),
     trustedCaFile: flags.text("cacert"),
   };
-  const discovered = await discoveredClients(discovery, outside, resolveSrv);
+  const discovered = await discoveredClients(discovery, platform, resolveSrv);
   const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : splitUrlList(flags.list("endpoints"));
-  const tls = clusterTls(flags, endpoints, outside);
+  const tls = clusterTls(flags, endpoints, platform);
   if (flags.bool("insecure-skip-tls-verify"))
     logger.warn(
       "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.",
@@ -181,7 +181,7 @@ async function clusterOptions(
 async function metricsOptions(
   flags: FlagSet,
   own: OwnTls | undefined,
-  outside: TlsOutside,
+  platform: TlsPlatform,
 ): Promise<(NonNullable<GrpcProxyOptions["metrics"]> & { readonly text: string }) | undefined> {
   const text = flags.text("metrics-addr");
   if (text === "") return undefined;
@@ -192,7 +192,7 @@ async function metricsOptions(
   const withoutCertificate = `cannot listen on TLS for ${host}: KeyFile and CertFile are not presented\n`;
   if (isOverTls && own === undefined) throw refusal(withoutCertificate);
   const listen = scheme.startsWith("unix") ? { socketPath: host + parsed.url.path } : await probe(host);
-  const tls = isOverTls && own !== undefined ? ownListenerTls(own, host, outside, true) : undefined;
+  const tls = isOverTls && own !== undefined ? ownListenerTls(own, host, platform, true) : undefined;
   return { listen, tls, text: parsed.url.text };
 }
 

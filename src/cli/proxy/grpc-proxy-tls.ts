@@ -13,11 +13,11 @@ import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { TlsConfig } from "../../server/config/config.ts";
 import { NO_TLS } from "../../server/config/default-config.ts";
 import { chooseCiphers } from "../../tls/cipher-suites.ts";
-import { readTlsFile } from "../../tls/followed-files.ts";
 import { readPemFile } from "../../tls/pem-file.ts";
 import { selfSignedCertificate } from "../../tls/self-signed.ts";
 import { dialTls, listenerTls } from "../../tls/server-tls.ts";
-import { type TlsOutside, type TlsSettings, TlsSettingsError, tlsText } from "../../tls/tls-settings.ts";
+import { type TlsPlatform, type TlsSettings, TlsSettingsError, tlsText } from "../../tls/tls-settings.ts";
+import { readTlsFile } from "../../tls/watched-files.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 export interface OwnTls {
@@ -30,7 +30,7 @@ export interface OwnTls {
  * Returns the TLS settings for the proxy's clients, or undefined if TLS is off. Generates the certificate for
  * --auto-tls. Throws TlsSettingsError or TlsFileError.
  */
-export function ownTlsSettings(flags: FlagSet, outside: TlsOutside): OwnTls | undefined {
+export function ownTlsSettings(flags: FlagSet, platform: TlsPlatform): OwnTls | undefined {
   let files = tlsFiles({
     certFile: flags.text("cert-file"),
     keyFile: flags.text("key-file"),
@@ -43,7 +43,7 @@ export function ownTlsSettings(flags: FlagSet, outside: TlsOutside): OwnTls | un
       directory: join(flags.text("data-dir"), "fixtures", "proxy"),
       urls: [hostUrl("https", flags.text("listen-addr"))],
       validityYears: flags.number("self-signed-cert-validity"),
-      ...outside,
+      ...platform,
     });
     files = tlsFiles({ ...pair, clientCertFile: pair.certFile, clientKeyFile: pair.keyFile, autoTls: true });
     isSelfSigned = true;
@@ -69,19 +69,19 @@ export function ownTlsSettings(flags: FlagSet, outside: TlsOutside): OwnTls | un
 export function ownListenerTls(
   { settings }: OwnTls,
   address: string,
-  outside: TlsOutside,
+  platform: TlsPlatform,
   checksAddress: boolean,
 ): ListenerTls {
   const { certFile, keyFile, trustedCaFile } = settings.files;
   if (certFile === "" && keyFile === "")
     throw new TlsSettingsError(`cannot listen on TLS for ${address}: KeyFile and CertFile are not presented`);
   requireReadable([certFile, keyFile, trustedCaFile]);
-  return listenerTls(settings, outside, checksAddress)!;
+  return listenerTls(settings, platform, checksAddress)!;
 }
 
 /** The TLS options with which the proxy dials its own address. */
-export function ownDialTls({ settings }: OwnTls, outside: TlsOutside): ConnectionOptions {
-  return withCurrentContext(dialTls(settings, outside));
+export function ownDialTls({ settings }: OwnTls, platform: TlsPlatform): ConnectionOptions {
+  return withCurrentContext(dialTls(settings, platform));
 }
 
 export interface ClusterTls {
@@ -94,27 +94,31 @@ export interface ClusterTls {
  * Returns the TLS options for dialing the cluster. Undefined unless a flag enables TLS or, as in etcd, the first
  * endpoint's scheme does. Throws TlsSettingsError or TlsFileError.
  */
-export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside: TlsOutside): ClusterTls | undefined {
+export function clusterTls(
+  flags: FlagSet,
+  endpoints: readonly string[],
+  platform: TlsPlatform,
+): ClusterTls | undefined {
   const certFile = flags.text("cert");
   const keyFile = flags.text("key");
   const files = tlsFiles({ certFile, keyFile, trustedCaFile: flags.text("cacert") });
   const skipsVerification = flags.bool("insecure-skip-tls-verify");
-  const isAsked = !isEmpty(files) || skipsVerification;
-  if (!isAsked && endpointAddress(endpoints[0] ?? "").tls !== "always") return undefined;
+  const isRequested = !isEmpty(files) || skipsVerification;
+  if (!isRequested && endpointAddress(endpoints[0] ?? "").tls !== "always") return undefined;
   if ((certFile === "") !== (keyFile === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);
   if (certFile !== "") requireNoCommonName(certFile);
-  const options = withCurrentContext(dialTls(clusterSettings(files, skipsVerification), outside));
-  return { options, text: isAsked ? tlsText(files) : undefined };
+  const options = withCurrentContext(dialTls(clusterSettings(files, skipsVerification), platform));
+  return { options, text: isRequested ? tlsText(files) : undefined };
 }
 
 /**
  * The TLS options for an endpoint whose scheme requires TLS when no flag configures it. They trust the system's CAs,
  * which are loaded on first use.
  */
-export function schemeTls(outside: TlsOutside): () => ConnectionOptions {
-  return dialTls(clusterSettings(NO_TLS, false), outside);
+export function schemeTls(platform: TlsPlatform): () => ConnectionOptions {
+  return dialTls(clusterSettings(NO_TLS, false), platform);
 }
 
 function clusterSettings(files: TlsConfig, skipsVerification: boolean): TlsSettings {

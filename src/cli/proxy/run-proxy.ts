@@ -6,22 +6,22 @@ import type { ProgramSpec } from "../cobra/command.ts";
 import { runProgram } from "../cobra/program.ts";
 import { gatewayCommand } from "./gateway-command.ts";
 import { grpcProxyCommand } from "./grpc-proxy-command.ts";
-import type { ProxySurroundings } from "./proxy-surroundings.ts";
+import type { ProxyContext } from "./proxy-context.ts";
 
 /**
  * Resolves to the exit status. The status is also 0 once a proxy has started; its listener then keeps the process
  * alive.
  */
-export function runProxy(args: readonly string[], surroundings: ProxySurroundings): Promise<number> {
-  const { stdout, stderr } = surroundings;
-  return runProgram(proxyProgram(surroundings), args, { stdout, stderr });
+export function runProxy(args: readonly string[], proxyContext: ProxyContext): Promise<number> {
+  const { stdout, stderr } = proxyContext;
+  return runProgram(proxyProgram(proxyContext), args, { stdout, stderr });
 }
 
-function proxyProgram(surroundings: ProxySurroundings): ProgramSpec {
+function proxyProgram(proxyContext: ProxyContext): ProgramSpec {
   return {
     use: "etcd",
     short: "etcd server",
     echoesUsageError: true,
-    commands: [gatewayCommand(surroundings), grpcProxyCommand(surroundings)],
+    commands: [gatewayCommand(proxyContext), grpcProxyCommand(proxyContext)],
   };
 }

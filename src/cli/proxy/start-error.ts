@@ -2,7 +2,7 @@
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
-import type { ProxySurroundings } from "./proxy-surroundings.ts";
+import type { ProxyContext } from "./proxy-context.ts";
 
 /**
  * A startup error whose message is written verbatim to `output`. No newline is added, because some of etcd's messages
@@ -25,15 +25,15 @@ export class ProxyStartError extends Error {
 export async function startOrExit(
   start: Promise<void>,
   logger: ServerLogger,
-  surroundings: ProxySurroundings,
+  proxyContext: ProxyContext,
 ): Promise<void> {
   try {
     await start;
   } catch (error) {
     if (error instanceof CommandExit) throw error;
     logger.flushSync();
-    if (error instanceof ProxyStartError) surroundings[error.output](error.message);
-    else surroundings.stderr(`${reasonOf(error)}\n`);
+    if (error instanceof ProxyStartError) proxyContext[error.output](error.message);
+    else proxyContext.stderr(`${reasonOf(error)}\n`);
     throw new CommandExit(1, undefined);
   }
 }

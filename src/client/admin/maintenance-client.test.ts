@@ -27,12 +27,12 @@ test("snapshot() derives its deadline from the database size, and is canceled wh
   t.after(() => server.close());
   await using client = new EtcdClient({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const pieces = client.maintenance.snapshot();
-  assert.equal((await pieces.next()).value?.length, 4);
+  const chunks = client.maintenance.snapshot();
+  assert.equal((await chunks.next()).value?.length, 4);
   assert.equal(open!.timeout, "3600000m");
   const closed = once(open!.stream, "close");
   t.mock.timers.tick(60_000);
   t.mock.timers.reset();
   await closed;
-  await assert.rejects(pieces.next(), { kind: "CallTimeout", message: /nothing was read from it for 60 s/ });
+  await assert.rejects(chunks.next(), { kind: "CallTimeout", message: /nothing was read from it for 60 s/ });
 });

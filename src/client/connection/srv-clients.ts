@@ -11,7 +11,7 @@ import { joinHostPort, splitHostPort, tlsServerName } from "../../base/go/go-add
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { lookupFaultText, srvRecords, withHostLookup } from "../../net/transport/socket/host-lookup.ts";
-import { askIfRefused, type DialTls } from "../../net/transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinion } from "../../net/transport/socket/second-opinion.ts";
 import { clientTls } from "../../tls/client-tls.ts";
 
 /** One endpoint from an SRV record. Explicitly configured endpoints have priority 0 and weight 0. */
@@ -148,7 +148,7 @@ function validationFailure(
   return new Promise((done) => {
     const options = { host: parts.host, port: Number(parts.port), timeout: VALIDATION_TIMEOUT_MS, ...tls };
     const socket = withHostLookup((byName) => connect({ ...options, ...byName }));
-    askIfRefused(socket, tls.secondOpinion);
+    useSecondOpinion(socket, tls.secondOpinion);
     const finish = (problem: string | undefined): void => {
       socket.destroy();
       done(problem === undefined ? undefined : `${quoted} failed to dial (${problem})`);

@@ -3,7 +3,7 @@
  * in files.
  */
 import type { ConnectionOptions } from "node:tls";
-import { foreignFormat, isEncryptedKey, pemOf } from "../../tls/pem-file.ts";
+import { isEncryptedKey, pemOf, unsupportedFormat } from "../../tls/pem-file.ts";
 
 const PEM_OPTIONS = ["ca", "cert", "key", "crl"] as const;
 
@@ -12,7 +12,7 @@ export function checkTlsOptions(tls: ConnectionOptions): void {
   if (tls.secureContext !== undefined) return;
   for (const name of PEM_OPTIONS)
     for (const bytes of [tls[name]].flat().flatMap((each) => bytesOf(each) ?? [])) {
-      const format = foreignFormat(bytes);
+      const format = unsupportedFormat(bytes);
       if (format !== undefined) throw new TypeError(`tls.${name} is ${format}`);
       if (name === "key" && tls.passphrase === undefined && isEncryptedKey(pemOf(bytes)))
         throw new TypeError("tls.key is encrypted; give tls.passphrase too");

@@ -17,10 +17,10 @@ import { freePort } from "../../../test/support/free-port.ts";
 import { withoutLongTimers } from "../../../test/support/long-timers.ts";
 import { until } from "../../../test/support/until.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { deferred } from "../../base/deferred.ts";
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
-import { settlement } from "../../base/settlement.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
@@ -351,7 +351,7 @@ test("entries() moves away from a member that knows no token", async (t) => {
 test("renewals move from an unresponsive member to one where their unused token has expired", async (t) => {
   let logins = 0;
   const login = (call: ServerCall): void => call.reply(AuthenticateResponse.encode({ token: `token.${logins++}` }));
-  const asked = settlement<void>();
+  const asked = deferred<void>();
   const silent = await played(t, {
     [AuthService.authenticate.path]: { kind: "unary", handle: (call) => void (logins === 0 && login(call)) },
     [LeaseService.leaseKeepAlive.path]: { kind: "stream", clientStreams: true, open: () => asked.resolve() },
@@ -446,9 +446,9 @@ test("a response stream that has delivered data is not restarted with a new toke
     [MaintenanceService.snapshot.path]: { kind: "stream", open },
   });
   await using client = new EtcdClient({ endpoints, auth });
-  const pieces = client.maintenance.snapshot();
-  assert.equal((await pieces.next()).value?.length, 4);
-  await assert.rejects(pieces.next(), { kind: "InvalidAuthToken" });
+  const chunks = client.maintenance.snapshot();
+  assert.equal((await chunks.next()).value?.length, 4);
+  await assert.rejects(chunks.next(), { kind: "InvalidAuthToken" });
 });
 
 test("a watch stream that was replaced is cancelled", async (t) => {

@@ -101,7 +101,7 @@ export class KeyAccess {
     if (!watcher.isEnded) this.#parts.watches.add(watcher);
     // The watch ended before the caller could add listeners, so emit the end again later. A microtask would hang the
     // process if a listener restarts its watch.
-    if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.tellEnd());
+    if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.notifyEnd());
     return watcher;
   }
 

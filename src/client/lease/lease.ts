@@ -59,7 +59,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** @internal When the next renewal is due, on the keeper's clock. */
   renewAtMs: number;
   /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
-  asksMs: number[];
+  renewalsSentMs: number[];
   /**
    * @internal The lease's keys in lock and election queues. They are indexed with their namespace prefix, because a
    * lease may be used in several namespaces.
@@ -76,7 +76,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    */
   readonly holders: Set<() => void>;
   /** Callbacks to run after each renewal, by lock or election key. Each is dropped once its `untilMs` has passed. */
-  readonly #renewalCallbacks: Map<string, { readonly look: () => void; readonly untilMs: number }>;
+  readonly #renewalCallbacks: Map<string, { readonly callback: () => void; readonly untilMs: number }>;
   /** @internal True if the lease ended only locally. The cluster keeps it and its keys until the TTL passes. */
   isReleased: boolean;
 
@@ -97,7 +97,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.#error = undefined;
     this.#reportedUncertain = startMs === undefined;
     this.renewAtMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + (ttlSeconds * 1000) / 3;
-    this.asksMs = [];
+    this.renewalsSentMs = [];
     this.places = new Map();
     this.leaving = undefined;
     this.holders = new Set();
@@ -106,8 +106,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   }
 
   /** @internal The send time of the oldest keep-alive that has no response yet. */
-  get askedAtMs(): number | undefined {
-    return this.asksMs[0];
+  get oldestSentMs(): number | undefined {
+    return this.renewalsSentMs[0];
   }
 
   /** Aborts when the lease ends. Pass it to work that must not continue without the lease. */
@@ -159,22 +159,22 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    * @internal Runs the callback after each renewal, up to and including the first renewal that is sent after
    * `durationMs`.
    */
-  lookOut(placeName: string, durationMs: number, look: () => void): void {
-    this.#renewalCallbacks.set(placeName, { look, untilMs: this.#keeper.nowMs() + durationMs });
+  onRenewalsWithin(placeName: string, durationMs: number, callback: () => void): void {
+    this.#renewalCallbacks.set(placeName, { callback, untilMs: this.#keeper.nowMs() + durationMs });
   }
 
   /**
    * @internal Records a renewal. The TTL counts from when the request was sent, because the response may have been
    * delayed.
    */
-  onRenewed(ttlSeconds: number, askedAtMs: number): void {
+  onRenewed(ttlSeconds: number, sentMs: number): void {
     // Responses on different connections can arrive in any order.
-    this.#certainUntilMs = Math.max(this.#certainUntilMs, askedAtMs + ttlSeconds * 1000);
+    this.#certainUntilMs = Math.max(this.#certainUntilMs, sentMs + ttlSeconds * 1000);
     this.#reportedUncertain = false;
-    this.renewAtMs = askedAtMs + (ttlSeconds * 1000) / 3;
-    for (const [placeName, { look, untilMs }] of this.#renewalCallbacks) {
-      if (askedAtMs >= untilMs) this.#renewalCallbacks.delete(placeName);
-      look();
+    this.renewAtMs = sentMs + (ttlSeconds * 1000) / 3;
+    for (const [placeName, { callback, untilMs }] of this.#renewalCallbacks) {
+      if (sentMs >= untilMs) this.#renewalCallbacks.delete(placeName);
+      callback();
     }
     emitSafely(this, "renewed", ttlSeconds);
   }

@@ -5,7 +5,7 @@
  * Invariant: every event below `nextRevision` has been delivered or queued, and no event at or above it has.
  */
 import { EventEmitter } from "node:events";
-import { type Settlement, settlement } from "../../base/settlement.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { queueMicrotask } from "../../io/clock.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../proto/generated/rpc.ts";
@@ -53,7 +53,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   /** The store's revision when the server created the watch. */
   #createdRevision: number;
   #fragments: Event[] | undefined;
-  #established: Settlement<number>;
+  #established: Deferred<number>;
   /** True once {@link established} has been accessed. */
   #isAwaited: boolean;
   /** The error that ended the watch, if any. */
@@ -79,7 +79,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#emits = false;
     this.#createdRevision = 0;
     this.#fragments = undefined;
-    this.#established = settlement();
+    this.#established = deferred();
     this.#isAwaited = false;
     this.#error = undefined;
     // Awaiting `established` is optional, so its rejection must not count as unhandled.
@@ -289,11 +289,11 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#queue.end(error);
     if (this.#onAbort !== undefined) forgetAborted(this.#options.signal, this.#onAbort);
     this.#error = error;
-    this.tellEnd();
+    this.notifyEnd();
   }
 
   /** @internal */
-  tellEnd(): void {
+  notifyEnd(): void {
     const error = this.#error;
     // Emitting "error" without a listener throws. That is intended if the failure would otherwise go unnoticed.
     if (error !== undefined && (this.listenerCount("error") > 0 || this.#wouldGoUnnoticed(error)))

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compareBytes } from "../../base/bytes.ts";
 import { putUint64 } from "../../base/uint64.ts";
-import { lastAtOrBelow, shareOfChild } from "./interpolation.ts";
+import { lastAtOrBelow, positionInChild } from "./interpolation.ts";
 import { ELEMENT_BYTES, PAGE_HEADER_BYTES } from "./layout.ts";
 import { NodePage } from "./node-page.ts";
 
@@ -54,12 +54,12 @@ test("lastAtOrBelow() matches a linear search from any start position, in at mos
   );
 });
 
-test("shareOfChild() is between 0 and 1 for any key", () => {
+test("positionInChild() is between 0 and 1 for any key", () => {
   fc.assert(
     fc.property(anyKeys, anyKey, (keys, key) => {
       const page = pageOf(keys);
       for (let i = 0; i < keys.length; i++) {
-        const share = shareOfChild(page, i, key);
+        const share = positionInChild(page, i, key);
         assert.ok(share >= 0 && share <= 1, `${share}`);
       }
     }),
@@ -72,7 +72,7 @@ test("each of evenly spaced revisions is found in two comparisons, even across a
     const parent = pageOf([numbered(first), numbered(first + 700)]);
     for (const [i, key] of keys.entries()) {
       const page = pageOf(keys);
-      assert.equal(lastAtOrBelow(page, key, shareOfChild(parent, 0, key)), i);
+      assert.equal(lastAtOrBelow(page, key, positionInChild(parent, 0, key)), i);
       assert.ok(page.comparisons <= 2, `${page.comparisons} comparisons`);
     }
   }

@@ -17,7 +17,7 @@ const COMPARED_BYTES = 4;
  * Estimates the relative position of `key` between separator `index` of a branch and the next separator, from 0 to 1.
  * Returns 0.5 for the last child, which has no upper bound.
  */
-export function shareOfChild(branch: NodePage, index: number, key: Uint8Array): number {
+export function positionInChild(branch: NodePage, index: number, key: Uint8Array): number {
   if (index + 1 === branch.count) return 0.5;
   const { bytes } = branch;
   const lowAt = branch.keyStart(index);

@@ -72,7 +72,7 @@ export interface DecodedMeta {
 
 export type MetaResult =
   | ({ readonly ok: true } & DecodedMeta)
-  | { readonly ok: false; readonly reason: string; readonly magicIsRight: boolean };
+  | { readonly ok: false; readonly reason: string; readonly hasValidMagic: boolean };
 
 /**
  * Decodes the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if `bytes` includes
@@ -149,8 +149,8 @@ export function encodeMeta(meta: Meta, into: Uint8Array, slot: number = meta.txi
   into.set(bytes);
 }
 
-function bad(reason: string, magicIsRight = false): MetaResult {
-  return { ok: false, reason, magicIsRight };
+function bad(reason: string, hasValidMagic = false): MetaResult {
+  return { ok: false, reason, hasValidMagic };
 }
 
 interface Fnv64 {

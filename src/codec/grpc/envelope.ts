@@ -47,7 +47,7 @@ export interface MessageSink {
  * Whether a message from a {@link MessageReader} was assembled from several frames, and so owns its memory. Any other
  * message is a view of an input chunk, where at least an HTTP/2 frame header precedes it.
  */
-export function isGathered(message: Uint8Array): boolean {
+export function isReassembled(message: Uint8Array): boolean {
   return message.byteOffset < FRAME_HEADER_BYTES;
 }
 

@@ -7,9 +7,9 @@ import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { wrapInPlace } from "../../base/memory/headroom.ts";
 import { Http2ErrorCode } from "../http2/frame.ts";
 import { isGrpcContentType } from "./content-type.ts";
-import { isGathered, MessageReader, type MessageSink, writeEnvelope } from "./envelope.ts";
+import { isReassembled, MessageReader, type MessageSink, writeEnvelope } from "./envelope.ts";
 import {
-  binaryHeaderFault,
+  binaryHeaderError,
   codeOfHttpStatus,
   codeOfReset,
   decodeStatusMessage,
@@ -72,7 +72,7 @@ test("a message that spans frames gets its own buffer with headroom, so the serv
   for (let at = 0; at < bytes.length; at += 16_384) reader.push(bytes, at, Math.min(bytes.length, at + 16_384), sink);
   assert.equal(taken.length, 1);
   assert.equal(taken[0]!.length, 1_000_003);
-  assert.ok(isGathered(taken[0]!));
+  assert.ok(isReassembled(taken[0]!));
   assert.equal(wrapInPlace(taken[0]!, 5, 20)?.buffer, taken[0]!.buffer);
 });
 
@@ -175,15 +175,15 @@ test("binary headers must be base64, padded or not", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (raw) => {
       const base64 = Buffer.from(raw).toString("base64");
-      assert.equal(binaryHeaderFault("x-bin", base64), undefined);
-      assert.equal(binaryHeaderFault("x-bin", base64.replace(/=+$/, "")), undefined);
+      assert.equal(binaryHeaderError("x-bin", base64), undefined);
+      assert.equal(binaryHeaderError("x-bin", base64.replace(/=+$/, "")), undefined);
     }),
   );
-  assert.match(binaryHeaderFault("x-bin", "a")!, /"a" in header "x-bin": illegal base64 data at input byte 0$/);
-  assert.match(binaryHeaderFault("x-bin", "ab*d")!, /at input byte 2$/);
+  assert.match(binaryHeaderError("x-bin", "a")!, /"a" in header "x-bin": illegal base64 data at input byte 0$/);
+  assert.match(binaryHeaderError("x-bin", "ab*d")!, /at input byte 2$/);
   // An unauthenticated client can send a megabyte of padding, so the check must take linear time.
   const startMs = cpuMs();
-  assert.ok(binaryHeaderFault("x-bin", `${"=".repeat(50_000)}x`));
+  assert.ok(binaryHeaderError("x-bin", `${"=".repeat(50_000)}x`));
   assert.ok(cpuMs() - startMs < 1000, "quadratic work");
 });
 

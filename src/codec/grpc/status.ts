@@ -28,7 +28,7 @@ export function headerText(value: string): string {
 }
 
 /** Validates a "-bin" header. Returns grpc-go's error message, or undefined if the value is base64, padded or not. */
-export function binaryHeaderFault(name: string, value: string): string | undefined {
+export function binaryHeaderError(name: string, value: string): string | undefined {
   const text = trimEnd(value, "=");
   if (text.length % 4 !== 1 && /^[A-Za-z0-9+/]*$/.test(text)) return undefined;
   const wrong = value.search(/[^A-Za-z0-9+/]/);

@@ -23,7 +23,7 @@ function read(response: string, chunkBytes: number): Read {
       status.push(head.status);
       Object.assign(fields, Object.fromEntries(head.fields));
     },
-    piece: (bytes) => {
+    bodyChunk: (bytes) => {
       assert.ok(bytes.length > 0);
       body += utf8Text(bytes);
     },

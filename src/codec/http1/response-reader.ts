@@ -27,7 +27,7 @@ export interface ResponseHead {
 export interface ResponseConsumer {
   head(head: ResponseHead): void;
   /** Receives the next part of the body, which is never empty. */
-  piece(bytes: Uint8Array): void;
+  bodyChunk(bytes: Uint8Array): void;
 }
 
 const State = { head: 0, size: 1, chunk: 2, chunkEnd: 3, trailer: 4, counted: 5, untilClose: 6, done: 7 } as const;
@@ -109,12 +109,12 @@ export class ResponseReader {
           const take = Math.min(this.#left, bytes.length - at);
           this.#left -= take;
           if (this.#left === 0) this.#state = this.#state === State.chunk ? State.chunkEnd : State.done;
-          this.#consumer.piece(bytes.subarray(at, at + take));
+          this.#consumer.bodyChunk(bytes.subarray(at, at + take));
           at += take;
           break;
         }
         case State.untilClose:
-          this.#consumer.piece(bytes.subarray(at));
+          this.#consumer.bodyChunk(bytes.subarray(at));
           return undefined;
         case State.done:
           return undefined;

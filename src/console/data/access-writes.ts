@@ -7,7 +7,7 @@ import { rawBytes } from "../../base/text/raw-text.ts";
 import type { AuthClient } from "../../client/admin/auth-client.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { KeySelector } from "../../client/kv/key-range.ts";
-import { unless } from "../../inspect/source/scan.ts";
+import { undefinedOnError } from "../../inspect/source/scan.ts";
 import { oneOf } from "../http/params.ts";
 import { Refusal } from "../problem.ts";
 import type { ParamsOf } from "../protocol.ts";
@@ -17,7 +17,8 @@ type Change = ParamsOf<"changeAccess">;
 
 export async function changeAccess({ auth }: EtcdClient, change: Change, own: Omit<OwnAccess, "roles">): Promise<null> {
   if (!change.allowLockOut) {
-    const roles = own.name === undefined ? undefined : await unless("UserNotFound", auth.rolesOfUser(own.name));
+    const roles =
+      own.name === undefined ? undefined : await undefinedOnError("UserNotFound", auth.rolesOfUser(own.name));
     const warning = lockOutWarning(change, { ...own, roles });
     if (warning !== undefined) throw new Refusal("lock-out", warning);
   }

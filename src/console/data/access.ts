@@ -3,7 +3,7 @@ import { equalBytes, idHex, prefixRangeEnd } from "../../base/bytes.ts";
 import { rawText } from "../../base/text/raw-text.ts";
 import type { Permission } from "../../client/admin/auth-client.ts";
 import { requestSpan } from "../../inspect/source/key-span.ts";
-import { unless } from "../../inspect/source/scan.ts";
+import { undefinedOnError } from "../../inspect/source/scan.ts";
 import type { Cancellable, Source } from "../../inspect/source/source.ts";
 import { keyMatcher } from "../key-names.ts";
 import type { Access, Capped, Lease, ParamsOf } from "../protocol.ts";
@@ -22,7 +22,7 @@ export async function listLeases(
   const matches = keyMatcher(query.trim().replace(/^0+/, ""));
   const ids = (await source.leaseIds({ signal })).filter((id) => matches(idHex(id))).sort((a, b) => (a < b ? -1 : 1));
   const read = async (id: bigint): Promise<Lease> => {
-    const lease = await unless("PermissionDenied", source.lease(id, { signal }));
+    const lease = await undefinedOnError("PermissionDenied", source.lease(id, { signal }));
     if (lease === undefined) return { id: idHex(id), detail: undefined };
     const { grantedTtlSeconds, ttlSeconds } = lease;
     return {

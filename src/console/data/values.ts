@@ -3,7 +3,7 @@ import { equalBytes, idHex } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { keyHistory } from "../../inspect/history.ts";
 import { isSecret, masked } from "../../inspect/masking.ts";
-import { readKey, type ScanOptions, unless } from "../../inspect/source/scan.ts";
+import { readKey, type ScanOptions, undefinedOnError } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
 import { displayedValue, valueText } from "../../inspect/value-text.ts";
 import { type DecodedValue, decodeValue, encryptionOf } from "../../kubernetes/decode.ts";
@@ -59,7 +59,7 @@ export async function readChange(
 ): Promise<ValueDiff> {
   const { revision } = params;
   const key = rawBytes(params.key);
-  const both = await unless(
+  const both = await undefinedOnError(
     "Compacted",
     Promise.all([revision - 1, revision].map((at) => readKey(source, key, { signal, revision: at }))),
   );

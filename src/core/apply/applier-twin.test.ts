@@ -38,7 +38,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
-import { inOnePiece } from "../kv/encoded-pieces.ts";
+import { inOneBuffer } from "../kv/encoded-chunks.ts";
 import { checkTxnRequest } from "../kv/request-validation.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { Lessor } from "../lease/lessor.ts";
@@ -104,10 +104,10 @@ class Member {
     for (;;) {
       const result = this.#applier.apply(request, payload, wanted, { index, nowMs: index * 10 });
       this.backend.endBatch();
-      if (!result.goesOn) {
+      if (!result.isUnfinished) {
         const { error, revision, events, response } = result;
         const changes = itemsOf(events).map((e) => `${e.key} ${e.isDelete} ${e.modRevision}.${e.subRevision}`);
-        const answer = wanted && error === undefined ? latin1(inOnePiece(response ?? EMPTY_BYTES)) : undefined;
+        const answer = wanted && error === undefined ? latin1(inOneBuffer(response ?? EMPTY_BYTES)) : undefined;
         return { outcome: [error?.kind ?? "ok", revision, ...changes].join(), answer };
       }
       if (!between()) return undefined;

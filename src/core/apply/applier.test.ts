@@ -28,7 +28,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
-import { inOnePiece } from "../kv/encoded-pieces.ts";
+import { inOneBuffer } from "../kv/encoded-chunks.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { RaftCluster } from "../membership/cluster.ts";
@@ -63,7 +63,7 @@ function member(
     request.read(payload);
     for (let turn = 0; turn < 100; turn++) {
       const result = applier.apply(request, payload, wanted, { index: 10, nowMs: 0 });
-      if (!result.goesOn) return result;
+      if (!result.isUnfinished) return result;
     }
     assert.fail("the write does not end");
   };
@@ -227,7 +227,7 @@ test("a lease grant returns the TTL that was granted, and one entry can checkpoi
   const { lessor, apply } = member(-1);
   for (const id of [1n, 2n]) {
     const { response } = apply(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id, ttl: 1 }), "", true);
-    assert.equal(LeaseGrantResponse.decode(inOnePiece(response!)).ttl, 2);
+    assert.equal(LeaseGrantResponse.decode(inOneBuffer(response!)).ttl, 2);
   }
   const checkpoints = [1n, 2n].map((id) => ({ id, remainingTTL: 1 }));
   apply(RequestField.LeaseCheckpoint, LeaseCheckpointRequest.encode({ checkpoints }));

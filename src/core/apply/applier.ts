@@ -46,7 +46,7 @@ import {
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
 import { allBranchesOfDeepTxn, pathOfDeepTxn } from "../kv/deep-txn.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
-import type { EncodedResponse } from "../kv/encoded-pieces.ts";
+import type { EncodedResponse } from "../kv/encoded-chunks.ts";
 import { applyPut } from "../kv/put.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { TxnInSteps } from "../kv/txn.ts";
@@ -67,7 +67,7 @@ export interface ApplyResult {
    * any other request. Until then only `events` is valid: it holds upcoming changes, which the watch hub may encode in
    * advance.
    */
-  goesOn: boolean;
+  isUnfinished: boolean;
   /** The encoded response. Undefined if no caller is waiting for it, or the request was rejected. */
   response: EncodedResponse | undefined;
   error: EtcdError | undefined;
@@ -114,7 +114,7 @@ export class Applier {
     this.#write = undefined;
     this.#attachedKeys = (lease) => parts.lessor.lookup(lease)?.keys;
     this.#result = {
-      goesOn: false,
+      isUnfinished: false,
       response: undefined,
       error: undefined,
       events: NO_EVENTS,
@@ -131,7 +131,7 @@ export class Applier {
    */
   apply(request: RaftRequestReader, payload: Uint8Array, wanted: boolean, entry: EntryContext): ApplyResult {
     const result = this.#result;
-    result.goesOn = false;
+    result.isUnfinished = false;
     result.response = undefined;
     result.error = undefined;
     result.events = NO_EVENTS;
@@ -198,7 +198,7 @@ export class Applier {
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refusePut(auth.access, callerOf(request), this.#attachedKeys, put));
-    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), putCostBytes(put));
+    const isWithinQuota = quota.hasSpace(countedBytes(store.backend), putCostBytes(put));
     this.#applied(applyPut(store, put, wanted ? header : undefined));
     if (!isWithinQuota) this.#result.error = etcdError("NoSpace");
   }
@@ -214,7 +214,7 @@ export class Applier {
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refuseTxn(auth.access, callerOf(request), this.#attachedKeys, txn));
-    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), cost);
+    const isWithinQuota = quota.hasSpace(countedBytes(store.backend), cost);
     const executed = shallow ?? pathOfDeepTxn(store, payload.subarray(start, end));
     this.#runStep(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, isWithinQuota);
   }
@@ -244,10 +244,10 @@ export class Applier {
     const result = this.#result;
     // Clear this first, so that an exception from the step aborts the write.
     this.#write = undefined;
-    result.goesOn = !steps.step();
-    if (result.goesOn) {
+    result.isUnfinished = !steps.step();
+    if (result.isUnfinished) {
       this.#write = { steps, isWithinQuota };
-      result.events = steps.takeComing();
+      result.events = steps.takeNewEvents();
       return;
     }
     this.#applied(steps.finish(wanted ? this.#parts.header : undefined));
@@ -274,7 +274,7 @@ export class Applier {
     const { store, lessor, quota, header } = this.#parts;
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
-    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), LEASE_COST_BYTES);
+    const isWithinQuota = quota.hasSpace(countedBytes(store.backend), LEASE_COST_BYTES);
     const ttl = lessor.grant(grant.id, grant.ttl, nowMs).ttlSeconds;
     const body = LeaseGrantResponse.encode({ id: grant.id, ttl });
     this.#result.response = concatBytes([header.response(store.revision), body]);

@@ -13,7 +13,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { DeleteRangeRequest, LeaseRevokeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { AlarmStore } from "../alarm/alarm-store.ts";
 import { AuthStore } from "../auth/auth-store.ts";
-import { EncodedPieces, inOnePiece } from "../kv/encoded-pieces.ts";
+import { EncodedChunks, inOneBuffer } from "../kv/encoded-chunks.ts";
 import { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { RaftCluster } from "../membership/cluster.ts";
@@ -55,10 +55,10 @@ function applied(payload: Uint8Array, keysPerStep: number) {
   request.read(payload);
   for (let valuesMax = 0, told = 0; ; ) {
     backend.reads = 0;
-    const { goesOn, events, response } = applier.apply(request, payload, true, { index: 1, nowMs: 0 });
-    valuesMax = Math.max(valuesMax, backend.reads, goesOn ? events.length : events.length - told);
+    const { isUnfinished, events, response } = applier.apply(request, payload, true, { index: 1, nowMs: 0 });
+    valuesMax = Math.max(valuesMax, backend.reads, isUnfinished ? events.length : events.length - told);
     told += events.length;
-    if (!goesOn)
+    if (!isUnfinished)
       return { valuesMax, response: response!, changes: itemsOf(events).map(({ kv }) => kv), counts: store.counts };
   }
 }
@@ -106,11 +106,11 @@ for (const [name, [field, body]] of Object.entries(WRITES))
     const atOnce = applied(payload, Number.POSITIVE_INFINITY);
     const { valuesMax, response, changes, counts } = applied(payload, 500);
     assert.ok(atOnce.valuesMax > 30 && valuesMax <= VALUES_PER_STEP, `${atOnce.valuesMax} and ${valuesMax}`);
-    const pieces = response instanceof EncodedPieces ? response.pieces : [response];
-    for (const { length } of pieces.filter((chunk) => chunk instanceof Uint8Array))
+    const chunks = response instanceof EncodedChunks ? response.chunks : [response];
+    for (const { length } of chunks.filter((chunk) => chunk instanceof Uint8Array))
       assert.ok(length < VALUES_PER_STEP * VALUE_BYTES, "nothing was joined");
     assert.equal(response.length, atOnce.response.length);
-    assert.ok(equalBytes(inOnePiece(response), inOnePiece(atOnce.response)));
+    assert.ok(equalBytes(inOneBuffer(response), inOneBuffer(atOnce.response)));
     assert.deepEqual(changes, atOnce.changes);
     assert.deepEqual(counts, atOnce.counts);
   });

@@ -41,7 +41,7 @@ export function countedBytes({ dataBytes, sizeBytes }: Pick<Backend, "dataBytes"
 export interface QuotaReserve {
   readonly reserveBytes: number;
   /** Whether a write that exceeds the quota fits into the reserve. */
-  hasRoom(costBytes: number): boolean;
+  hasSpace(costBytes: number): boolean;
 }
 
 /** The quota on {@link countedBytes}; disabled when negative. */
@@ -60,8 +60,8 @@ export class BackendQuota {
   }
 
   /** Whether a request of `costBytes` fits into the quota or its reserve. A request that adds nothing always fits. */
-  hasRoom(sizeBytes: number, costBytes: number): boolean {
+  hasSpace(sizeBytes: number, costBytes: number): boolean {
     if (costBytes === 0 || this.bytesMax < 0 || sizeBytes + costBytes < this.bytesMax) return true;
-    return this.#reserve?.hasRoom(costBytes) === true;
+    return this.#reserve?.hasSpace(costBytes) === true;
   }
 }

@@ -315,9 +315,9 @@ test("passwords reach the backend only as hashes", () => {
 
 test("the store counts every change that may take a permission away, and none that only grants one", () => {
   const counts = (change: () => unknown): boolean => {
-    const before = store.withdrawals;
+    const before = store.permissionReductions;
     assert.equal(change(), undefined);
-    return store.withdrawals > before;
+    return store.permissionReductions > before;
   };
   const giving = [
     () => userAdd("bar"),

@@ -103,7 +103,7 @@ export class AuthStore {
    * Counts the changes that may have taken a permission away from some user. The counter is local to this member, and
    * not persisted.
    */
-  get withdrawals(): number {
+  get permissionReductions(): number {
     return this.#withdrawals;
   }
 

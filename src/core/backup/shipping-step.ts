@@ -143,14 +143,14 @@ function isSegmentDue({ advancedMs }: ShippingState, { tip, backlogMs, nowMs, ti
 }
 
 /** Returns how long this member has been the shipper, or has been following one, without a disturbance. */
-export function calmMs({ role, sinceMs }: ShippingState, nowMs: number): number {
+export function undisturbedMs({ role, sinceMs }: ShippingState, nowMs: number): number {
   return role === "shipping" || role === "following" ? Math.max(0, nowMs - sinceMs) : 0;
 }
 
 export function isPollDue(state: ShippingState, view: ShippingView): boolean {
   const { nowMs, times, tip } = view;
   const hasPaused = (min: number, max: number): boolean => {
-    const intervals = Math.min(max, Math.max(min, (2 * calmMs(state, state.polledMs)) / times.intervalMs));
+    const intervals = Math.min(max, Math.max(min, (2 * undisturbedMs(state, state.polledMs)) / times.intervalMs));
     return nowMs - state.polledMs >= intervals * times.intervalMs - roundMs(times);
   };
   if (state.role === "shipping") return hasPaused(SHIPPER_POLL_MIN, POLL_MAX);

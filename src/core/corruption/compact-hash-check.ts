@@ -50,7 +50,7 @@ export function judgeCompactHash(
 ): CompactHashJudgement {
   const membersByHash = new Map<number, bigint[]>([[own.hash, [leaderId]]]);
   const skipped: SkippedPeer[] = [];
-  for (const { memberId, answer: response } of peers) {
+  for (const { memberId, response } of peers) {
     if (response.kind !== "hash") {
       skipped.push({ memberId, reason: "no response" });
       continue;

@@ -3,35 +3,35 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KeyValueHash } from "../mvcc/hash.ts";
 import { judgeCompactHash, uncheckedHashes, WHOLE_CLUSTER } from "./compact-hash-check.ts";
-import { judgeInitially } from "./initial-check.ts";
-import type { PeerHash, PeerHashAnswer } from "./peer-hash.ts";
-import { judgePeriodically } from "./periodic-check.ts";
+import { judgeInitialHash } from "./initial-check.ts";
+import type { PeerHash, PeerHashResponse } from "./peer-hash.ts";
+import { judgePeriodicHashes } from "./periodic-check.ts";
 
 function hash(value: number, compactRevision = 0, revision = 0): KeyValueHash {
   return { hash: value, compactRevision, revision };
 }
 
 function peer(memberId: bigint, value: number, compactRevision = 0, storeRevision = 0): PeerHash {
-  return { memberId, answer: { kind: "hash", hash: hash(value, compactRevision, storeRevision), storeRevision } };
+  return { memberId, response: { kind: "hash", hash: hash(value, compactRevision, storeRevision), storeRevision } };
 }
 
-function silent(memberId: bigint, kind: Exclude<PeerHashAnswer["kind"], "hash"> = "no answer"): PeerHash {
-  return { memberId, answer: { kind } };
+function silent(memberId: bigint, kind: Exclude<PeerHashResponse["kind"], "hash"> = "no answer"): PeerHash {
+  return { memberId, response: { kind } };
 }
 
 test("the initial check reports a mismatch only for a different hash with the same compact revision", () => {
-  assert.equal(judgeInitially(hash(1, 1), peer(2n, 1, 1)), "same hash");
-  assert.equal(judgeInitially(hash(1, 1), peer(2n, 1, 2)), "same hash");
-  assert.equal(judgeInitially(hash(1, 1), peer(2n, 2, 1)), "different hash");
-  assert.equal(judgeInitially(hash(1, 1), peer(2n, 2, 2)), "different compact revision");
-  assert.equal(judgeInitially(hash(1, 1), silent(2n, "future revision")), "peer is slow");
-  assert.equal(judgeInitially(hash(1, 1), silent(2n, "compacted")), "local member is behind");
-  assert.equal(judgeInitially(hash(1, 1), silent(2n, "cluster ID mismatch")), "cluster ID mismatch");
-  assert.equal(judgeInitially(hash(1, 1), silent(2n)), "no answer");
+  assert.equal(judgeInitialHash(hash(1, 1), peer(2n, 1, 1)), "same hash");
+  assert.equal(judgeInitialHash(hash(1, 1), peer(2n, 1, 2)), "same hash");
+  assert.equal(judgeInitialHash(hash(1, 1), peer(2n, 2, 1)), "different hash");
+  assert.equal(judgeInitialHash(hash(1, 1), peer(2n, 2, 2)), "different compact revision");
+  assert.equal(judgeInitialHash(hash(1, 1), silent(2n, "future revision")), "peer is slow");
+  assert.equal(judgeInitialHash(hash(1, 1), silent(2n, "compacted")), "local member is behind");
+  assert.equal(judgeInitialHash(hash(1, 1), silent(2n, "cluster ID mismatch")), "cluster ID mismatch");
+  assert.equal(judgeInitialHash(hash(1, 1), silent(2n)), "no answer");
 });
 
 function periodically(first: KeyValueHash, second: KeyValueHash, storeRevision: number, ...peers: PeerHash[]) {
-  return judgePeriodically({ memberId: 1n, first, second, storeRevision }, peers);
+  return judgePeriodicHashes({ memberId: 1n, first, second, storeRevision }, peers);
 }
 
 test("a leader whose hash changes without a write is reported", () => {
@@ -121,7 +121,7 @@ test("half of the members are not a majority, in either check", () => {
 test("an ambiguous hash marks no member as corrupt, but still confirms members with the same hash", () => {
   const own = { ...hash(1, 1, 5), isAmbiguous: true };
   const [same, other] = [peer(2n, 1, 1, 5), peer(3n, 7, 1, 5)];
-  assert.equal(judgeInitially(own, other), "ambiguous hash");
+  assert.equal(judgeInitialHash(own, other), "ambiguous hash");
   assert.equal(periodically(own, own, 5, same, other).corrupt, undefined);
   assert.deepEqual(judgeCompactHash(1n, own, [same, other]).verdict, { kind: "incomplete", checkedCount: 1 });
 });

@@ -19,8 +19,8 @@ export type InitialVerdict =
   | "no answer";
 
 /** Compares the local hash with one peer's response. */
-export function judgeInitially(local: KeyValueHash, peer: PeerHash): InitialVerdict {
-  const { answer: response } = peer;
+export function judgeInitialHash(local: KeyValueHash, peer: PeerHash): InitialVerdict {
+  const { response } = peer;
   switch (response.kind) {
     case "hash":
       if (response.hash.hash === local.hash) return "same hash";

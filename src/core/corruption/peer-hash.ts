@@ -6,10 +6,10 @@ import type { KeyValueHash } from "../mvcc/hash.ts";
 
 export interface PeerHash {
   readonly memberId: bigint;
-  readonly answer: PeerHashAnswer;
+  readonly response: PeerHashResponse;
 }
 
-export type PeerHashAnswer =
+export type PeerHashResponse =
   /** `storeRevision` is the peer's current revision when it responded. */
   | { readonly kind: "hash"; readonly hash: KeyValueHash; readonly storeRevision: number }
   /** The peer has not reached the requested revision yet. */

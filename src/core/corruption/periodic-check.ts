@@ -39,7 +39,7 @@ export interface PeriodicVerdict {
   readonly corrupt: bigint | undefined;
 }
 
-export function judgePeriodically(leader: LeaderHashes, peers: readonly PeerHash[]): PeriodicVerdict {
+export function judgePeriodicHashes(leader: LeaderHashes, peers: readonly PeerHash[]): PeriodicVerdict {
   const { first, second, memberId } = leader;
   const findings: PeriodicFinding[] = [];
   if (
@@ -51,9 +51,9 @@ export function judgePeriodically(leader: LeaderHashes, peers: readonly PeerHash
   }
   let checkedCount = 0;
   for (const peer of peers) {
-    if (peer.answer.kind !== "hash") continue;
+    if (peer.response.kind !== "hash") continue;
     checkedCount++;
-    const { hash, storeRevision } = peer.answer;
+    const { hash, storeRevision } = peer.response;
     if (storeRevision > leader.storeRevision)
       findings.push({ kind: "revision ahead", memberId: peer.memberId, revision: storeRevision });
     const { compactRevision } = hash;
@@ -75,7 +75,7 @@ function corruptMember(
   // The only findings are differing hashes. Trust the majority of all members.
   const votes = new Map<number, number>([[first.hash, 1]]);
   let compared = 1;
-  for (const { answer: response } of peers) {
+  for (const { response } of peers) {
     if (response.kind !== "hash" || response.hash.compactRevision !== first.compactRevision) continue;
     votes.set(response.hash.hash, (votes.get(response.hash.hash) ?? 0) + 1);
     compared++;

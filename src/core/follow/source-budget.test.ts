@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LateAttempts } from "../../base/transfer-speed.ts";
 import {
   afterTransfer,
-  catchingUp,
+  catchUpCost,
   charged,
   HASH,
   repaid,
@@ -40,10 +40,10 @@ test("a slow link extends the deadline step by step, a stall does not, and a fas
   assert.equal(after({ receivedBytes: BYTES, elapsedMs: 20_000 }, "complete", 30), 1);
 });
 
-test("catchingUp() prefers a snapshot where bench/follow-costs.ts finds it cheaper, and later for a larger database", () => {
+test("catchUpCost() prefers a snapshot where bench/follow-costs.ts finds it cheaper, and later for a larger database", () => {
   const prefers = (revisions: number, databaseBytes: number, isStockEtcd = true): boolean => {
     const usedBytes = { source: databaseBytes, copy: databaseBytes };
-    return catchingUp({ revisions, revisionBytes: 1400, databaseBytes, usedBytes, isStockEtcd }).prefersSnapshot;
+    return catchUpCost({ revisions, revisionBytes: 1400, databaseBytes, usedBytes, isStockEtcd }).prefersSnapshot;
   };
   assert.deepEqual([prefers(10_000, 83e6), prefers(20_000, 83e6)], [false, true]);
   assert.deepEqual([prefers(60_000, 2e9), prefers(100_000, 2e9)], [false, true]);

@@ -105,7 +105,7 @@ export function snapshotTimeoutMs(databaseBytes: number, slowness: number): numb
 }
 
 /** Whether a snapshot transfer has run long enough to show that it will miss its deadline. */
-export function isHopeless(transfer: Transfer, timeoutMs: number): boolean {
+export function willMissDeadline(transfer: Transfer, timeoutMs: number): boolean {
   return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > timeoutMs;
 }
 
@@ -162,7 +162,7 @@ const CHEAP_HISTORY_BYTES = 128e6;
  * Estimates what catching up by watch costs the source, and whether a snapshot would cost less. A backlog of up to one
  * batch (1000 revisions) is normal following, and is not charged.
  */
-export function catchingUp(backlog: Backlog): Work & { readonly prefersSnapshot: boolean } {
+export function catchUpCost(backlog: Backlog): Work & { readonly prefersSnapshot: boolean } {
   const { revisions, revisionBytes, usedBytes } = backlog;
   if (revisions <= PASS_REVISIONS) return { reads: 0, prefersSnapshot: false };
   const guess = Math.max(usedBytes.source - usedBytes.copy, revisions * USUAL_REVISION_BYTES);

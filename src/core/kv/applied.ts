@@ -2,7 +2,7 @@
 import type { Sequence } from "../../base/collections/sequence.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
-import type { EncodedResponse } from "./encoded-pieces.ts";
+import type { EncodedResponse } from "./encoded-chunks.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
 
 export class Applied {
@@ -31,7 +31,7 @@ export class Applied {
 /** A write that may take several event-loop iterations, during which no other write is applied. */
 export interface WriteInSteps {
   /** Call after each step. Returns the changes that the step added to the transaction. */
-  takeComing(): readonly WatchEvent[];
+  takeNewEvents(): readonly WatchEvent[];
   /** Runs one step, and returns true when `finish` may be called. Readers see none of the changes before `finish`. */
   step(): boolean;
   /** Makes the changes visible. A response is built only if `header` is given. */

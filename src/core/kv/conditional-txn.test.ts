@@ -45,9 +45,9 @@ function runTxn(given: Case): TxnResponse {
   const { store, large } = planned(given);
   try {
     while (!large.prepare(store.backend));
-    const pieces: Uint8Array[] = [];
-    while (!large.isWritten) pieces.push(large.nextPiece(store.backend, header)!);
-    return TxnResponse.decode(concatBytes(pieces));
+    const chunks: Uint8Array[] = [];
+    while (!large.isWritten) chunks.push(large.nextChunk(store.backend, header)!);
+    return TxnResponse.decode(concatBytes(chunks));
   } finally {
     large.close();
   }

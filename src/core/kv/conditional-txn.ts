@@ -8,14 +8,14 @@ import { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { HeaderField, LargeAnswer } from "./large-answer.ts";
+import type { HeaderField, LargeResponse } from "./large-response.ts";
 import { LargeTxn } from "./large-txn.ts";
 import { checkRangeOp, type RangeSlice } from "./range.ts";
 import { opsOf, type TxnPathFinder } from "./txn-path.ts";
 
 type Branch = LargeTxn | EtcdError;
 
-export class ConditionalTxn implements LargeAnswer {
+export class ConditionalTxn implements LargeResponse {
   readonly isFromIndex: boolean = false;
   readonly #store: Store;
   readonly #request: TxnRequest;
@@ -76,8 +76,8 @@ export class ConditionalTxn implements LargeAnswer {
     return this.#chosen.messageBytes(header);
   }
 
-  nextPiece(...options: Parameters<LargeAnswer["nextPiece"]>): Uint8Array | undefined {
-    return this.#chosen.nextPiece(...options);
+  nextChunk(...options: Parameters<LargeResponse["nextChunk"]>): Uint8Array | undefined {
+    return this.#chosen.nextChunk(...options);
   }
 
   close(): void {

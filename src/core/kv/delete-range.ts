@@ -4,14 +4,14 @@ import { latin1 } from "../../base/bytes.ts";
 import type { Sequence } from "../../base/collections/sequence.ts";
 import type { DeleteRangeRequest } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
-import { liveInRange, PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
+import { liveInRange, SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
 import { StagedRun } from "../mvcc/staged-run.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
 import { EncodedKvs } from "./encoded-kvs.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
 import { RangeHits } from "./range-hits.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 import { ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
@@ -59,8 +59,8 @@ export class LongDeleteRange implements WriteInSteps {
     return this.#staged.step();
   }
 
-  takeComing(): readonly WatchEvent[] {
-    return this.#staged.takeComing();
+  takeNewEvents(): readonly WatchEvent[] {
+    return this.#staged.takeNewEvents();
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
@@ -98,7 +98,7 @@ export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerSt
 export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPerStep: number): number {
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
-  return store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * PASSED_PER_ENTRY);
+  return store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * SCANNED_PER_LIVE_KEY);
 }
 
 function appliedResult(
@@ -114,7 +114,7 @@ function appliedResult(
   const head = header.allocate(size - (result.encoded?.length ?? 0));
   header.put(head, putBody(result, head, head.length), result.revision);
   if (result.encoded === undefined) return new Applied(head, events, result.revision);
-  const response = new EncodedPieces();
+  const response = new EncodedChunks();
   response.add(head);
   response.addAll(result.encoded);
   return new Applied(response, events, result.revision);

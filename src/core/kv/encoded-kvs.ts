@@ -6,12 +6,12 @@ import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { EntrySlice } from "../mvcc/live-entries.ts";
 import type { StagedWrite } from "../mvcc/staged-write.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
 import type { ResponseBudget } from "./response-limit.ts";
 
 const PREV_KVS_TAG = 0x1a;
 
-export class EncodedKvs extends EncodedPieces {
+export class EncodedKvs extends EncodedChunks {
   readonly #responseBudget: ResponseBudget;
 
   constructor(responseBudget: ResponseBudget) {

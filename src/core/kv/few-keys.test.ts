@@ -6,7 +6,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { Compare, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
-import { hasShortAnswer, readsFewKeys } from "./few-keys.ts";
+import { hasShortResponse, readsFewKeys } from "./few-keys.ts";
 
 /** A store with a hundred small values under the prefix "k", and one large value. */
 function filledStore(): Store {
@@ -47,5 +47,5 @@ test("a response counts as short unless it may contain a large value or many sma
     [TxnRequest.create({ success: opsOf(one), failure: opsOf(large) }), false],
   ];
   for (const [i, [request, isShort]] of requests.entries())
-    assert.equal(hasShortAnswer(store, request), isShort, `${i}`);
+    assert.equal(hasShortResponse(store, request), isShort, `${i}`);
 });

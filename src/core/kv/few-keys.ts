@@ -39,7 +39,7 @@ function keysOf(store: Store, request: RangeRequest): number {
 }
 
 /** Whether a range or read-only transaction has a short response, judging by the keys' current values. */
-export function hasShortAnswer({ index, revision }: Store, request: RangeRequest | TxnRequest): boolean {
+export function hasShortResponse({ index, revision }: Store, request: RangeRequest | TxnRequest): boolean {
   const ops = "key" in request ? [{ requestRange: request }] : [...request.success, ...request.failure];
   let weight = 0;
   for (const { requestRange } of ops) {

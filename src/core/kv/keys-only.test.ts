@@ -37,9 +37,9 @@ const atOnce = (store: Store, request: RangeRequest): RangeResponse =>
 
 function finish(range: LargeRange, reader: Parameters<LargeRange["prepare"]>[0]): RangeResponse {
   while (!range.prepare(reader));
-  const pieces: Uint8Array[] = [];
-  while (!range.isWritten) pieces.push(range.nextPiece(reader, header)!);
-  return RangeResponse.decode(concatBytes(pieces));
+  const chunks: Uint8Array[] = [];
+  while (!range.isWritten) chunks.push(range.nextChunk(reader, header)!);
+  return RangeResponse.decode(concatBytes(chunks));
 }
 
 const leasesOf = ({ kvs }: Pick<RangeResponse, "kvs">): string[] => kvs.map((kv) => `${latin1(kv.key)} ${kv.lease}`);

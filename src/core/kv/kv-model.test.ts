@@ -39,7 +39,7 @@ import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "../watch/event-source.ts";
 import type { Applied, WriteInSteps } from "./applied.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "./delete-range.ts";
-import { EncodedPieces, inOnePiece } from "./encoded-pieces.ts";
+import { EncodedChunks, inOneBuffer } from "./encoded-chunks.ts";
 import { LargeRange } from "./large-range.ts";
 import { applyPut } from "./put.ts";
 import { encodeRangeResponse, executeRange } from "./range.ts";
@@ -122,7 +122,7 @@ class Run {
         () => model.put(request),
         () => applyPut(store, request, header),
         ([response, changes], applied) => {
-          assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(PutResponse.encode(response)));
+          assert.deepEqual(bytesOf(inOneBuffer(applied.response!)), bytesOf(PutResponse.encode(response)));
           this.sameEvents(changes, applied.events);
         },
       );
@@ -133,7 +133,7 @@ class Run {
       const applied = deletesMany(store, request, keysPerStep)
         ? this.inSteps(new LongDeleteRange(store, request, true, keysPerStep), header)
         : applyDeleteRange(store, request, header);
-      assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(DeleteRangeResponse.encode(response)));
+      assert.deepEqual(bytesOf(inOneBuffer(applied.response!)), bytesOf(DeleteRangeResponse.encode(response)));
       this.sameEvents(changes, applied.events);
     } else if (kind < 92) {
       this.transact(this.random.txn(2));
@@ -187,14 +187,14 @@ class Run {
     const before = this.visible();
     const announced: WatchEvent[] = [];
     for (; !write.step(); turns++) {
-      announced.push(...write.takeComing());
+      announced.push(...write.takeNewEvents());
       if (this.dice.chance(30)) compactionStep(this.store, 1 + this.dice.below(20));
       else assert.deepEqual(this.visible(), before);
     }
     const name = `${write.constructor.name} in ${turns > 1 ? "many turns" : "one turn"}`;
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
     const applied = write.finish(header);
-    if (applied.response instanceof EncodedPieces && applied.response.unreadLists.length > 0)
+    if (applied.response instanceof EncodedChunks && applied.response.unreadLists.length > 0)
       this.counts.set("unread lists", (this.counts.get("unread lists") ?? 0) + 1);
     if (announced.length > 0) assert.deepEqual(announced, itemsOf(applied.events));
     return applied;
@@ -215,7 +215,7 @@ class Run {
           ? { response: answerReadonlyTxn(store, request, header), events: [] }
           : this.inSteps(new TxnInSteps(store, request, !silent, this.keysPerStep()), silent ? undefined : header),
       ([response, changes], applied) => {
-        if (!silent) assert.deepEqual(bytesOf(inOnePiece(applied.response!)), bytesOf(TxnResponse.encode(response)));
+        if (!silent) assert.deepEqual(bytesOf(inOneBuffer(applied.response!)), bytesOf(TxnResponse.encode(response)));
         this.sameEvents(changes, applied.events);
       },
     );

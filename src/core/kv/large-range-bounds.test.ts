@@ -40,7 +40,7 @@ function prepared(fields: Partial<RangeRequest>): LargeRange {
 }
 
 const chunkOf = (large: LargeRange, bytesMax?: number): RangeResponse =>
-  RangeResponse.decode(large.nextPiece(short.backend, header, bytesMax)!);
+  RangeResponse.decode(large.nextChunk(short.backend, header, bytesMax)!);
 
 test("count-only and keys-only ranges need only the index, unless they are sorted by value", () => {
   const requests = [{ countOnly: true }, { keysOnly: true }, { keysOnly: true, sortTarget: SortTarget.VALUE }, {}];

@@ -68,17 +68,17 @@ async function inChunks(store: Store, request: RangeRequest, between: () => void
     between();
   }
   assert.ok(!store.isHeldBelow(Number.POSITIVE_INFINITY));
-  const pieces: Uint8Array[] = [];
-  for (let piece = large.nextPiece(reader, header, 4000); piece !== undefined; ) {
+  const chunks: Uint8Array[] = [];
+  for (let piece = large.nextChunk(reader, header, 4000); piece !== undefined; ) {
     assert.ok(piece.length < 6000);
-    pieces.push(piece);
+    chunks.push(piece);
     between();
-    piece = large.nextPiece(reader, header, 4000);
+    piece = large.nextChunk(reader, header, 4000);
   }
-  assert.equal(large.nextPiece(reader, header), undefined);
+  assert.equal(large.nextChunk(reader, header), undefined);
   large.close();
   reader.release();
-  const whole = concatBytes(pieces);
+  const whole = concatBytes(chunks);
   assert.equal(whole.length, large.messageBytes(header));
   return whole;
 }
@@ -392,7 +392,7 @@ test("long values that differ only at their end are sorted a few at a time, with
   const large = planRange(wide, RangeRequest.create({ ...ALL, ...order, keysOnly: true })).large!;
   let slices = 0;
   for (; !large.prepare(wide.backend); slices++) assert.ok(large.heldBytes < 500_000, `${large.heldBytes}`);
-  const { kvs } = RangeResponse.decode(large.nextPiece(wide.backend, header)!);
+  const { kvs } = RangeResponse.decode(large.nextChunk(wide.backend, header)!);
   assert.deepEqual(
     kvs.map(({ key }) => latin1(key)),
     Array.from({ length: 100 }, (_, i) => latin1(keyOf(99 - i))),

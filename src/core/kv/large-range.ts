@@ -14,8 +14,8 @@ import { sizeOfDelimited } from "../../proto/writer.ts";
 import { type KeyReader, WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { HeaderField, LargeAnswer } from "./large-answer.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
+import type { HeaderField, LargeResponse } from "./large-response.ts";
 import { fetchLimit, listsLeasedKeys, putRangeTail, type RangeSlice, rangeTailSize } from "./range.ts";
 import { isSorted, signOf } from "./range-order.ts";
 import { refuseResponse } from "./response-limit.ts";
@@ -26,7 +26,7 @@ const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 const MOVES_PER_STEP = 20_000;
 
 /** Default size of a response chunk: about a millisecond of copying and lookups. */
-export const PIECE_BYTES: number = 256 * 1024;
+export const RESPONSE_CHUNK_BYTES: number = 256 * 1024;
 
 /** Maximum number of KeyValues per chunk. For small KeyValues, the cost per item outweighs the cost per byte. */
 const CHUNK_KVS_MAX = 2000;
@@ -40,7 +40,7 @@ function fresh(bytes: number): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-export class LargeRange implements LargeAnswer {
+export class LargeRange implements LargeResponse {
   /** Revision of the store, for the header. */
   readonly revision: number;
   /** The revision that is read. */
@@ -250,10 +250,10 @@ export class LargeRange implements LargeAnswer {
    * Returns the next chunk of the RangeResponse, in memory from `allocate`, or undefined after the last. A chunk has
    * about `bytesMax` bytes, or less if the KeyValues are small, and has at least one KeyValue.
    */
-  nextPiece(
+  nextChunk(
     reader: KeyReader,
     header: HeaderField,
-    bytesMax: number = PIECE_BYTES,
+    bytesMax: number = RESPONSE_CHUNK_BYTES,
     allocate: (bytes: number) => Uint8Array = fresh,
   ): Uint8Array | undefined {
     assert(this.#phase === "ready", "the range is prepared");
@@ -284,7 +284,7 @@ export class LargeRange implements LargeAnswer {
     return chunk;
   }
 
-  /** Releases the held revision and the memory. `nextPiece` must not be called afterwards. */
+  /** Releases the held revision and the memory. `nextChunk` must not be called afterwards. */
   close(): void {
     this.#releaseRevision();
     this.#hits.close();

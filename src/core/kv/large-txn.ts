@@ -9,8 +9,8 @@ import type { RangeRequest } from "../../proto/generated/rpc.ts";
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { HeaderField, LargeAnswer } from "./large-answer.ts";
-import { LargeRange, PIECE_BYTES } from "./large-range.ts";
+import { LargeRange, RESPONSE_CHUNK_BYTES } from "./large-range.ts";
+import type { HeaderField, LargeResponse } from "./large-response.ts";
 import type { RangeSlice } from "./range.ts";
 import { putRevisionHeader, revisionHeaderSize } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
@@ -18,7 +18,7 @@ import { refuseResponse } from "./response-limit.ts";
 /** The header of an operation's response, which has only the revision. */
 const REVISION_HEADER: HeaderField = { size: revisionHeaderSize, put: putRevisionHeader };
 
-export class LargeTxn implements LargeAnswer {
+export class LargeTxn implements LargeResponse {
   readonly isFromIndex: boolean = false;
   readonly atRevision: number;
   readonly #revision: number;
@@ -72,10 +72,10 @@ export class LargeTxn implements LargeAnswer {
     return this.#isHeadWritten && this.#at === this.#ranges.length;
   }
 
-  nextPiece(
+  nextChunk(
     reader: BackendReader,
     header: HeaderField,
-    bytesMax: number = PIECE_BYTES,
+    bytesMax: number = RESPONSE_CHUNK_BYTES,
     allocate: (bytes: number) => Uint8Array = (bytes) => new Uint8Array(bytes),
   ): Uint8Array | undefined {
     if (this.isWritten) return undefined;
@@ -88,7 +88,7 @@ export class LargeTxn implements LargeAnswer {
       return this.#frame(allocate);
     }
     const range = this.#ranges[this.#at]!;
-    const chunk = range.nextPiece(reader, REVISION_HEADER, bytesMax, allocate);
+    const chunk = range.nextChunk(reader, REVISION_HEADER, bytesMax, allocate);
     if (range.isWritten) {
       this.#at++;
       this.#isFramed = false;

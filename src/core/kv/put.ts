@@ -7,7 +7,7 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import type { StagedWrite } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import { Applied } from "./applied.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 import type { ResponseBudget } from "./response-limit.ts";
 
@@ -54,9 +54,9 @@ export class PutOpResult {
   /** The previous KeyValue, as a view of stored bytes. */
   readonly prevKv: Uint8Array | undefined;
   /** The prev_kv field already encoded, which a staged (multi-step) transaction provides instead of `prevKv`. */
-  readonly encoded: EncodedPieces | undefined;
+  readonly encoded: EncodedChunks | undefined;
 
-  constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedPieces) {
+  constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedChunks) {
     this.revision = revision;
     this.prevKv = prevKv;
     this.encoded = encoded;
@@ -84,7 +84,7 @@ export function stagePutOp(
   const { revision, prevKv } = executePutOp(write, request);
   if (prevKv === undefined || responseBudget === undefined) return new PutOpResult(revision, undefined);
   const size = 1 + sizeOfDelimited(prevKv.length);
-  const encoded = new EncodedPieces();
+  const encoded = new EncodedChunks();
   if (responseBudget.take(size)) {
     const field = new Uint8Array(size);
     putPrevious(field, size, prevKv);

@@ -8,7 +8,7 @@
  *     const reader = await backend.pin();
  *     while (!large.prepare(reader)) await yieldTurn();
  *     call.beginMessage(large.messageBytes(header));
- *     for (let chunk; (chunk = large.nextPiece(reader, header)) !== undefined; ) {
+ *     for (let chunk; (chunk = large.nextChunk(reader, header)) !== undefined; ) {
  *       call.continueMessage(chunk);
  *       await drained();
  *     }

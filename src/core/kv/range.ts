@@ -11,7 +11,7 @@ import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
 import { encodeKeyValue, KeyValueReader } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { EncodedPieces } from "./encoded-pieces.ts";
+import type { EncodedChunks } from "./encoded-chunks.ts";
 import { RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilters } from "./range-order.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
@@ -44,9 +44,9 @@ export class RangeResult {
    * The response body already encoded, which a staged (multi-step) transaction provides instead of `count`, `more` and
    * `kvs`.
    */
-  readonly encoded: EncodedPieces | undefined;
+  readonly encoded: EncodedChunks | undefined;
 
-  constructor(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[], encoded?: EncodedPieces) {
+  constructor(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[], encoded?: EncodedChunks) {
     this.revision = revision;
     this.count = count;
     this.more = more;

@@ -45,13 +45,13 @@ function requestsManyValues(ops: readonly RequestOp[]): boolean {
   let values = 0;
   for (const op of ops) {
     if (op.requestTxn !== undefined) return true;
-    if (!asksForValues(op)) continue;
+    if (!requestsValues(op)) continue;
     if (++values > FEW_VALUES || ((op.requestRange ?? op.requestDeleteRange)?.rangeEnd.length ?? 0) > 0) return true;
   }
   return false;
 }
 
-export function asksForValues({ requestRange, requestPut, requestDeleteRange }: RequestOp): boolean {
+export function requestsValues({ requestRange, requestPut, requestDeleteRange }: RequestOp): boolean {
   return requestRange === undefined ? (requestPut ?? requestDeleteRange)?.prevKv === true : !requestRange.countOnly;
 }
 
@@ -73,7 +73,7 @@ export function* estimateResponse(
     const key = latin1(request.key);
     const end = "rangeEnd" in request ? latin1(request.rangeEnd) : "";
     const own = { key, end: end === "" ? `${key}\0` : end === FROM_KEY ? END_OF_KEYS : end };
-    const changed = asksForValues(op)
+    const changed = requestsValues(op)
       ? written.filter((other) => other.key < own.end && own.key < other.end)
       : undefined;
     const list = op.requestRange;

@@ -11,11 +11,11 @@ import { Bucket } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
 import type { Applied } from "./applied.ts";
 import { applyDeleteRange } from "./delete-range.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
 import { LargeRange } from "./large-range.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { NOTES_BYTES_MIN, ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
+import { RANGE_METADATA_BYTES_MIN, ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
@@ -75,7 +75,7 @@ test("a read whose response exceeds the message limit is rejected", () => {
 
 test("a staged transaction encodes no more ranges than fit into one message together", (t) => {
   const store = heavyStore();
-  const { mock } = t.mock.method(LargeRange.prototype, "nextPiece");
+  const { mock } = t.mock.method(LargeRange.prototype, "nextChunk");
   const range = (limit: number) => ({ requestRange: { ...ALL, limit, revision: store.revision - 1 } });
   const success = [range(2), range(2146), range(1), { requestPut: { key: utf8("x") } }];
   const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
@@ -84,7 +84,7 @@ test("a staged transaction encodes no more ranges than fit into one message toge
 });
 
 test("a staged write keeps its response within the store's memory limit for any operation, and is still applied", (t) => {
-  const { mock: added } = t.mock.method(EncodedPieces.prototype, "add");
+  const { mock: added } = t.mock.method(EncodedChunks.prototype, "add");
   const keys = Array.from({ length: 100 }, (_, i) => utf8(`k${i}`));
   const cases: [changes: number, ops: Parameters<typeof TxnRequest.encode>[0]["success"]][] = [
     [100, keys.map((key) => ({ requestPut: { key, prevKv: true } }))],
@@ -137,7 +137,7 @@ test("a write abandons a range whose keys cannot be sorted in memory, and is sti
   store.beginWrite();
   for (let i = 0; i < 1000; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("v"), 0n);
   store.endWrite();
-  t.mock.getter(LargeRange.prototype, "heldBytes", () => NOTES_BYTES_MIN + 1);
+  t.mock.getter(LargeRange.prototype, "heldBytes", () => RANGE_METADATA_BYTES_MIN + 1);
   const { mock: prepared } = t.mock.method(LargeRange.prototype, "prepare");
   const requestRange = { ...ALL, limit: 2, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
   const success = [{ requestRange }, { requestPut: { key: utf8("x") } }];

@@ -8,7 +8,7 @@ import type { UnreadList } from "./unread-list.ts";
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
 /** A range may always use this much memory to collect and sort its keys. */
-export const NOTES_BYTES_MIN: number = 8 << 20;
+export const RANGE_METADATA_BYTES_MIN: number = 8 << 20;
 
 /** The suffix of {@link refuseRead}'s error message. */
 const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
@@ -83,7 +83,7 @@ export class ResponseBudget {
    * large budget for watch events, which are encoded later.
    */
   get metadataBytesMax(): number {
-    return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), NOTES_BYTES_MIN);
+    return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), RANGE_METADATA_BYTES_MIN);
   }
 
   /** Charges `bytes` to the budget. Returns true if they fit and should be kept. */

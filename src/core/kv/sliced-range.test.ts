@@ -27,8 +27,8 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import { ConditionalTxn } from "./conditional-txn.ts";
-import { inOnePiece } from "./encoded-pieces.ts";
-import type { LargeAnswer } from "./large-answer.ts";
+import { inOneBuffer } from "./encoded-chunks.ts";
+import type { LargeResponse } from "./large-response.ts";
 import { encodeRangeResponse, executeRange, type RangeSlice } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { RangeStream } from "./range-stream.ts";
@@ -143,20 +143,20 @@ class Run {
     return true;
   }
 
-  async written(large: LargeAnswer): Promise<string> {
+  async written(large: LargeResponse): Promise<string> {
     this.disturb();
     const reader = await this.store.backend.pin();
     while (!large.prepare(reader)) this.disturb();
     assert.ok(!this.store.isHeldBelow(Number.POSITIVE_INFINITY), "no compaction waits for who reads slowly");
     const bytes = large.messageBytes(header);
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     while (!large.isWritten) {
-      pieces.push(large.nextPiece(reader, header, 1 + this.random.integer(300))!);
+      chunks.push(large.nextChunk(reader, header, 1 + this.random.integer(300))!);
       this.disturb();
     }
     large.close();
     reader.release();
-    const message = concatBytes(pieces);
+    const message = concatBytes(chunks);
     assert.equal(message.length, bytes);
     return latin1(message);
   }
@@ -188,7 +188,7 @@ class Run {
     });
     const init = { compare, success: opsOf(random.integer(6)), failure: opsOf(random.integer(6)) };
     const request = TxnRequest.decode(TxnRequest.encode(init));
-    const expected = latin1(inOnePiece(applyTxn(store, request, header).response!));
+    const expected = latin1(inOneBuffer(applyTxn(store, request, header).response!));
     const { response, large } = planReadonlyTxn(store, request, header, this.slice());
     assert.equal(response === undefined ? await this.written(large!) : latin1(response), expected);
     if (large instanceof ConditionalTxn) this.conditional++;
@@ -271,6 +271,6 @@ test("no step of a transaction with large ranges and compares reads more than on
     assert.ok(reads <= 300, `${reads} in one turn`);
   };
   for (let isReady = false; !isReady; ) turn(() => (isReady = large!.prepare(store.backend)));
-  while (!large!.isWritten) turn(() => large!.nextPiece(store.backend, header, 1000));
+  while (!large!.isWritten) turn(() => large!.nextChunk(store.backend, header, 1000));
   large!.close();
 });

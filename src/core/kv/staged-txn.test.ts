@@ -15,7 +15,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
-import { inOnePiece } from "./encoded-pieces.ts";
+import { inOneBuffer } from "./encoded-chunks.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
@@ -86,8 +86,8 @@ for (const [name, success] of Object.entries(cases))
     while (!write.step()) turns++;
     assert.ok(turns > 10, `${turns} turns`);
     const made = write.finish(header());
-    const response = inOnePiece(made.response!);
-    assert.deepEqual(TxnResponse.decode(response), TxnResponse.decode(inOnePiece(expected.response!)));
+    const response = inOneBuffer(made.response!);
+    assert.deepEqual(TxnResponse.decode(response), TxnResponse.decode(inOneBuffer(expected.response!)));
     assert.deepEqual(response, expected.response);
     assert.deepEqual(itemsOf(made.events).map(fieldsOf), itemsOf(expected.events).map(fieldsOf));
     assert.deepEqual(store.counts, twin.counts);
@@ -121,7 +121,7 @@ for (const [name, success] of Object.entries(heavy))
     const { response } = write.finish(header());
     assert.equal(backend.reads, 0);
     const twin = filledStore().store;
-    assert.deepEqual(inOnePiece(response!), applyTxn(twin, request, header()).response);
+    assert.deepEqual(inOneBuffer(response!), applyTxn(twin, request, header()).response);
     assert.deepEqual(store.counts, twin.counts);
     assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
   });
@@ -139,7 +139,7 @@ for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a s
     let turns = 1;
     while (!write.step()) turns++;
     assert.ok(turns > 3, `${turns} turns`);
-    assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
+    assert.deepEqual(inOneBuffer(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });
 
 for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: deletion("a", "d") }))
@@ -155,7 +155,7 @@ for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: dele
     let turns = 1;
     while (!write.step()) turns++;
     assert.ok(turns > 3, `${turns} turns`);
-    assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
+    assert.deepEqual(inOneBuffer(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });
 
 test("many gets of a large value that the transaction itself puts take several steps", () => {
@@ -178,7 +178,7 @@ function stepsOf(init: Parameters<typeof TxnRequest.encode>[0], valueBytes: numb
     backend.reads = 0;
     isDone = write.step();
   }
-  assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin, request, header()).response);
+  assert.deepEqual(inOneBuffer(write.finish(header()).response!), applyTxn(twin, request, header()).response);
   assert.deepEqual(store.counts, twin.counts);
   return { reads: Math.max(...reads), steps: reads.length };
 }

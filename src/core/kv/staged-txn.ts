@@ -4,13 +4,13 @@
  * encoded immediately. A large range result only records where its values are stored (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
+import { SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
+import { ChunkSizer } from "./chunk-sizer.ts";
 import { stageDeleteRange } from "./delete-range.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
-import { NO_HEADER } from "./large-answer.ts";
-import { LargeRange, PIECE_BYTES } from "./large-range.ts";
-import { PiecePace } from "./piece-pace.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
+import { LargeRange, RESPONSE_CHUNK_BYTES } from "./large-range.ts";
+import { NO_HEADER } from "./large-response.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
 import { ResponseBudget } from "./response-limit.ts";
@@ -32,17 +32,17 @@ export class StagedTxn {
    */
   readonly #responseBudget: ResponseBudget | undefined;
   readonly #slice: RangeSlice;
-  readonly #pace: PiecePace;
+  readonly #pace: ChunkSizer;
   /** The work done by puts in the current step. Ranges and deletions yield on their own. */
   readonly #budget: StepBudget;
 
   /** If `respond` is false, ranges are skipped and previous values are not kept. */
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
-    const bytes = Math.min(PIECE_BYTES, keysPerStep * BYTES_PER_KEY);
+    const bytes = Math.min(RESPONSE_CHUNK_BYTES, keysPerStep * BYTES_PER_KEY);
     this.#write = write;
     this.#responseBudget = respond ? new ResponseBudget(write.store) : undefined;
-    this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * PASSED_PER_ENTRY };
-    this.#pace = new PiecePace(bytes, CHUNK_WAIT_MS);
+    this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * SCANNED_PER_LIVE_KEY };
+    this.#pace = new ChunkSizer(bytes, CHUNK_WAIT_MS);
     this.#budget = new StepBudget(write.store.backend, keysPerStep);
   }
 
@@ -96,7 +96,7 @@ export class StagedTxn {
     const { heldBytes } = range;
     // The size of an abandoned range is unknown. Use the size of its per-key metadata, which alone exceeds the limit.
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
-    const encoded = new EncodedPieces();
+    const encoded = new EncodedChunks();
     // Keep whichever is smaller: the encoded result, or the metadata with which it can be read later.
     if (!responseBudget.take(Math.min(bodyBytes, heldBytes))) {
       encoded.skip(bodyBytes);
@@ -107,11 +107,11 @@ export class StagedTxn {
     return new RangeResult(readRevision, 0, false, [], encoded);
   }
 
-  *#encode(range: LargeRange, encoded: EncodedPieces): Steps<void> {
+  *#encode(range: LargeRange, encoded: EncodedChunks): Steps<void> {
     const { store, reader } = this.#write;
     while (!range.isWritten) {
       const { waitedMs } = store.backend;
-      const chunk = range.nextPiece(reader, NO_HEADER, this.#pace.bytes)!;
+      const chunk = range.nextChunk(reader, NO_HEADER, this.#pace.bytes)!;
       this.#pace.took(chunk.length, store.backend.waitedMs - waitedMs);
       encoded.add(chunk);
       if (!range.isWritten) yield;

@@ -8,7 +8,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { TxnRequest, TxnResponse } from "../../proto/generated/rpc.ts";
 import type { Bucket, SortedEntries } from "../mvcc/backend.ts";
 import { Store } from "../mvcc/store.ts";
-import { inOnePiece } from "./encoded-pieces.ts";
+import { inOneBuffer } from "./encoded-chunks.ts";
 import { checkTxnRequest } from "./request-validation.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { TxnInSteps } from "./txn.ts";
@@ -75,7 +75,7 @@ test("a range before a large deletion finds the keys, and an unbounded deletion 
     const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 100);
     while (!write.step());
     const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 1n }, 1);
-    const { responses } = TxnResponse.decode(inOnePiece(write.finish(header).response!));
+    const { responses } = TxnResponse.decode(inOneBuffer(write.finish(header).response!));
     assert.equal(responses.find(({ responseRange }) => responseRange !== undefined)!.responseRange!.count, counted);
     assert.equal(store.index.liveKeys, left);
   }

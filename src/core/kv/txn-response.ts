@@ -6,7 +6,7 @@
  */
 import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import { DeleteRangeResult, deleteRangeOpSize, putDeleteRangeOp } from "./delete-range.ts";
-import { EncodedPieces } from "./encoded-pieces.ts";
+import { EncodedChunks } from "./encoded-chunks.ts";
 import { PutOpResult, putOpSize, putPutOp } from "./put.ts";
 import { putRangeOp, RangeResult, rangeOpSize } from "./range.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
@@ -115,16 +115,16 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
  * Like {@link encodeTxnResponse}, but returns chunks, so that already encoded results are not copied.
  * `refuseWriteResponse` must have accepted the response's size.
  */
-export function txnResponseChunks(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
+export function txnResponseChunks(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedChunks {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
   header.put(head, putSucceeded(result, head, head.length), revision);
-  const response = new EncodedPieces();
+  const response = new EncodedChunks();
   response.add(head);
   addOps(result, response);
   return response;
 }
 
-function addOps({ ops }: TxnResult, response: EncodedPieces): void {
+function addOps({ ops }: TxnResult, response: EncodedChunks): void {
   for (const op of ops) {
     const encoded = op instanceof TxnResult ? undefined : op?.encoded;
     const trailingBytes = op instanceof TxnResult ? op.opsSize : (encoded?.length ?? 0);

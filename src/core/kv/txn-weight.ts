@@ -5,7 +5,7 @@
 import { latin1 } from "../../base/bytes.ts";
 import type { PutRequest, RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
 import { BYTES_PER_WEIGHT } from "../mvcc/key-entry.ts";
-import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
+import { SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { deletionWeight } from "./delete-range.ts";
@@ -52,7 +52,7 @@ function rangeWeight(store: Store, request: RangeRequest, keysPerStep: number): 
   const atRevision = store.resolveRevision(request.revision);
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
-  const entriesMax = keysPerStep * PASSED_PER_ENTRY;
+  const entriesMax = keysPerStep * SCANNED_PER_LIVE_KEY;
   if (end !== "" && !store.index.countSome(new CountCursor(key, end, atRevision), entriesMax))
     return Number.POSITIVE_INFINITY;
   return request.countOnly ? 0 : store.index.weighCollected(key, end, atRevision, fetchLimit(request), entriesMax);

@@ -18,7 +18,7 @@ import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
 import { ConditionalTxn } from "./conditional-txn.ts";
 import { executeDeleteRange } from "./delete-range.ts";
-import type { LargeAnswer } from "./large-answer.ts";
+import type { LargeResponse } from "./large-response.ts";
 import { LargeTxn } from "./large-txn.ts";
 import { checkPutOp, executePutOp } from "./put.ts";
 import { checkRangeOp, executeRange, type RangeResult, type RangeSlice } from "./range.ts";
@@ -100,8 +100,8 @@ export class TxnInSteps implements WriteInSteps {
     );
   }
 
-  takeComing(): readonly WatchEvent[] {
-    return this.#staged?.takeComing() ?? NO_EVENTS;
+  takeNewEvents(): readonly WatchEvent[] {
+    return this.#staged?.takeNewEvents() ?? NO_EVENTS;
   }
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
@@ -132,7 +132,7 @@ export interface ReadonlyTxnPlan {
   /** The encoded response of a small transaction. */
   readonly response: Uint8Array | undefined;
   /** The plan of a large transaction. Exactly one of `response` and `large` is set. */
-  readonly large: LargeAnswer | undefined;
+  readonly large: LargeResponse | undefined;
 }
 
 /**

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
-import { type LargeAnswer, NO_HEADER } from "./large-answer.ts";
+import { type LargeResponse, NO_HEADER } from "./large-response.ts";
 
 export class UnreadList {
   /** The size of the RangeResponse without its header. */
@@ -17,10 +17,10 @@ export class UnreadList {
    */
   readonly oldestRevision: number;
   readonly #store: Store;
-  readonly #list: LargeAnswer;
+  readonly #list: LargeResponse;
 
   /** Call before the transaction ends. `list` must be prepared, and this object takes ownership of it. */
-  constructor(store: Store, list: LargeAnswer, length: number) {
+  constructor(store: Store, list: LargeResponse, length: number) {
     this.length = length;
     this.oldestRevision = Math.min(list.atRevision, store.revision);
     this.#store = store;
@@ -31,13 +31,13 @@ export class UnreadList {
     return this.#list.heldBytes;
   }
 
-  /** See {@link LargeAnswer.nextPiece}. The reader must see all writes of the transaction. */
-  nextPiece(
+  /** See {@link LargeResponse.nextChunk}. The reader must see all writes of the transaction. */
+  nextChunk(
     reader: BackendReader,
     bytesMax?: number,
     allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined {
-    return this.#list.nextPiece(reader, NO_HEADER, bytesMax, allocate);
+    return this.#list.nextChunk(reader, NO_HEADER, bytesMax, allocate);
   }
 
   get isWritten(): boolean {
@@ -47,10 +47,10 @@ export class UnreadList {
   /** Reads all chunks at once and closes the list. Call in the event-loop iteration in which the transaction ended. */
   readAll(): Uint8Array[] {
     assert(!this.isWritten, "a list is read once");
-    const pieces: Uint8Array[] = [];
-    while (!this.isWritten) pieces.push(this.nextPiece(this.#store.backend)!);
+    const chunks: Uint8Array[] = [];
+    while (!this.isWritten) chunks.push(this.nextChunk(this.#store.backend)!);
     this.close();
-    return pieces;
+    return chunks;
   }
 
   /** Must be called, even if the list is never sent. Repeated calls do nothing. */

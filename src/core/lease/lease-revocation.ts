@@ -30,8 +30,8 @@ export class LeaseRevocation implements WriteInSteps {
     return this.#staged?.step() ?? true;
   }
 
-  takeComing(): readonly WatchEvent[] {
-    return this.#staged?.takeComing() ?? NO_EVENTS;
+  takeNewEvents(): readonly WatchEvent[] {
+    return this.#staged?.takeNewEvents() ?? NO_EVENTS;
   }
 
   /** Removes the lease and makes the deletion of its keys visible. Throws LeaseNotFound. */

@@ -341,9 +341,9 @@ test("keys that a multi-step write has detached are listed with their lease unti
   const lessor = lessorWith(1, 100);
   const lease = lessor.lookup(1n)!;
   for (const key of "abc") lessor.attach(1n, key);
-  for (const key of "ab") lessor.detachAhead(1n, key);
+  for (const key of "ab") lessor.detachPending(1n, key);
   assert.deepEqual([[...lessor.visibleKeys(lease)], lessor.leaseOf("a")], [["a", "b", "c"], 0n]);
-  lessor.showDetached();
+  lessor.commitDetached();
   assert.deepEqual([...lessor.visibleKeys(lease)], ["c"]);
   lessor.forget("c");
   assert.equal(lessor.leaseOf("c"), 0n);

@@ -253,14 +253,14 @@ export class Lessor implements LeaseHooks {
     if (this.#leaseOfKey.get(key) === id) this.#leaseOfKey.delete(key);
   }
 
-  detachAhead(id: bigint, key: string): void {
+  detachPending(id: bigint, key: string): void {
     this.detach(id, key);
     const keys = this.#pendingDetached.get(id) ?? new KeySet();
     keys.add(key);
     this.#pendingDetached.set(id, keys);
   }
 
-  showDetached(): void {
+  commitDetached(): void {
     this.#pendingDetached.clear();
   }
 

@@ -90,7 +90,11 @@ export function loggedRoles(
  * Whether the roles derived from the log are plausible: there is a voter, and this member is included if the database
  * lists it. Otherwise the log is incomplete, because etcd has relied on the members in the database, as 3.7 does.
  */
-export function arePlausible(roles: ReadonlyMap<bigint, boolean>, { members }: StoredMembers, ownId: bigint): boolean {
+export function areRolesPlausible(
+  roles: ReadonlyMap<bigint, boolean>,
+  { members }: StoredMembers,
+  ownId: bigint,
+): boolean {
   const hasVoter = [...members.keys()].some((id) => roles.get(id) === false);
   return hasVoter && (roles.has(ownId) || !members.has(ownId));
 }

@@ -19,7 +19,7 @@ export type SetAsideStep =
  * was stopped while joining is a learner without a name. A voter without a name was added by an operator, and does not
  * count.
  */
-export function placeHolder(place: Place, members: readonly Member[]): Member | undefined {
+export function findOwnEntry(place: Place, members: readonly Member[]): Member | undefined {
   return members.find(
     (member) => hasSameUrls(place, member) && (isStarted(member) ? member.name === place.name : member.isLearner),
   );
@@ -31,7 +31,7 @@ export function placeHolder(place: Place, members: readonly Member[]): Member | 
  * proves that a quorum without this member has every acknowledged write.
  */
 export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: readonly Member[]): SetAsideStep {
-  const holder = placeHolder(own, members);
+  const holder = findOwnEntry(own, members);
   if (holder === undefined) return { kind: "stay-out" };
   if (own.urlOwner === "self") return { kind: "set-aside" };
   const reason = `member ${idHex(holder.id)} may still run: its peer URL ${holder.peerURLs.join()} does not lead to this process`;

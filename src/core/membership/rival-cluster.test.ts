@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerState } from "./bootstrap-step.ts";
 import { createMember } from "./member.ts";
-import { findRival, foundersOf } from "./rival-cluster.ts";
+import { classifyFounders, findRival } from "./rival-cluster.ts";
 
 /** Each letter in `listed` and `responding` is a member's peer URL. A capital letter is a learner. */
 function rivalOf(clusterId: bigint, listed: string, responding: string) {
@@ -23,7 +23,7 @@ test("another cluster is a rival only if a majority of its voters responds", () 
   assert.equal(rivalOf(1n, "abc", "ab"), undefined);
 });
 
-test("foundersOf() distinguishes a cluster that has run, with or without this member, from a rival and a stray member", () => {
+test("classifyFounders() distinguishes a cluster that has run, with or without this member, from a rival and a stray member", () => {
   const running = (clusterId: bigint, ids: bigint[], started: bigint[]): PeerState => ({
     kind: "member",
     clusterId,
@@ -34,7 +34,7 @@ test("foundersOf() distinguishes a cluster that has run, with or without this me
     status: { name: "b", instance: "1", configuration, proposal: undefined },
   });
   const find = (state: PeerState, token = "etcd-cluster") =>
-    foundersOf(
+    classifyFounders(
       { clusterId: 1n, own: createMember({ id: 7n, peerURLs: ["7"] }), token },
       new Map([
         ["8", state],

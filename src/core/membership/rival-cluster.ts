@@ -32,7 +32,7 @@ export function findRival(ownClusterId: bigint, responses: Responses): ClusterSi
  * cluster runs there, or members were restored. A cluster that this member used to belong to is not a rival if the
  * operator has set a new token, because that is how a cluster is replaced member by member.
  */
-export function foundersOf(
+export function classifyFounders(
   planned: { readonly clusterId: bigint; readonly own: Member; readonly token: string },
   responses: Responses,
 ): "none" | "running" | "known" | "rival" {

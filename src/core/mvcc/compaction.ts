@@ -141,7 +141,7 @@ export class CompactionJob {
   }
 
   /** Number of entries marked for deletion so far, including the current batch. */
-  get doomedEntries(): number {
+  get markedEntries(): number {
     return this.#deleted + this.#keysToDelete.length;
   }
 

@@ -19,11 +19,12 @@ export interface LeaseHooks {
   /**
    * Like {@link detach}, for a deletion that is not visible yet. Readers still see the key as attached to the lease.
    */
-  detachAhead(lease: bigint, key: string): void;
+  detachPending(lease: bigint, key: string): void;
   /**
-   * Called when the deletion becomes visible. Readers then see the keys passed to {@link detachAhead} as detached too.
+   * Called when the deletion becomes visible. Readers then see the keys passed to {@link detachPending} as detached
+   * too.
    */
-  showDetached(): void;
+  commitDetached(): void;
   /**
    * Makes {@link leaseOf} return no lease for the key, without updating the lease's key set. Used while that lease is
    * being revoked.

@@ -16,7 +16,7 @@ export type EntrySlice = readonly KeyEntry[];
  * A slice may examine this many index entries per live key in its budget, because skipping a deleted key costs a fifth
  * as much.
  */
-export const PASSED_PER_ENTRY = 5;
+export const SCANNED_PER_LIVE_KEY = 5;
 
 /** Yields the live keys of a range, which is specified as for {@link KeyIndex}. */
 export function* liveInRange(
@@ -34,7 +34,7 @@ export function* liveInRange(
       weight += entry.weight;
       return weight < perSlice;
     };
-    next = index.scan(next, end, perSlice * PASSED_PER_ENTRY, visit, Number.POSITIVE_INFINITY);
+    next = index.scan(next, end, perSlice * SCANNED_PER_LIVE_KEY, visit, Number.POSITIVE_INFINITY);
     yield live;
   }
 }

@@ -25,9 +25,9 @@ export class StagedRun<Result> {
     return this.#lastStep.done === true;
   }
 
-  /** See {@link StagedWrite.takeComing}. */
-  takeComing(): readonly WatchEvent[] {
-    return this.#write.takeComing();
+  /** See {@link StagedWrite.takeNewEvents}. */
+  takeNewEvents(): readonly WatchEvent[] {
+    return this.#write.takeNewEvents();
   }
 
   /** Calls {@link StagedWrite.finish}, and returns its events with the result of the steps. */

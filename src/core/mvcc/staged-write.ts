@@ -98,7 +98,7 @@ export class StagedWrite {
       const lease = leases.leaseOf(entry.key);
       if (lease === 0n) continue;
       if (lease === endingLease) leases.forget(entry.key);
-      else leases.detachAhead(lease, entry.key);
+      else leases.detachPending(lease, entry.key);
     }
   }
 
@@ -106,7 +106,7 @@ export class StagedWrite {
    * Returns the changes made since the last call. Watchers are notified only at the end, but their events can be
    * encoded in advance.
    */
-  takeComing(): readonly WatchEvent[] {
+  takeNewEvents(): readonly WatchEvent[] {
     const coming = itemsOf(this.#changes, this.#takenChanges);
     this.#takenChanges = this.#changes.length;
     return coming;
@@ -116,7 +116,7 @@ export class StagedWrite {
   finish(): Sequence<WatchEvent> {
     const { store, leases } = this;
     assert(store.revision + 1 === this.#revision, "no other transaction ended since the beginning");
-    leases.showDetached();
+    leases.commitDetached();
     for (const [key, lease] of this.#newLeases) changeLease(leases, key, leases.leaseOf(key), lease);
     return store.adopt({ entries: this.#changes, bytes: this.#changes.bytes }, this.counts);
   }

@@ -44,7 +44,7 @@ function confirmOrRespond(raft: RaftState, message: Message): void {
   switch (option) {
     case ReadOnlyOption.ReadOnlySafe:
       if (raft.tracker.isOnlyVoter(raft.id) || isQuorumWithRequester(raft, message.from)) {
-        answerReadIndex(raft, message, raft.log.committed);
+        respondToReadIndex(raft, message, raft.log.committed);
         return;
       }
       raft.readOnly.addRequest(raft.log.committed, message);
@@ -52,7 +52,7 @@ function confirmOrRespond(raft: RaftState, message: Message): void {
       broadcastHeartbeat(raft);
       return;
     case ReadOnlyOption.ReadOnlyLeaseBased:
-      answerReadIndex(raft, message, raft.log.committed);
+      respondToReadIndex(raft, message, raft.log.committed);
       return;
     default:
       unreachable(option);
@@ -80,7 +80,7 @@ function isQuorumWithRequester(raft: RaftState, requester: bigint): boolean {
  * Reports that a read may be served at `index`: as a ReadState for a local request, or as MsgReadIndexResp to the
  * requesting follower.
  */
-export function answerReadIndex(raft: RaftState, request: Message, index: number): void {
+export function respondToReadIndex(raft: RaftState, request: Message, index: number): void {
   if (request.from === NONE || request.from === raft.id) {
     raft.readStates.push({ index, requestCtx: request.entries[0]?.data ?? EMPTY_BYTES });
     return;

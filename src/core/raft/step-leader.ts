@@ -6,7 +6,7 @@ import { entryConfChange } from "./conf-change-codec.ts";
 import { ReadOnlyOption } from "./config.ts";
 import { PROPOSAL_DROPPED, type RaftError } from "./raft-error.ts";
 import type { RaftState } from "./raft-state.ts";
-import { answerReadIndex, handleReadIndex, releasePendingReadIndexMessages } from "./read-index.ts";
+import { handleReadIndex, releasePendingReadIndexMessages, respondToReadIndex } from "./read-index.ts";
 import { broadcastAppend, broadcastHeartbeat, maybeSendAppend, sendAppend } from "./replication.ts";
 import { type Progress, ProgressState } from "./tracker/progress.ts";
 import { becomeFollower } from "./transition.ts";
@@ -203,7 +203,7 @@ function handleHeartbeatResponse(raft: RaftState, progress: Progress, message: M
   if (raft.readOnly.option !== ReadOnlyOption.ReadOnlySafe || message.context.length === 0) return;
   raft.readOnly.receiveAck(message.from, message.context);
   for (const { request, index } of raft.readOnly.advance(raft.tracker.config.voters))
-    answerReadIndex(raft, request, index);
+    respondToReadIndex(raft, request, index);
 }
 
 function handleSnapshotStatus(raft: RaftState, progress: Progress, failed: boolean): void {

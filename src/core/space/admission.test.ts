@@ -39,7 +39,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
   const inflate = mock.fn(inflateBounded);
   const admission = new Admission({ store, guard, prefixQuotas: [prefixQuota], enforcesPrefixQuotas, inflate });
   const check = (field: RequestField, request: Uint8Array, isPermitted = true) =>
-    admission.concerns(field, request.length)
+    admission.mayReachLimit(field, request.length)
       ? admission.refusal({ field, request, isPermitted: () => isPermitted }, 0)
       : undefined;
   /** Applies the put if it is admitted. Returns "ok" or the error message. */
@@ -247,7 +247,7 @@ test("free pages use up neither the quota nor the reserve, until the file is thr
   const { file, guard } = member();
   const judge = (data: number, size: number): boolean[] => {
     Object.assign(file, { sizeBytes: size * QUOTA, freeBytes: (size - data) * QUOTA });
-    return [guard.exceedsQuota(1000), guard.hasRoom(1000)];
+    return [guard.exceedsQuota(1000), guard.hasSpace(1000)];
   };
   assert.deepEqual(judge(0.99, 2.99), [false, true]);
   assert.deepEqual(judge(0.5, 3), [true, true]);

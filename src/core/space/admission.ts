@@ -51,7 +51,7 @@ export class Admission {
    * A fast check whether a write could reach a limit. Returns false for nearly all writes, which can then skip
    * {@link refusal}. Does not allocate.
    */
-  concerns(field: RequestField, requestBytes: number): boolean {
+  mayReachLimit(field: RequestField, requestBytes: number): boolean {
     if (field !== RequestField.Put && field !== RequestField.Txn) return false;
     const { guard, prefixQuotas } = this;
     const putsMax = field === RequestField.Put ? 1 : requestBytes / PUT_BYTES_MIN;

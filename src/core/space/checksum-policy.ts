@@ -2,7 +2,7 @@
  * Decides when a member defragments a database that another program wrote last, so that its pages get checksums (ADR
  * 0057).
  */
-import { type DefragmentationNeed, hasRoom, type SpaceUsage } from "./space-policy.ts";
+import { type DefragmentationNeed, isWellBelowQuota, type SpaceUsage } from "./space-policy.ts";
 
 const FIRST_PAUSE_MS = 20_000;
 /** The delay after a failure. It is long, because a disk without space for the copy rarely has it soon afterwards. */
@@ -19,7 +19,7 @@ export interface ChecksumContext {
 export function checksumNeed(usage: SpaceUsage, context: ChecksumContext): DefragmentationNeed | undefined {
   if (context.hasChecksums || !context.isHealthy) return undefined;
   // The defragmented copy may be slightly larger than the bytes in use, and must not reach the quota.
-  if (!hasRoom({ ...usage, sizeBytes: usage.inUseBytes })) return undefined;
+  if (!isWellBelowQuota({ ...usage, sizeBytes: usage.inUseBytes })) return undefined;
   const pauseMs = context.hasFailed ? RETRY_PAUSE_MS : FIRST_PAUSE_MS;
   return { reason: "the pages have no checksums yet", staggerMs: STAGGER_MS, pauseMs };
 }

@@ -16,7 +16,7 @@ import type { Growth } from "./culprits.ts";
 import type { KeyUpdate } from "./key-update.ts";
 import { COMPACT_REV_KEY } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
-import { ALARM_MS_MIN, hasRoom, type SpaceUsage } from "./space-policy.ts";
+import { ALARM_MS_MIN, isWellBelowQuota, type SpaceUsage } from "./space-policy.ts";
 import type { UsageTrend } from "./usage-trend.ts";
 
 /** Between periodic reviews, the culprits are also recomputed whenever the store grows by this share of the reserve. */
@@ -117,7 +117,7 @@ export class QuotaGuard {
     const sizeBytes = countedBytes(this.#store.backend);
     const { quotaBytes } = this.#settings;
     // Resume even if the file is just below the quota, because replaying the Raft log may grow it beyond the quota.
-    if (hasRoom({ sizeBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
+    if (isWellBelowQuota({ sizeBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
     this.#restrict(blame, nowMs);
     if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
     this.#followLayout(this.#restriction!);
@@ -135,7 +135,7 @@ export class QuotaGuard {
   }
 
   /** Whether a write fits within the quota plus the reserve. */
-  hasRoom(costBytes: number): boolean {
+  hasSpace(costBytes: number): boolean {
     const { reserveBytes } = this;
     return reserveBytes > 0 && countedBytes(this.#store.backend) + costBytes < this.#settings.quotaBytes + reserveBytes;
   }
@@ -197,7 +197,7 @@ export class QuotaGuard {
     const usedBytes = Math.max(backend.dataBytes, usage.storedBytes) - quotaBytes;
     const reserve = { reserveBytes, usedBytes, revision, compactRevision };
     // An update admitted by the {@link CleanupAllowance} must fit in the reserve, so that it never raises the alarm.
-    const fits = this.hasRoom(costBytes);
+    const fits = this.hasSpace(costBytes);
     const refused = updates.find(
       (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
     );

@@ -64,7 +64,7 @@ export interface DefragmentationContext {
   readonly isHealthy: boolean;
 }
 
-export function hasRoom({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" | "quotaBytes">): boolean {
+export function isWellBelowQuota({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" | "quotaBytes">): boolean {
   return sizeBytes < FULL_RATIO * quotaBytes;
 }
 
@@ -72,8 +72,8 @@ export function hasRoom({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" 
  * Whether the NOSPACE alarm may be cleared. With a reserve, the alarm means that the reserve is used up. It is cleared
  * once half the reserve is free, while the quota guard keeps rejecting the resources that filled the quota.
  */
-export function mayEndAlarm(usage: SpaceUsage, reserveBytes: number): boolean {
-  return reserveBytes > 0 ? usage.sizeBytes < usage.quotaBytes + reserveBytes / 2 : hasRoom(usage);
+export function mayClearAlarm(usage: SpaceUsage, reserveBytes: number): boolean {
+  return reserveBytes > 0 ? usage.sizeBytes < usage.quotaBytes + reserveBytes / 2 : isWellBelowQuota(usage);
 }
 
 /** Whether the database is full enough to report to the operator what fills it. */
@@ -93,7 +93,7 @@ export function needsCompaction({ inUseBytes, quotaBytes }: SpaceUsage): boolean
  * Whether enough history has expired to justify an emergency compaction, which reads the whole database. Writes
  * continue during a restriction, so a little history is always expiring.
  */
-export function isWorthRescue({ quotaBytes }: SpaceUsage, expiredBytes: number): boolean {
+export function needsRescueCompaction({ quotaBytes }: SpaceUsage, expiredBytes: number): boolean {
   return expiredBytes >= RESCUE_RATIO * quotaBytes;
 }
 
@@ -111,10 +111,14 @@ export function defragmentationNeed(
 ): DefragmentationNeed | undefined {
   const { sizeBytes, inUseBytes, quotaBytes } = usage;
   // A compaction may leave pages half empty without freeing any, so every compaction justifies one defragmentation.
-  const mayFreeSpace = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
-  if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayFreeSpace)) && sizeBytes >= quotaBytes / 2)
+  const mayFreeSpace = context.isCompactedSinceLastRun || isWellBelowQuota({ ...usage, sizeBytes: inUseBytes });
+  if (
+    context.isAlarmed &&
+    (hasFreePages(usage) || (!isWellBelowQuota(usage) && mayFreeSpace)) &&
+    sizeBytes >= quotaBytes / 2
+  )
     return { reason: "the NOSPACE alarm is raised", staggerMs: 0, pauseMs: 10_000 };
-  if (!hasRoom(usage) && relievesRestriction(usage))
+  if (!isWellBelowQuota(usage) && relievesRestriction(usage))
     return { reason: "the quota guard refuses writes", staggerMs: 4000, pauseMs: 10_000 };
   const free = `${Math.round(100 * (1 - inUseBytes / sizeBytes))}% of the file is free`;
   if (isFileNearQuota(usage) && hasFreePages(usage))

@@ -98,7 +98,7 @@ export function runsOf(
 /**
  * Returns the changes of a transaction that belong to no run, and for each run how many of those changes precede it.
  */
-export function outsideOf(
+export function eventsOutside(
   runs: readonly EventRun[],
   events: Sequence<WatchEvent>,
 ): { readonly others: WatchEvent[]; readonly othersBefore: number[] } {

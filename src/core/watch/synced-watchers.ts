@@ -12,7 +12,7 @@
 import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { type EncodedEvent, EventBytes } from "./event-bytes.ts";
-import { EventRun, outsideOf, runsOf } from "./event-run.ts";
+import { EventRun, eventsOutside, runsOf } from "./event-run.ts";
 import type { EventSource } from "./event-source.ts";
 import type { Watcher } from "./watcher.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
@@ -179,7 +179,7 @@ export class SyncedWatchers {
     this.#preparedLooks = 0;
     this.#preparedBytes = 0;
     this.#isOverfull = false;
-    const { others, othersBefore } = outsideOf(runs, events);
+    const { others, othersBefore } = eventsOutside(runs, events);
     this.#findGroups(others);
     this.#markUnpreparedLagging(runs, revision);
     let notified = 0;

@@ -158,7 +158,7 @@ export class UnsyncedWatchers {
   onResponseTaken(stream: WatchStream): void {
     if (stream.waiting.size === 0) return;
     this.steps++;
-    if (stream.hasRoom && !this.#eligible.has(stream)) this.#markEligible(stream);
+    if (stream.hasSpace && !this.#eligible.has(stream)) this.#markEligible(stream);
   }
 
   forget(stream: WatchStream): void {
@@ -170,7 +170,7 @@ export class UnsyncedWatchers {
     const { stream } = watcher;
     watcher.state = WatcherState.Waiting;
     stream.waiting.add(watcher);
-    if (stream.hasRoom) this.#markEligible(stream);
+    if (stream.hasSpace) this.#markEligible(stream);
   }
 
   #markEligible(stream: WatchStream): void {
@@ -257,10 +257,10 @@ export class UnsyncedWatchers {
     const chosen = new Map<number, Watcher[]>();
     for (const stream of streams) {
       // A stream that has filled up in the meantime is dropped here. `onResponseTaken` makes it eligible again.
-      const { waiting, hasRoom } = stream;
+      const { waiting, hasSpace } = stream;
       const before = waiting.size;
-      if (hasRoom) this.#choose(waiting, revision, chosen);
-      const stays = hasRoom && waiting.size > 0;
+      if (hasSpace) this.#choose(waiting, revision, chosen);
+      const stays = hasSpace && waiting.size > 0;
       // For fairness, a stream that was just served moves to the end of the set.
       if (!stays || waiting.size < before) this.#eligible.delete(stream);
       if (stays) this.#eligible.add(stream);

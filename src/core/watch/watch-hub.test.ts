@@ -302,9 +302,9 @@ test("short events, which take ten times their size on the heap, are limited by 
   const [first, second, third] = [0, 1, 2].map(() => ({ stream: open(), queued: queuedOf25000() }));
   assert.deepEqual([first!.queued, second!.queued, third!.queued], [20_000, 10_000, 1000]);
 
-  assert.equal(first!.stream.hasRoom, false);
+  assert.equal(first!.stream.hasSpace, false);
   while (hub.take(first!.stream) !== undefined);
-  assert.equal(first!.stream.hasRoom, true);
+  assert.equal(first!.stream.hasSpace, true);
   hub.closeStream(second!.stream);
   open();
   assert.equal(queuedOf25000(), 20_000);

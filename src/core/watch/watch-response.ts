@@ -38,7 +38,7 @@ export class WatchResponse {
   /** The watchers that receive this response, one after another. Empty if only `watcher` receives it. */
   recipients: readonly Watcher[];
   /** Number of recipients that have received this response. */
-  given: number;
+  deliveredCount: number;
   /**
    * The stream's barrier count when this response was queued. Later revisions are merged into the response only while
    * that count is unchanged (see `watch-stream.ts`).
@@ -62,7 +62,7 @@ export class WatchResponse {
     this.chargedEvents = 0;
     this.bundle = undefined;
     this.recipients = NO_RECIPIENTS;
-    this.given = 0;
+    this.deliveredCount = 0;
     this.barriers = 0;
     this.body = undefined;
   }

@@ -155,7 +155,7 @@ export class WatchStream {
   }
 
   /** True when the queue is less than half full, so that unsynced watchers may catch up. */
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     return this.#queuedBytes * 2 < this.#bytesMax && this.#queuedEvents * 2 < this.#eventsMax;
   }
 
@@ -300,11 +300,11 @@ export class WatchStream {
     const { recipients } = response;
     this.#queuedResponses--;
     if (recipients.length > 0) {
-      const watcher = recipients[response.given++]!;
+      const watcher = recipients[response.deliveredCount++]!;
       response.watcher = watcher;
       response.watchId = watcher.id;
-      if (response.given === 1) seal(response);
-      if (response.given < recipients.length) return response;
+      if (response.deliveredCount === 1) seal(response);
+      if (response.deliveredCount < recipients.length) return response;
     }
     this.#ring[this.#head] = undefined;
     this.#head = (this.#head + 1) & (this.#ring.length - 1);

@@ -108,7 +108,7 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
 export function* checkLag(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
     const { lagEntries = 0, state, catchUp } = member;
-    if (catchUp !== undefined) yield catchingUp(survey, member, catchUp, etcdctl);
+    if (catchUp !== undefined) yield catchUpCost(survey, member, catchUp, etcdctl);
     if (catchUp !== undefined || state === undefined || lagEntries <= LAG_ENTRIES_MAX) continue;
     const isApplySlow = state.committedIndex - state.appliedIndex > lagEntries / 2;
     const advice = isApplySlow
@@ -125,7 +125,7 @@ export function* checkLag(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
-function catchingUp(survey: Survey, member: MemberSurvey, catchUp: CatchUp, etcdctl: Etcdctl): Finding {
+function catchUpCost(survey: Survey, member: MemberSurvey, catchUp: CatchUp, etcdctl: Etcdctl): Finding {
   const { problem } = catchUp;
   const advice =
     problem === undefined ? "Wait, and restart no member until it has caught up." : CATCH_UP_PROBLEMS[problem];

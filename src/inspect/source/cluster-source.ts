@@ -8,7 +8,7 @@ import type { EtcdClient, EtcdClientOptions } from "../../client/etcd-client.ts"
 import type { KeySelector } from "../../client/kv/key-range.ts";
 import type { KeyValue } from "../../client/kv/key-value.ts";
 import { coveredParts, type KeySpan, requestSpan } from "./key-span.ts";
-import { unless } from "./scan.ts";
+import { undefinedOnError } from "./scan.ts";
 import type {
   AccessInfo,
   Cancellable,
@@ -127,7 +127,7 @@ export class ClusterSource implements Source {
   async #readableSpans(options: Cancellable): Promise<KeySpan[]> {
     const { auth } = this.client;
     const user = userOf(this.#options);
-    const roles = user === undefined ? [] : await unless("UserNotFound", auth.rolesOfUser(user, options));
+    const roles = user === undefined ? [] : await undefinedOnError("UserNotFound", auth.rolesOfUser(user, options));
     const permissions = await Promise.all((roles ?? []).map((role) => auth.permissionsOfRole(role, options)));
     return permissions
       .flat()

@@ -42,7 +42,7 @@ export async function readKey(source: Source, key: Uint8Array, options: ReadOpti
 }
 
 /** Resolves to undefined if the read fails with this kind of error. */
-export async function unless<T>(kind: EtcdError["kind"], read: Promise<T>): Promise<T | undefined> {
+export async function undefinedOnError<T>(kind: EtcdError["kind"], read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
   } catch (error) {

@@ -3,7 +3,7 @@
  */
 import { TextDecoder } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { detectEncoding } from "../../base/text/byte-order-mark.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
@@ -45,7 +45,7 @@ function encodingOf(start: Uint8Array): string {
     throw new ToolError("the file is not text").withHint(
       "export the keys of a snapshot with: etcdctl export PREFIX --from FILE",
     );
-  return markedEncoding(start);
+  return detectEncoding(start);
 }
 
 class FileDecoder {

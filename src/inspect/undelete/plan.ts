@@ -4,7 +4,7 @@ import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import { kubernetesRoots } from "../kubernetes-roots.ts";
 import { type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
-import { type ScanOptions, scan, unless } from "../source/scan.ts";
+import { type ScanOptions, scan, undefinedOnError } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import { readLiveState } from "./live-state.ts";
 import { beforeLastDeletion, hasIntactKey, type RestorePoint, type SearchOptions } from "./restore-point.ts";
@@ -135,7 +135,8 @@ async function scopeOf(options: UndeleteOptions, roots: readonly string[]): Prom
 async function rootWithNamespaces({ source, signal }: UndeleteOptions, roots: readonly string[]): Promise<string> {
   const used: string[] = [];
   for (const root of roots) {
-    if (await unless("PermissionDenied", source.count(prefixSpan(`${root}namespaces/`), { signal }))) used.push(root);
+    if (await undefinedOnError("PermissionDenied", source.count(prefixSpan(`${root}namespaces/`), { signal })))
+      used.push(root);
   }
   if (used.length > 1)
     throw new ToolError(

@@ -7,7 +7,7 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { KeySpan } from "../source/key-span.ts";
-import { progressCounter, readKey, type ScanOptions, scan, unless } from "../source/scan.ts";
+import { progressCounter, readKey, type ScanOptions, scan, undefinedOnError } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import { type StoredObject, skipReason, storedObject } from "./stored-object.ts";
 
@@ -54,7 +54,7 @@ export async function beforeLastDeletion(
     const { deletions, earlierRevision } = await deletionStarts(source, span, { ...options, revision: end });
     for (const [key, { start }] of deletions.toSorted(([, a], [, b]) => b.start - a.start)) {
       const revision = start - 1;
-      const entry = await unless("Compacted", readKey(source, rawBytes(key), { ...options, revision }));
+      const entry = await undefinedOnError("Compacted", readKey(source, rawBytes(key), { ...options, revision }));
       if (entry === undefined) continue;
       const object = storedObject(entry, options.roots);
       rejectEncryptedNamespace(object);

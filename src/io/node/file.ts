@@ -9,7 +9,7 @@
 
 import * as fs from "node:fs";
 import { assert } from "../../base/assert.ts";
-import { allEnded } from "../all-ended.ts";
+import { allAfterSettled } from "../all-after-settled.ts";
 import { type File, FileError, type FileReader, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
@@ -255,7 +255,7 @@ export class NodeFile implements File {
     await Promise.allSettled([released]);
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
     // Close every descriptor even if one close fails, because one of them holds the lock.
-    await allEnded([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
+    await allAfterSettled([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Reads a password from a file. */
 import { readFileSync } from "node:fs";
-import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { detectEncoding } from "../../base/text/byte-order-mark.ts";
 import { type Passwords, possiblePasswords, visibleLine } from "../../base/text/saved-password.ts";
 import { readErrorText } from "./file-error.ts";
 
@@ -15,7 +15,7 @@ export function readPasswordFile(path: string, refusal: (reason: string) => Erro
   } catch (error) {
     throw refusal(readErrorText(path, error));
   }
-  const encoding = markedEncoding(bytes);
+  const encoding = detectEncoding(bytes);
   // Keep a UTF-8 byte order mark, as etcdctl does.
   const text = new TextDecoder(encoding, { ignoreBOM: encoding === "utf-8" }).decode(bytes);
   const password = visibleLine(text);

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
-import { settlement } from "../../base/settlement.ts";
+import { deferred } from "../../base/deferred.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { DATABASE_STALL_MS, DatabaseCopies } from "./database-copies.ts";
 import { type DatabaseRequest, requestDatabase } from "./database-request.ts";
@@ -27,7 +27,7 @@ async function members(t: TestContext, chunkCount: number, failure?: Error) {
     if (failure !== undefined) throw failure;
   }
   const opening = t.mock.method(source.server, "openDatabase", async (): Promise<DatabaseCopy> => {
-    const { promise, resolve } = settlement<void>();
+    const { promise, resolve } = deferred<void>();
     closings.push(promise);
     return { sizeBytes: 1234, chunks: chunks(), close: resolve };
   });
@@ -91,7 +91,7 @@ test("a transfer waits for its receiver, and is aborted by that member's next re
 
 test("a transfer is aborted if its receiver reads nothing", async () => {
   const clock = new SimulatedClock();
-  const [writing, written] = [settlement<void>(), settlement<void>()];
+  const [writing, written] = [deferred<void>(), deferred<void>()];
   let isClosed = false;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield CHUNK;

@@ -7,7 +7,7 @@ import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 import type { DatabaseCopy, PeerServer } from "./peer-server.ts";
 import { StallWatch } from "./stall-watch.ts";

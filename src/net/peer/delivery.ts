@@ -1,5 +1,5 @@
 /** The outcome of delivering a Raft message that a peer posted, and the HTTP response for each outcome. */
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 
 /** Whether a message was passed to Raft, or why not. */

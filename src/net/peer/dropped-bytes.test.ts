@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
 import { until } from "../../../test/support/until.ts";
-import { settlement } from "../../base/settlement.ts";
+import { deferred } from "../../base/deferred.ts";
 import { ResponseReader } from "../../codec/http1/response-reader.ts";
 import { LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import { Entry, Message, MessageType } from "../../core/raft/types.ts";
@@ -50,7 +50,7 @@ async function stream(kind: StreamKind) {
   const onMessage = (message: Message): void => void seen.messages.push(message);
   const reader = new StreamReader({ ...peerLink(clock, { dialer }), kind, search: new PeerSearch(clock), onMessage });
   await clock.run(0);
-  const http = new ResponseReader({ head: () => undefined, piece: (bytes) => onChunk(bytes) });
+  const http = new ResponseReader({ head: () => undefined, bodyChunk: (bytes) => onChunk(bytes) });
   http.push(Buffer.from("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n"));
   const receive = (bytes: Uint8Array): void => {
     const fault = seen.endedMs === undefined ? http.push(bytes) : undefined;
@@ -137,7 +137,7 @@ test("the pipeline recovers ten seconds after the requests on all its connection
   const postedMs: number[] = [];
   const dial = () => {
     postedMs.push(Math.round(clock.now() / 1000));
-    const { promise, reject } = settlement<DialResponse>();
+    const { promise, reject } = deferred<DialResponse>();
     return { response: promise, abort: (reason: string) => reject(new DialError(reason)) };
   };
   const pipeline = new Pipeline(peerLink(clock, { dialer: { dial, close: () => undefined } }));

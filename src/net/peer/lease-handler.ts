@@ -10,7 +10,7 @@ import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { LeaseInternalRequest } from "../../proto/generated/lease.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import { BodyTooLargeError, type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import type { PeerServer } from "./peer-server.ts";
 

@@ -11,7 +11,7 @@ import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import { membersText } from "../../core/membership/member.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import type { Logger } from "../../io/logger.ts";
-import { httpError, isMethod } from "../transport/http/http-answer.ts";
+import { httpError, isMethod } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 import type { DataVersions, PeerServer } from "./peer-server.ts";
@@ -48,7 +48,7 @@ interface MemberParts {
 export async function serveMembers(exchange: HttpExchange, parts: MemberParts): Promise<boolean> {
   const { path } = exchange;
   if (path === "/members") serveMemberList(exchange, parts);
-  else if (path === "/version") answerVersion(exchange, parts.server.versions());
+  else if (path === "/version") serveVersion(exchange, parts.server.versions());
   else if (path === DISK_STATE_PATH) serveDiskState(exchange, parts);
   else if (path === "/members/hashkv") await serveHashKv(exchange, parts);
   else if (path === "/downgrade/enabled") await serveDowngradeEnabled(exchange, parts);
@@ -149,7 +149,7 @@ async function serveDowngradeEnabled(exchange: HttpExchange, { local, server }: 
 }
 
 /** Serves `/version` for both peers and clients (etcd server/etcdserver/api/etcdhttp/version.go). */
-export function answerVersion(exchange: HttpExchange, { cluster, storage }: DataVersions): void {
+export function serveVersion(exchange: HttpExchange, { cluster, storage }: DataVersions): void {
   if (!isMethod(exchange, "GET")) return;
   const body = {
     etcdserver: SERVER_VERSION_TEXT,

@@ -18,7 +18,7 @@ import { isSecure, parseGoUrl } from "../../base/go/go-url.ts";
 import type { Clock } from "../../io/clock.ts";
 import { headerOf } from "../transport/http/http-exchange.ts";
 import { type LookupSettings, withHostLookup } from "../transport/socket/host-lookup.ts";
-import { askIfRequestRefused, type DialTls } from "../transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinionForRequest } from "../transport/socket/second-opinion.ts";
 import { InputBuffer } from "../transport/socket/socket-input.ts";
 import { limitConnecting } from "./connect-limits.ts";
 import { dialFailure } from "./dial-failure.ts";
@@ -146,7 +146,7 @@ export class NodeDialer implements PeerDialer {
     // The agent sets `noDelay`, but node:tls ignores that option. With Nagle's algorithm, a write would wait up to 40
     // ms for the previous write's ACK.
     opened.setNoDelay(true);
-    return askIfRequestRefused(opened, tls.material.secondOpinion);
+    return useSecondOpinionForRequest(opened, tls.material.secondOpinion);
   }
 
   /**

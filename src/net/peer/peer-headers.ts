@@ -11,7 +11,7 @@ import {
   SERVER_VERSION,
   SERVER_VERSION_TEXT,
 } from "../../core/version/server-version.ts";
-import { type Logger, shortened } from "../../io/logger.ts";
+import { type Logger, truncateForLog } from "../../io/logger.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 
 export interface LocalPeer {
@@ -70,10 +70,10 @@ export function refuseIncompatible(
       "local-member-cluster-id": idHex(local.clusterId),
       "local-member-server-version": SERVER_VERSION_TEXT,
       "local-member-server-minimum-cluster-version": MIN_CLUSTER_VERSION_TEXT,
-      "remote-peer-server-name": shortened(exchange.header("x-server-from") ?? ""),
-      "remote-peer-server-version": shortened(exchange.header("x-server-version") ?? ""),
-      "remote-peer-server-minimum-cluster-version": shortened(exchange.header("x-min-cluster-version") ?? ""),
-      "remote-peer-cluster-id": shortened(clusterId ?? ""),
+      "remote-peer-server-name": truncateForLog(exchange.header("x-server-from") ?? ""),
+      "remote-peer-server-version": truncateForLog(exchange.header("x-server-version") ?? ""),
+      "remote-peer-server-minimum-cluster-version": truncateForLog(exchange.header("x-min-cluster-version") ?? ""),
+      "remote-peer-cluster-id": truncateForLog(clusterId ?? ""),
     });
   }
   return refusal;

@@ -220,7 +220,7 @@ test("members of another cluster are not connected", async () => {
   assert.deepEqual(b.server.received, []);
 });
 
-async function* pieces(count: number, bytes: number): AsyncGenerator<Uint8Array> {
+async function* chunks(count: number, bytes: number): AsyncGenerator<Uint8Array> {
   for (let i = 0; i < count; i++) {
     await new Promise((resolve) => setImmediate(resolve));
     yield new Uint8Array(bytes).fill(i);
@@ -241,7 +241,7 @@ test("a snapshot arrives with its database, and its sender learns whether it was
   const [a, b] = await pair();
   await connect(a, b);
   const message = snapshotMessage(a, b, 77);
-  const stored = await a.network.sendSnapshot(message, { totalBytes: 40 * 100_000, pieces: pieces(40, 100_000) });
+  const stored = await a.network.sendSnapshot(message, { totalBytes: 40 * 100_000, chunks: chunks(40, 100_000) });
   assert.equal(stored, true);
   assert.deepEqual(b.server.received, [message]);
   const database = b.server.databases.get(77)!;
@@ -256,7 +256,7 @@ test("a snapshot arrives with its database, and its sender learns whether it was
   );
 
   b.server.refusal = new Error("disk full");
-  assert.equal(await a.network.sendSnapshot(message, { totalBytes: 9, pieces: pieces(3, 3) }), false);
+  assert.equal(await a.network.sendSnapshot(message, { totalBytes: 9, chunks: chunks(3, 3) }), false);
   assert.equal(b.server.received.length, 1);
   assert.equal(sender.snapshotSendFailures, 1);
   assert.equal(receiver.snapshotReceiveFailures, 1);
@@ -265,14 +265,14 @@ test("a snapshot arrives with its database, and its sender learns whether it was
   b.server.refusal = undefined;
   b.server.databases.clear();
   async function* broken(): AsyncGenerator<Uint8Array> {
-    yield* pieces(5, 100_000);
+    yield* chunks(5, 100_000);
     throw new Error("the disk of the sender failed");
   }
-  assert.equal(await a.network.sendSnapshot(message, { totalBytes: 9, pieces: broken() }), false);
+  assert.equal(await a.network.sendSnapshot(message, { totalBytes: 9, chunks: broken() }), false);
   await until(() => receiver.snapshotReceivesInFlight === 0, "the receiver gave up");
   assert.equal(b.server.databases.size, 0);
   assert.equal(b.server.received.length, 1, "raft hears of no half database");
-  assert.equal(await a.network.sendSnapshot({ ...message, to: 5n }, { totalBytes: 0, pieces: pieces(0, 0) }), false);
+  assert.equal(await a.network.sendSnapshot({ ...message, to: 5n }, { totalBytes: 0, chunks: chunks(0, 0) }), false);
 });
 
 test("messages to a peer that reads nothing are dropped beyond a limit, and the sender continues", async () => {
@@ -299,7 +299,7 @@ test("members connect with TLS, and reject untrusted certificates", async () => 
   await connect(a, b);
   a.network.send([app(a, b, 3)]);
   await until(() => b.server.received.length === 1, "the message arrived");
-  const database = { totalBytes: 4_000_000, pieces: pieces(40, 100_000) };
+  const database = { totalBytes: 4_000_000, chunks: chunks(40, 100_000) };
   assert.equal(await a.network.sendSnapshot(snapshotMessage(a, b, 78), database), true);
   assert.equal(b.server.databases.get(78)?.length, 4_000_000);
 
@@ -327,11 +327,11 @@ test("after stop(), nothing is sent, received or dialed", async () => {
 test("a stopping member does not wait for the rest of an incoming snapshot", async () => {
   const [a, b] = await pair();
   await connect(a, b);
-  const pieces = (async function* () {
+  const chunks = (async function* () {
     yield new Uint8Array(100_000);
     await new Promise(() => undefined);
   })();
-  const delivered = a.network.sendSnapshot(snapshotMessage(a, b, 7), { totalBytes: 200_000, pieces });
+  const delivered = a.network.sendSnapshot(snapshotMessage(a, b, 7), { totalBytes: 200_000, chunks });
   await until(() => b.network.metrics.of(a.id).snapshotReceivesInFlight === 1, "it is being received");
   b.network.stop();
   assert.equal(await delivered, false);

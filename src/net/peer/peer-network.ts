@@ -11,7 +11,7 @@ import { parseUrlList } from "../../base/go/go-url.ts";
 import { type Message, NONE } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../transport/http/http-exchange.ts";
 import type { Delivery } from "./delivery.ts";
 import type { PeerDialer } from "./dialer.ts";

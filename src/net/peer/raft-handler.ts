@@ -8,8 +8,8 @@ import { decodePeerMessage, MESSAGE_BYTES_MAX } from "../../codec/raft-stream/pe
 import { parseIdHex } from "../../core/membership/member.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { yieldTurn } from "../../io/clock.ts";
-import { shortened } from "../../io/logger.ts";
-import { httpError, isMethod } from "../transport/http/http-answer.ts";
+import { truncateForLog } from "../../io/logger.ts";
+import { httpError, isMethod } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { DATABASE_BYTES_HEADER, DATABASE_PATH, DATABASE_REFUSED, DatabaseCopies } from "./database-copies.ts";
 import { respondToDelivery } from "./delivery.ts";
@@ -126,7 +126,7 @@ export class RaftHandler {
     if (!isMethod(exchange, "GET")) return;
     const headers = { [DATABASE_BYTES_HEADER]: DATABASE_REFUSED, ...clusterHeader(this.#parts.local) };
     if (!this.#isCompatible(exchange, headers)) return;
-    const from = this.#admittedMember(exchange, shortened(exchange.header("x-server-from") ?? ""), headers);
+    const from = this.#admittedMember(exchange, truncateForLog(exchange.header("x-server-from") ?? ""), headers);
     if (from !== undefined) await this.copies.send(from, exchange, headers);
   }
 

@@ -6,7 +6,7 @@ import { idHex } from "../../base/bytes.ts";
 import { type Message, MessageType } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { httpError } from "../transport/http/http-answer.ts";
+import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 import { type Delivery, respondToDelivery } from "./delivery.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";

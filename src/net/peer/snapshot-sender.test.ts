@@ -35,12 +35,12 @@ function sending() {
   const { status } = link;
   const sender = new SnapshotSender(link);
   status.activate();
-  const pieces = (async function* () {
+  const chunks = (async function* () {
     yield new Uint8Array(10);
   })();
   const message = Message.create({ type: MessageType.MsgSnap, from: 1n, to: 2n, term: 1 });
   const outcome: boolean[] = [];
-  void sender.send(message, { totalBytes: 10, pieces }).then((isDelivered) => outcome.push(isDelivered));
+  void sender.send(message, { totalBytes: 10, chunks }).then((isDelivered) => outcome.push(isDelivered));
   return { clock, status, picker, outcome, answer: () => answer() };
 }
 

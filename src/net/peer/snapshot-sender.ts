@@ -27,7 +27,7 @@ const STALL_TIMEOUT_MS = 60_000;
 
 export interface SnapshotDatabase {
   readonly totalBytes: number;
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 export class SnapshotSender {
@@ -65,7 +65,7 @@ export class SnapshotSender {
       else dialed.abort("the receiver stalled");
     };
     let watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
-    const body = snapshotBody(head, database.pieces, (isLast) => {
+    const body = snapshotBody(head, database.chunks, (isLast) => {
       watch.touch();
       isSent = isLast;
     });
@@ -118,13 +118,13 @@ export class SnapshotSender {
 
 async function* snapshotBody(
   head: Uint8Array,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   onProgress: (isLast: boolean) => void,
 ): AsyncGenerator<Uint8Array, void, void> {
   yield head;
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     onProgress(false);
-    yield piece;
+    yield chunk;
   }
   onProgress(true);
 }
@@ -138,8 +138,8 @@ const RESERVE_BYTES = 64;
  * bytes. The last bytes of each chunk are held back, and are sent one per second until the next chunk is ready. The
  * byte sequence is unchanged. As in the source, a chunk is valid until the next is requested.
  */
-async function* steadyBody(pieces: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void, void> {
-  const source = pieces[Symbol.asyncIterator]();
+async function* steadyBody(chunks: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void, void> {
+  const source = chunks[Symbol.asyncIterator]();
   let reserve: Uint8Array = EMPTY_BYTES;
   try {
     for (;;) {

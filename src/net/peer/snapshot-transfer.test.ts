@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
 import { RememberingServer } from "../../../test/support/peer-node.ts";
-import { settlement } from "../../base/settlement.ts";
+import { deferred } from "../../base/deferred.ts";
 import { Message, MessageType } from "../../core/raft/types.ts";
 import { sleep } from "../../io/clock.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
@@ -14,8 +14,8 @@ import { PeerMetrics } from "./peer-metrics.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 
-const PIECE_BYTES = 1000;
-const DATABASE = Uint8Array.from({ length: 4 * PIECE_BYTES }, (_, i) => i % 251);
+const RESPONSE_CHUNK_BYTES = 1000;
+const DATABASE = Uint8Array.from({ length: 4 * RESPONSE_CHUNK_BYTES }, (_, i) => i % 251);
 const MESSAGE = Message.create({
   type: MessageType.MsgSnap,
   snapshot: { data: new Uint8Array(100), metadata: { confState: undefined, index: 7, term: 1 } },
@@ -51,7 +51,7 @@ function members() {
       return bytes;
     };
     const dial = ({ headers, body }: DialRequest) => {
-      const { promise, resolve, reject } = settlement<DialResponse>();
+      const { promise, resolve, reject } = deferred<DialResponse>();
       const wire = new PassThrough({ objectMode: true }).on("error", () => undefined);
       const abort = (): void => {
         wire.destroy(new Error("closed"));
@@ -77,10 +77,10 @@ function members() {
       })();
       return { response: promise, abort };
     };
-    async function* pieces() {
-      const memory = new Uint8Array(PIECE_BYTES);
-      for (let at = 0; at < DATABASE.length; at += PIECE_BYTES) {
-        memory.set(DATABASE.subarray(at, at + PIECE_BYTES));
+    async function* chunks() {
+      const memory = new Uint8Array(RESPONSE_CHUNK_BYTES);
+      for (let at = 0; at < DATABASE.length; at += RESPONSE_CHUNK_BYTES) {
+        memory.set(DATABASE.subarray(at, at + RESPONSE_CHUNK_BYTES));
         await sleep(clock, readMs);
         yield memory;
       }
@@ -90,7 +90,7 @@ function members() {
     const link = peerLink(clock, { dialer: { dial, close: () => undefined } });
     link.status.activate();
     const startMs = clock.now();
-    const sending = new SnapshotSender(link).send(MESSAGE, { totalBytes: DATABASE.length, pieces: pieces() });
+    const sending = new SnapshotSender(link).send(MESSAGE, { totalBytes: DATABASE.length, chunks: chunks() });
     const isSent = await clock.runUntil(sending);
     return { isSent, seconds: Math.round((clock.now() - startMs) / 1000) };
   }

@@ -5,11 +5,11 @@
  */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { settlement } from "../../base/settlement.ts";
+import { deferred } from "../../base/deferred.ts";
 import { type ResponseHead, ResponseReader } from "../../codec/http1/response-reader.ts";
 import type { Clock } from "../../io/clock.ts";
 import { withHostLookup } from "../transport/socket/host-lookup.ts";
-import { askIfRefused, type DialTls } from "../transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinion } from "../transport/socket/second-opinion.ts";
 import type { InputBuffer } from "../transport/socket/socket-input.ts";
 import { limitConnecting } from "./connect-limits.ts";
 import { dialFailure } from "./dial-failure.ts";
@@ -62,7 +62,7 @@ export class StreamExchange implements Dialed, DialResponse {
     this.#early = [];
     this.#onChunk = undefined;
     this.#onEnd = undefined;
-    const { promise, resolve, reject } = settlement<DialResponse>();
+    const { promise, resolve, reject } = deferred<DialResponse>();
     this.response = promise;
     // Avoid an unhandled rejection: a caller that aborts might not await the response.
     this.response.catch(ignore);
@@ -71,7 +71,7 @@ export class StreamExchange implements Dialed, DialResponse {
         this.#head = head;
         resolve(this);
       },
-      piece: (bytes) => {
+      bodyChunk: (bytes) => {
         if (this.#onChunk === undefined) this.#early.push(bytes);
         else this.#onChunk(bytes);
       },
@@ -143,7 +143,7 @@ function openSocket({ host, port, source, tls }: StreamTarget): Socket {
     const address = { host, port, ...byName, ...source };
     return tls === undefined ? connect(address) : connectTls({ ...tls, ...address });
   });
-  askIfRefused(socket, tls?.secondOpinion);
+  useSecondOpinion(socket, tls?.secondOpinion);
   return socket.setNoDelay(true);
 }
 

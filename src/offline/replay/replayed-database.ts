@@ -229,7 +229,7 @@ export class ReplayedDatabase {
     if (data !== entry.data) request.read(data);
     for (;;) {
       const result = this.#applier.apply(request, data, false, { index, nowMs: 0 });
-      if (!result.goesOn) return result.compaction;
+      if (!result.isUnfinished) return result.compaction;
     }
   }
 

@@ -22,7 +22,7 @@ export interface Misplacement {
 }
 
 /** Throws ToolError if {@link misplacement} finds that the directory is at the wrong level. */
-export async function requireRightPlace(fileSystem: FileSystem, dataDir: string): Promise<void> {
+export async function requireCorrectDirectoryLevel(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await misplacement(fileSystem, dataDir);
   if (found !== undefined) throw new ToolError(`data-dir ${goQuote(dataDir)} ${found.reason}`).withHint(found.hint);
 }

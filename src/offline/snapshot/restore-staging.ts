@@ -18,7 +18,7 @@ import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
-import { misplacement, requireRightPlace } from "./restore-place.ts";
+import { misplacement, requireCorrectDirectoryLevel } from "./restore-place.ts";
 
 const DATABASE = "restore.db";
 
@@ -33,14 +33,14 @@ export async function listContents(fileSystem: FileSystem, directory: string): P
  */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(dataDir);
-  if (found === undefined) return await requireRightPlace(fileSystem, dataDir);
+  if (found === undefined) return await requireCorrectDirectoryLevel(fileSystem, dataDir);
   const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
   if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
   const names = (await listContents(fileSystem, dataDir)).filter((name) => !name.startsWith(MARKERS.bootstrap.path));
   const isStaged = (name: string): boolean =>
     name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
   if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged)))
-    return await requireRightPlace(fileSystem, dataDir);
+    return await requireCorrectDirectoryLevel(fileSystem, dataDir);
   // If the user picked the wrong directory level, do not advise emptying the directory.
   const misplaced = await misplacement(fileSystem, dataDir);
   if (misplaced !== undefined) throw refusal.withHint(`it ${misplaced.reason}; ${misplaced.hint}`);

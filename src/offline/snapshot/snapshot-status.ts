@@ -47,7 +47,7 @@ export async function snapshotStatus(
   { skipHashCheck = false, isStream = false }: StatusOptions = {},
 ): Promise<SnapshotStatus> {
   await requireFile(environment.fileSystem, path);
-  environment.makeRoomForKeys?.(path);
+  environment.ensureHeapForKeys?.(path);
   return await withUnpacked(environment, path, async (plainPath) => {
     const status = await databaseStatus(environment, plainPath).catch(async (error: unknown) => {
       // Prefer to report a wrong SHA-256, which shows that the file was damaged after it was saved.

@@ -17,7 +17,7 @@ import type { Logger } from "../../io/logger.ts";
 import { dialStep } from "../../net/transport/client/connection-advice.ts";
 import { bindHost, LISTENING } from "../../net/transport/socket/bind-host.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
-import { probeWhenSilent } from "../../net/transport/socket/tcp-keepalive.ts";
+import { enableTcpKeepalive } from "../../net/transport/socket/tcp-keepalive.ts";
 import { dialErrorText } from "../dial-error-text.ts";
 import type { EndpointPicker, Remote } from "./endpoint-picker.ts";
 
@@ -128,7 +128,7 @@ export class TcpGateway {
   }
 
   #keep(socket: Socket): void {
-    probeWhenSilent(socket);
+    enableTcpKeepalive(socket);
     this.#sockets.add(socket);
     socket.on("close", () => this.#sockets.delete(socket));
     // The "close" event follows, and its handlers clean up.

@@ -86,7 +86,7 @@ export interface GrpcProxyOptions {
   readonly metrics: { readonly listen: ListenAddress; readonly tls: ListenerTls | undefined } | undefined;
 }
 
-export interface ProxyOutside extends WithSecondOpinionPolicy {
+export interface ProxyPlatform extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -112,9 +112,9 @@ export class GrpcProxy {
   }
 
   /** Rejects with the system's error if it cannot listen on an address, and with TypeError for an invalid endpoint. */
-  static async start(options: GrpcProxyOptions, outside: ProxyOutside): Promise<GrpcProxy> {
-    const { clock, logger } = outside;
-    const counters = new ProxyCounters(outside.secondOpinions);
+  static async start(options: GrpcProxyOptions, platform: ProxyPlatform): Promise<GrpcProxy> {
+    const { clock, logger } = platform;
+    const counters = new ProxyCounters(platform.secondOpinions);
     const machine = machineSettings(options, options.endpoints[0] ?? "");
     const upstream = new Upstream({
       ...options,
@@ -126,7 +126,7 @@ export class GrpcProxy {
       onEndpoints: (endpoints) => own.cluster.setEndpoints(endpoints),
     });
     const own = ownClients(options, machine, clock);
-    const services = proxyServices(options, outside, { upstream, client: own.cluster, counters });
+    const services = proxyServices(options, platform, { upstream, client: own.cluster, counters });
     const metrics = new TransportMetrics();
     const http = proxyHttp({
       clock,
@@ -142,7 +142,7 @@ export class GrpcProxy {
     const freeBytes = limits.memoryBytes - processBytes(limits.memoryBytes);
     const clientMemory = new ClientMemory(
       clientMemoryLimits({ ...limits, freeBytes, dataHeapBytes: 0, messageBytesMax: REQUEST_BYTES_MAX }),
-      outside,
+      platform,
     );
     clientMemory.onTurnover = collectDeadBuffers;
     const transport = new Transport({
@@ -206,7 +206,7 @@ function ownKeepalive(options: GrpcProxyOptions): EtcdClientOptions {
 /** Builds the gRPC services. `run()` starts their background tasks, which last until `client` is closed. */
 function proxyServices(
   options: GrpcProxyOptions,
-  { clock, logger }: ProxyOutside,
+  { clock, logger }: ProxyPlatform,
   parts: { readonly upstream: Upstream; readonly client: EtcdClient; readonly counters: ProxyCounters },
 ): { readonly methods: ReadonlyMap<string, GrpcMethod>; run(): void } {
   const { upstream, client, counters } = parts;

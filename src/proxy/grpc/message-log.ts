@@ -127,8 +127,8 @@ class LoggedCall implements ServerCall {
   get bufferedBytes(): number {
     return this.#call.bufferedBytes;
   }
-  get roomBytes(): number {
-    return this.#call.roomBytes;
+  get freeSendBytes(): number {
+    return this.#call.freeSendBytes;
   }
   get charge(): ServerCall["charge"] {
     return this.#call.charge;

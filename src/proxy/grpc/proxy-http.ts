@@ -22,11 +22,11 @@ import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 import { serverNameOf } from "../../net/transport/client/dialling.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { withHostLookup } from "../../net/transport/socket/host-lookup.ts";
-import { askIfRequestRefused, type DialTls } from "../../net/transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinionForRequest } from "../../net/transport/socket/second-opinion.ts";
 import { grpcFamilies, tlsFamilies } from "../../server/monitoring/network-families.ts";
 import { processFamilies } from "../../server/monitoring/process-metrics.ts";
 import { NodeProfiler } from "../../server/monitoring/profiler.ts";
@@ -130,7 +130,7 @@ function fetchMetrics(
     const host = serverNameOf(address);
     const options = { ...address, host, path: "/metrics", servername: tlsServerName(host), ...tls, agent: false };
     const request = withHostLookup((byName) => get({ ...options, ...byName }));
-    askIfRequestRefused(request, tls?.secondOpinion);
+    useSecondOpinionForRequest(request, tls?.secondOpinion);
     request.on("error", reject).on("response", (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));

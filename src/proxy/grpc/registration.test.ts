@@ -7,7 +7,7 @@ import type { EtcdClient } from "../../client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { keepRegistered, RegisteredProxies } from "./registration.ts";
 
-const outside = (client: object) => ({
+const platform = (client: object) => ({
   client: client as EtcdClient,
   clock: new HandClock(),
   logger: SILENT_LOGGER,
@@ -16,7 +16,7 @@ const outside = (client: object) => ({
 
 test("a proxy that deregistered while the watch was down is forgotten", async () => {
   const kvs = ["a", "b"].map((Addr) => ({ keyBytes: utf8(`proxies/${Addr}`), value: JSON.stringify({ Addr }) }));
-  const options = outside({ range: async () => ({ kvs, header: { revision: 1 } }), watch: () => [] });
+  const options = platform({ range: async () => ({ kvs, header: { revision: 1 } }), watch: () => [] });
   const proxies = new RegisteredProxies(options);
   const addresses = (): string => proxies.all.map(({ address }) => address).join();
   void proxies.follow();
@@ -31,7 +31,7 @@ test("a proxy that deregistered while the watch was down is forgotten", async ()
 test("the lease of a rejected registration is not kept alive", async (t) => {
   const release = t.mock.fn();
   const client = { lease: async () => ({ release }), put: () => Promise.reject(new Error("refused")) };
-  void keepRegistered({ ...outside(client), address: "a", ttlSeconds: 5, hostName: "host" });
+  void keepRegistered({ ...platform(client), address: "a", ttlSeconds: 5, hostName: "host" });
   await turn();
   assert.equal(release.mock.callCount(), 1);
 });

@@ -5,7 +5,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import { compare, op } from "../../client/index.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
@@ -92,8 +92,8 @@ const [GET, PUT, DELETE] = [{ requestRange: { key } }, { requestPut: { key } }, 
 
 /** The proxy in front of a fake cluster whose responses the test supplies. */
 function playedCluster() {
-  const asked: Settlement<Uint8Array>[] = [];
-  const upstream = { unary: () => asked[asked.push(settlement()) - 1]!.promise } as unknown as Upstream;
+  const asked: Deferred<Uint8Array>[] = [];
+  const upstream = { unary: () => asked[asked.push(deferred()) - 1]!.promise } as unknown as Upstream;
   const counters = new ProxyCounters();
   const methods = kvProxy({ clock: new HandClock(), upstream, layers: undefined, keepsOrder: false, counters });
   /** Sends a request, and returns a function that responds to it. Without a revision, the response is an error. */

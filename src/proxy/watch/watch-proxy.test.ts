@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { liveBytes } from "../../../test/support/garbage.ts";
+import { deferred } from "../../base/deferred.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { Charge, type ChargeKind } from "../../net/transport/socket/charge.ts";
 import {
@@ -137,7 +137,7 @@ test("no cluster watch remains after a cancel, or after a client disconnects dur
   const [call, upstream] = await watching(createRequest);
   upstream[0]!.onResponse(WatchResponse.create({ created: true }));
   call.onMessage!(WatchRequest.encode({ cancelRequest: { watchId: 0 } }));
-  const checked = settlement<void>();
+  const checked = deferred<void>();
   const [gone, ofGone] = await watching(createRequest, () => checked.promise);
   gone.cancel();
   checked.resolve();

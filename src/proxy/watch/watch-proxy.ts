@@ -6,11 +6,11 @@
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { decoded } from "../../api/grpc/received-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -95,7 +95,7 @@ class WatchProxyStream implements ClientStream {
    * Resolves when the newest watch has its create response. Later requests wait for it, because a rejection has no
    * watch ID, and clients match it to their oldest pending request.
    */
-  #creation: Settlement<void> | undefined;
+  #creation: Deferred<void> | undefined;
   /** The memory charged for this stream's watches. */
   #heldBytes: number;
   #nextId: number;
@@ -217,7 +217,7 @@ class WatchProxyStream implements ClientStream {
     const watch = new ClientWatch({ id, request, token, requireLeader, stream: this });
     this.#watches.set(watch.id, watch);
     this.#hold(watchBytes(watch));
-    this.#creation = settlement();
+    this.#creation = deferred();
     this.#ranges.add(watch);
     this.#logger.debug("create watcher", {
       key: utf8Text(request.key),

@@ -5,7 +5,7 @@ import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import type { ServerConfig } from "../config/config.ts";
 import { ActivityBoard } from "../member/activity-board.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 import { ActivityPages } from "./activity-pages.ts";
 
 /** Returns the activity page of a member that is not running yet, and so has no peers to dial. */
@@ -19,7 +19,7 @@ function pageWith(obstacle: string, port: "forClients" | "forPeers"): Promise<st
     initialCluster: "",
     backupUrl: "https://account.example/container?sig=SECRET",
   } as unknown as ServerConfig;
-  const pages = new ActivityPages(config, {} as Outside, { board, tls: {} as ServerTls });
+  const pages = new ActivityPages(config, {} as Platform, { board, tls: {} as ServerTls });
   return new Promise((resolve) => {
     const respond = (_status: number, _headers: object, body: string): void => resolve(body);
     pages[port]({ method: "GET", respond } as unknown as HttpExchange);

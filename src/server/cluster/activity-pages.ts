@@ -19,7 +19,7 @@ import { sleep } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
 import type { PeerNetwork } from "../../net/peer/peer-network.ts";
-import { isMethod } from "../../net/transport/http/http-answer.ts";
+import { isMethod } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import { readCertificates } from "../../tls/shared-authority.ts";
@@ -27,7 +27,7 @@ import type { ServerConfig } from "../config/config.ts";
 import { redactUrls } from "../config/options/secrets.ts";
 import type { ActivityBoard } from "../member/activity-board.ts";
 import type { Member } from "../member/member.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 import { peerDialer } from "./peers.ts";
 
 /** The parts of a running member that the activity pages report on. */
@@ -50,16 +50,16 @@ export class ActivityPages {
   /** The running member and its peer network. Undefined while no member runs. */
   run: Run | undefined;
   readonly #config: ServerConfig;
-  readonly #outside: Outside;
+  readonly #platform: Platform;
   readonly #board: ActivityBoard;
   readonly #tls: ServerTls;
   /** The pending fetch of the peers' reports. Concurrent requests share it. */
   #pendingReports: Promise<ActivityReport[]> | undefined;
 
-  constructor(config: ServerConfig, outside: Outside, parts: { board: ActivityBoard; tls: ServerTls }) {
+  constructor(config: ServerConfig, platform: Platform, parts: { board: ActivityBoard; tls: ServerTls }) {
     this.run = undefined;
     this.#config = config;
-    this.#outside = outside;
+    this.#platform = platform;
     this.#board = parts.board;
     this.#tls = parts.tls;
     this.#pendingReports = undefined;
@@ -123,7 +123,7 @@ export class ActivityPages {
     // Also query the URLs of removed members: a member that replaces itself is unlisted between its removal and its
     // re-addition.
     const former = network.formerUrls().filter((url) => !members.some(({ peerURLs }) => peerURLs.includes(url)));
-    const dialer = peerDialer(member.config, { ...this.#outside, logger: SILENT_LOGGER }, () => ({
+    const dialer = peerDialer(member.config, { ...this.#platform, logger: SILENT_LOGGER }, () => ({
       ...this.#tls.dialPeers(),
       ALPNProtocols: ["http/1.1", ACTIVITY_ALPN],
     }));
@@ -139,7 +139,7 @@ export class ActivityPages {
   }
 
   async #fetchReport(dialer: PeerDialer, url: string): Promise<ActivityReport | undefined> {
-    const { clock } = this.#outside;
+    const { clock } = this.#platform;
     const endMs = clock.now() + PEER_TIMEOUT_MS;
     for (let attempt = 0; attempt < 2 && clock.now() < endMs; attempt++) {
       if (attempt > 0) await sleep(clock, REDIAL_MS);

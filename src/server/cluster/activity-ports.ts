@@ -14,13 +14,13 @@ import { ACTIVITY_ALPN, ACTIVITY_PATH } from "../../base/member-activity.ts";
 import { NONE } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { httpError } from "../../net/transport/http/http-answer.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import type { ServerConfig } from "../config/config.ts";
 import type { ActivityBoard } from "../member/activity-board.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 import { ActivityPages, type Run } from "./activity-pages.ts";
 import { closePorts, ListenError, type ReservedPorts, reservePorts } from "./listeners.ts";
 
@@ -43,7 +43,7 @@ interface Parts {
 export class ActivityPorts {
   readonly pages: ActivityPages;
   readonly #config: ServerConfig;
-  readonly #outside: Outside;
+  readonly #platform: Platform;
   readonly #parts: Parts;
   /** The transport for each listener address, created on the first request. */
   readonly #transports: Map<string, { readonly transport: Transport; readonly accept: (socket: Socket) => void }>;
@@ -51,10 +51,10 @@ export class ActivityPorts {
   #opened: Promise<ReservedPorts | undefined> | undefined;
   #peerSeenMs: number;
 
-  constructor(config: ServerConfig, outside: Outside, parts: Parts) {
-    this.pages = new ActivityPages(config, outside, parts);
+  constructor(config: ServerConfig, platform: Platform, parts: Parts) {
+    this.pages = new ActivityPages(config, platform, parts);
     this.#config = config;
-    this.#outside = outside;
+    this.#platform = platform;
     this.#parts = parts;
     this.#transports = new Map();
     this.#timer = this.#opened = undefined;
@@ -65,7 +65,7 @@ export class ActivityPorts {
   attach(ports: ReservedPorts): ReservedPorts {
     if (this.#timer === undefined) {
       this.notePeer();
-      this.#timer = this.#outside.clock.setRepeating(CHECK_MS, () => this.#check());
+      this.#timer = this.#platform.clock.setRepeating(CHECK_MS, () => this.#check());
     }
     for (const { host } of this.#config.listenPeerUrls) ports.get(host)?.server.on("connection", () => this.notePeer());
     return this.#divert(ports);
@@ -73,7 +73,7 @@ export class ActivityPorts {
 
   /** Records that a peer is running, as when it has dialed this member. */
   notePeer(): void {
-    this.#peerSeenMs = this.#outside.clock.now();
+    this.#peerSeenMs = this.#platform.clock.now();
   }
 
   /** Stops serving the page. Resolves when the client ports are free for the member's own listeners. */
@@ -105,7 +105,7 @@ export class ActivityPorts {
     const sharing = urls.filter(({ host }) => host === address);
     const http: HttpHandler = (exchange) =>
       exchange.path === ACTIVITY_PATH ? page(exchange) : httpError(exchange, 503, "this member does not serve yet");
-    const transport = new Transport({ clock: this.#outside.clock, logger: SILENT_LOGGER, http });
+    const transport = new Transport({ clock: this.#platform.clock, logger: SILENT_LOGGER, http });
     const accept = transport.acceptor(sharing.some(isSecure) ? secured : undefined, !sharing.every(isSecure));
     this.#transports.set(address, { transport, accept });
     return accept;
@@ -116,13 +116,13 @@ export class ActivityPorts {
     const { listenPeerUrls, listenClientUrls, listenClientHttpUrls } = this.#config;
     const { run } = this.pages;
     const held = reserved();
-    if (run !== undefined) board.lackLeader(leaderlessReason(run));
+    if (run !== undefined) board.setLeaderless(leaderlessReason(run));
     const hasWaitingPeer = listenPeerUrls.some(({ host }) => held?.get(host)?.hasWaiting === true);
     // A joining member has found a running cluster, even though that cluster does not dial an unlisted member.
     if (hasWaitingPeer || board.kind === "joining" || (run !== undefined && run.member.leader !== NONE))
       this.notePeer();
     const holdsClients = [...listenClientUrls, ...listenClientHttpUrls].some(({ host }) => held?.has(host) === true);
-    if (holdsClients || this.#outside.clock.now() - this.#peerSeenMs < QUIET_MS) void this.#closeClientPorts();
+    if (holdsClients || this.#platform.clock.now() - this.#peerSeenMs < QUIET_MS) void this.#closeClientPorts();
     else this.#opened ??= this.#openClientPorts();
   }
 
@@ -133,8 +133,8 @@ export class ActivityPorts {
   async #openClientPorts(): Promise<ReservedPorts | undefined> {
     const onlyClients = { ...this.#config, listenPeerUrls: [], listenMetricsUrls: [] };
     try {
-      const ports = await reservePorts(onlyClients, CONNECTIONS_MAX, this.#outside.logger);
-      for (const port of ports.values()) port.limitWait(this.#outside.clock, 0);
+      const ports = await reservePorts(onlyClients, CONNECTIONS_MAX, this.#platform.logger);
+      for (const port of ports.values()) port.limitWait(this.#platform.clock, 0);
       return this.#divert(ports);
     } catch (error) {
       if (error instanceof ListenError) return undefined;

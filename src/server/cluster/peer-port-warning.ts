@@ -3,13 +3,14 @@
  * enabled; otherwise the client may do everything anyway. Both the CA files and the authentication setting can change
  * at run time. `etcdctl doctor` reads the result from a metric.
  */
-import { FollowedFiles, readTlsFile } from "../../tls/followed-files.ts";
+
 import {
   authorityFiles,
   SHARED_AUTHORITY_FIX,
   SHARED_AUTHORITY_RISK,
   sharedAuthority,
 } from "../../tls/shared-authority.ts";
+import { readTlsFile, WatchedFiles } from "../../tls/watched-files.ts";
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 
@@ -19,7 +20,7 @@ type WarningMember = Pick<Member, "config" | "clock" | "logger" | "metrics" | "s
 const CHECK_MS = 2000;
 
 export function peerPortWarning(member: WarningMember): Job {
-  const files = new FollowedFiles(authorityFiles(member.config));
+  const files = new WatchedFiles(authorityFiles(member.config));
   let shared: string | undefined;
   let wasExposed = false;
   const check = (): boolean => {

@@ -15,7 +15,7 @@ import { bootstrapRefusal, joinRefusal } from "../../net/peer/verify-bootstrap.t
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { type MemberConfig, requestTimeoutMs } from "../config/member-config.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 import type { MemberNetwork } from "../member/member-parts.ts";
 import type { ServingMember } from "../services/member-services.ts";
 import { peerServer } from "../services/peer-server.ts";
@@ -79,7 +79,7 @@ async function verifyFirstStart(config: MemberConfig): Promise<void> {
 
 export function peerDialer(
   config: MemberConfig,
-  { clock, logger }: Outside,
+  { clock, logger }: Platform,
   tls: NodeDialerOptions["tls"],
 ): PeerDialer {
   return new NodeDialer({

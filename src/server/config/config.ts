@@ -219,7 +219,7 @@ const ELECTION_MS_MAX = 50_000;
  * Validates the heartbeat interval and the election timeout. Returns etcd's error message, or undefined if they are
  * valid.
  */
-export function timingRefusal({
+export function validateTiming({
   heartbeatIntervalMs: heartbeat,
   electionTimeoutMs: election,
 }: Pick<ServerConfig, "heartbeatIntervalMs" | "electionTimeoutMs">): string | undefined {

@@ -11,7 +11,7 @@ import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import { serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./compaction-policy.ts";
-import { electionTicks, type ServerConfig, timingRefusal } from "./config.ts";
+import { electionTicks, type ServerConfig, validateTiming } from "./config.ts";
 import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
 import { ownSettings } from "./options/option-table.ts";
 import type { OwnSettings } from "./options/own-options.ts";
@@ -52,7 +52,7 @@ export interface MemberConfig
    * How many pairs of a changed key and a watched range one write may queue events for. The remaining watchers catch up
    * later from the store.
    */
-  readonly watchLooksMax: number;
+  readonly watchMatchesMax: number;
   /** How often the remaining TTL of a long lease is checkpointed, with the feature gate LeaseCheckpoint. */
   readonly leaseCheckpointMs: number;
   /** The number of applied entries that stay in memory. A follower that needs older entries gets them from the WAL. */
@@ -79,7 +79,7 @@ export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
  * settings.
  */
 export function memberConfig(config: ServerConfig, limits: MemoryLimits): MemberConfig {
-  const timing = timingRefusal(config);
+  const timing = validateTiming(config);
   if (timing !== undefined) throw new BootstrapError(timing);
   const initialCluster = parseUrlsMap(config.initialCluster);
   if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
@@ -111,7 +111,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     keysPerStep: 500,
     writeStepsMs: 2,
     watchQueuedBytes: 8 << 20,
-    watchLooksMax: LOOKS_MAX,
+    watchMatchesMax: LOOKS_MAX,
     leaseCheckpointMs: 300_000,
     logMemoryEntries: 100,
     purgeMs: 30_000,

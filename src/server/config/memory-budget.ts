@@ -184,7 +184,7 @@ export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimi
       return Math.max(Math.floor(bytes), 8 * messageBytesMax);
     },
     arrivingBytesMax: (lastingBytes) => Math.floor((freeBytes - lastingBytes) / ARRIVING_COST),
-    answerBytesMax: Math.floor(Math.max(memoryBytes / 4, freeBytes / 2)),
+    exemptResponseBytesMax: Math.floor(Math.max(memoryBytes / 4, freeBytes / 2)),
   };
 }
 
@@ -192,10 +192,13 @@ export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimi
  * Returns the client limits for an explicit `clientMemoryBytes`, which connections and watches share with requests and
  * responses.
  */
-export function chosenClientLimits(bytesMax: number, { answerBytesMax }: ClientMemoryLimits): ClientMemoryLimits {
+export function chosenClientLimits(
+  bytesMax: number,
+  { exemptResponseBytesMax }: ClientMemoryLimits,
+): ClientMemoryLimits {
   return {
     lastingBytesMax: Math.floor(0.75 * bytesMax),
     transitBytesMax: (lastingBytes) => bytesMax - lastingBytes,
-    answerBytesMax,
+    exemptResponseBytesMax,
   };
 }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../io/logger.ts";
 import { type ServerConfig, TLS_VERSIONS } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
-import { ownRefusal, ownSettings } from "./options/option-table.ts";
+import { ownSettings, validateOwnSettings } from "./options/option-table.ts";
 
 /** A subset of a member's settings. A nested group, such as `clientTls`, may be partial too. */
 export type PartialServerConfig = {
@@ -63,7 +63,10 @@ export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> 
     throw new TypeError("port and config.listenClientUrls both say where to listen: give one of them");
   if (!isDeepStrictEqual(given.logging ?? SETTINGS.logging, SETTINGS.logging))
     throw new TypeError("config.logging is for the program etcd: here the option logger gets the log");
-  const refusal = ownRefusal({ ...SETTINGS, ...given, ...ownSettings(given) }, ({ field }) => `config.${field}`);
+  const refusal = validateOwnSettings(
+    { ...SETTINGS, ...given, ...ownSettings(given) },
+    ({ field }) => `config.${field}`,
+  );
   if (refusal !== undefined) throw new TypeError(refusal);
   return given;
 }

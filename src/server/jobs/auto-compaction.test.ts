@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
+import { deferred } from "../../base/deferred.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
-import { settlement } from "../../base/settlement.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { AutoCompactionPolicy } from "../config/compaction-policy.ts";
 import { AutoCompaction } from "./auto-compaction.ts";
@@ -96,7 +96,7 @@ test("only the leader compacts, one compaction at a time, never to revision 0, a
   };
   assert.deepEqual(await after({ rev: 10 }), []);
   assert.deepEqual(await after({ rev: 20, leader: false }), []);
-  const end = settlement<void>();
+  const end = deferred<void>();
   assert.deepEqual(await after({ leader: true, end: end.promise }), [10]);
   assert.deepEqual(await after({ rev: 30 }), []);
   end.resolve();

@@ -6,7 +6,7 @@ import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberParts } from "../member/member-parts.ts";
-import { DATA_DIR_LOOK_MS } from "../member/upkeep/data-dir-watch.ts";
+import { DATA_DIR_CHECK_MS } from "../member/upkeep/data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "../member/upkeep/job.ts";
 import { autoCompactionOf } from "./auto-compaction.ts";
 import { catchUpWatch } from "./catch-up-watch.ts";
@@ -26,7 +26,7 @@ export function memberJobs(
 ): (Job | undefined)[] {
   const { clock, config, versions } = member;
   const { wal } = member.stored;
-  const checkDataDir = (): Promise<void> => dataDirWatch.look(wal, member.state.backend);
+  const checkDataDir = (): Promise<void> => dataDirWatch.check(wal, member.state.backend);
   const freeDiskBytes = async (): Promise<number | undefined> => await fileSystem.availableBytes?.(dirs.snap);
   const leases = new LeaseExpiry(member);
   // Purge immediately at startup, as etcd does. Old files may be what fills the disk.
@@ -34,7 +34,7 @@ export function memberJobs(
   const segmentPurging = { periodMs: SEGMENT_PURGE_MS, failureMessage: purging.failureMessage };
   return [
     timerJob(clock, { periodMs: LEASE_TICK_MS }, () => leases.tick()),
-    timerJob(clock, { periodMs: DATA_DIR_LOOK_MS, runsAtStart: true }, () => void checkDataDir()),
+    timerJob(clock, { periodMs: DATA_DIR_CHECK_MS, runsAtStart: true }, () => void checkDataDir()),
     periodicJob(member, purging, () => member.snapshotFiles.purge(member.appliedIndex)),
     periodicJob(member, segmentPurging, () => member.snapshotFiles.purgeSegments()),
     timerJob(clock, { periodMs: MONITOR_VERSION_INTERVAL_MS }, () => versions.monitor()),

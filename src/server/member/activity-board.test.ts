@@ -24,7 +24,7 @@ test("an obstacle is timed from a step's first failure, and is cleared when the 
 
 test("a start without a leader is reported as waiting once that lasts longer than an election", () => {
   const { board: own, pass } = board();
-  own.lackLeader("no connection to b");
+  own.setLeaderless("no connection to b");
   pass(1999);
   assert.equal(own.report().activity!.kind, "starting");
   pass(1);

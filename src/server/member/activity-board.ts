@@ -64,7 +64,7 @@ export class ActivityBoard {
   }
 
   /** Records why a member that runs, but does not serve yet, has no leader. Pass undefined once it has a leader. */
-  lackLeader(reason: string | undefined): void {
+  setLeaderless(reason: string | undefined): void {
     this.#leaderless = this.#continued(this.#leaderless, reason);
   }
 

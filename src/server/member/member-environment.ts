@@ -11,7 +11,7 @@ import type { ActivityBoard } from "./activity-board.ts";
 import type { MemberMetrics } from "./metrics/member-metrics.ts";
 
 /** The platform dependencies: clock, randomness, file system and logger. The simulator supplies its own. */
-export interface Outside extends WithSecondOpinionPolicy {
+export interface Platform extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;
@@ -24,7 +24,7 @@ export interface Outside extends WithSecondOpinionPolicy {
   readonly activity?: ActivityBoard | undefined;
 }
 
-export interface MemberEnvironment extends Outside {
+export interface MemberEnvironment extends Platform {
   readonly config: MemberConfig;
   readonly dirs: DataDir;
   readonly metrics: MemberMetrics;

@@ -7,15 +7,15 @@
  */
 
 import { TransientSet } from "../../base/collections/transient-set.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
 import type { ConfState, Entry } from "../../core/raft/types.ts";
 import { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { Clock } from "../../io/clock.ts";
-import { allTried } from "../../io/closing.ts";
+import { runAllSteps } from "../../io/closing.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
@@ -40,7 +40,7 @@ import { publish } from "./publication.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { LinearizableReads } from "./raft/linearizable-reads.ts";
 import { MemberRaft } from "./raft/member-raft.ts";
-import type { AskingCall } from "./raft/pending-requests.ts";
+import type { RequestCall } from "./raft/pending-requests.ts";
 import type { Proposer } from "./raft/proposer.ts";
 import { saveIndex } from "./saved-index/save-index.ts";
 import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
@@ -92,7 +92,7 @@ export class Member implements MemberHost {
   quotaAlarm: MemberHost["quotaAlarm"];
   /** With --follow, the owner sets this before `start()`. A promotion clears it. */
   follower: Following | undefined;
-  readonly #ready: Settlement<void>;
+  readonly #ready: Deferred<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
   readonly #apply: ApplyPipeline;
@@ -136,7 +136,7 @@ export class Member implements MemberHost {
     this.mayRestart = false;
     this.quotaAlarm = undefined;
     this.follower = undefined;
-    this.#ready = settlement();
+    this.#ready = deferred();
     this.#published = false;
     this.#stopping = false;
     this.#hasEnded = false;
@@ -151,7 +151,7 @@ export class Member implements MemberHost {
       queuedBytesMax: config.watchQueuedBytes,
       totalBytesMax: config.watchTotalBytes,
       totalEventsMax: config.watchTotalEvents,
-      looksMax: config.watchLooksMax,
+      looksMax: config.watchMatchesMax,
       revisionBytesMax: () => this.#state.memory.responseBytesMax,
       onOversized: (reason) => logger.warn("cancelled a watch", { reason }),
     });
@@ -170,7 +170,7 @@ export class Member implements MemberHost {
     this.compactions = new CompactionRunner({
       ...parts,
       watchers: this.hub,
-      freeDiskSpace: () => this.snapshotFiles.makeRoom(),
+      freeDiskSpace: () => this.snapshotFiles.freeDiskSpace(),
     });
     this.#apply = createApplyPipeline(this, parts, {
       events: this.#events,
@@ -271,7 +271,7 @@ export class Member implements MemberHost {
     return this.#parts.dataDirWatch.refusal;
   }
 
-  linearizableRead(call?: AskingCall): Promise<void> {
+  linearizableRead(call?: RequestCall): Promise<void> {
     return new Promise((resolve, reject) =>
       this.reads.add((error) => {
         if (error === undefined && !call?.cancelled) resolve();
@@ -343,7 +343,7 @@ export class Member implements MemberHost {
     await this.compactions.stop();
     await this.#apply.snapshots.idle;
     await jobsStopped;
-    await allTried([() => this.raft.close(), () => this.#closeDatabase()]);
+    await runAllSteps([() => this.raft.close(), () => this.#closeDatabase()]);
   }
 
   async #closeDatabase(): Promise<void> {

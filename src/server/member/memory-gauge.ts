@@ -5,7 +5,7 @@
  * that is not in use.
  */
 import { FEW_VALUES } from "../../core/kv/response-estimate.ts";
-import { NOTES_BYTES_MIN } from "../../core/kv/response-limit.ts";
+import { RANGE_METADATA_BYTES_MIN } from "../../core/kv/response-limit.ts";
 import { LEASE_BYTES, type Lessor } from "../../core/lease/lessor.ts";
 import type { Steps } from "../../core/mvcc/staged-write.ts";
 import type { Store } from "../../core/mvcc/store.ts";
@@ -145,7 +145,7 @@ export class MemoryGauge {
    */
   get readBytesMax(): number {
     const tombstoneBytes = TOMBSTONE_BYTES * this.#store.index.liveKeys;
-    return Math.max(Math.max(0, this.#freeBytes) + tombstoneBytes, NOTES_BYTES_MIN);
+    return Math.max(Math.max(0, this.#freeBytes) + tombstoneBytes, RANGE_METADATA_BYTES_MIN);
   }
 
   /**

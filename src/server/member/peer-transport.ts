@@ -13,12 +13,12 @@ export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /**
    * Sends a MsgSnap together with its database. Resolves to true when the receiver has stored the database. The chunks
-   * in `pieces` are pulled as fast as the connection accepts them, and each is valid only until the next is pulled. The
+   * in `chunks` are pulled as fast as the connection accepts them, and each is valid only until the next is pulled. The
    * caller releases the pinned database afterwards.
    */
   sendSnapshot(
     message: Message,
-    database: { readonly totalBytes: number; readonly pieces: AsyncIterable<Uint8Array> },
+    database: { readonly totalBytes: number; readonly chunks: AsyncIterable<Uint8Array> },
   ): Promise<boolean>;
   addPeer(id: bigint, urls: readonly string[]): void;
   removePeer(id: bigint): void;

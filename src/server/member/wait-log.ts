@@ -1,5 +1,5 @@
 /** Logs why a retry loop is still waiting, without writing a line for each retry. */
-import type { Outside } from "./member-environment.ts";
+import type { Platform } from "./member-environment.ts";
 
 /** The delay before the first warning. Shorter waits are normal when members start together. */
 const FIRST_WARNING_MS = 4000;
@@ -10,7 +10,7 @@ const REPEAT_MS = 10_000;
  * recent attempts. `hint` tells the operator what to do.
  */
 export function waitLog(
-  { clock, logger, activity }: Pick<Outside, "clock" | "logger" | "activity">,
+  { clock, logger, activity }: Pick<Platform, "clock" | "logger" | "activity">,
   message: string,
   hint?: string,
 ): (reason: string) => void {

@@ -7,7 +7,7 @@ import { RELEASE } from "../../base/release.ts";
 import { minorVersionText } from "../../base/text/semver.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
-import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import { reportedAlarms } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
 import { REQUEST_TYPE_NAMES } from "../member/metrics/request-types.ts";
 
@@ -138,7 +138,7 @@ export function stateFamilies(f: MetricFamilies, { member }: ServerMetricsSource
     "etcd_debugging_server_alarms",
     "Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm",
     () =>
-      toldAlarms(member, AlarmType.NONE).map(({ memberID, alarm }) => ({
+      reportedAlarms(member, AlarmType.NONE).map(({ memberID, alarm }) => ({
         labels: { alarm_type: ALARM_NAMES.get(alarm) ?? String(alarm), server_id: idHex(memberID) },
         value: 1,
       })),

@@ -19,8 +19,8 @@ async function startCollector(t: TestContext): Promise<TraceCollector> {
 /** Sends one span to `address`, and returns the call in which the collector received it. */
 async function exported(collector: TraceCollector, address: string, env: NodeJS.ProcessEnv): Promise<Export> {
   const config = { ...DEFAULT_SERVER_CONFIG.tracing, enabled: true, address, samplingRatePerMillion: 1_000_000 };
-  const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
-  const tracing = startTracing(config, outside, env)!;
+  const platform = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
+  const tracing = startTracing(config, platform, env)!;
   tracing.tracer.root("span", [])!.end();
   await tracing.close();
   await collector.until("the span", (spans) => spans.length > 0);

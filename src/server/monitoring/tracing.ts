@@ -9,7 +9,7 @@ import { SpanExporter } from "../../net/tracing/span-exporter.ts";
 import { Tracer } from "../../net/tracing/tracer.ts";
 import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
 import type { TracingConfig } from "../config/config.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 
 export interface Tracing {
   readonly tracer: Tracer;
@@ -20,7 +20,7 @@ export interface Tracing {
 /** Starts tracing, or returns undefined if it is disabled. */
 export function startTracing(
   config: TracingConfig,
-  { clock, random, logger }: Pick<Outside, "clock" | "random" | "logger">,
+  { clock, random, logger }: Pick<Platform, "clock" | "random" | "logger">,
   environment: Readonly<Record<string, string | undefined>>,
 ): Tracing | undefined {
   if (!config.enabled) return undefined;

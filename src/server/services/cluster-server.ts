@@ -33,7 +33,7 @@ import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 import type { SuccessorHost } from "../member/raft/leadership-transfer.ts";
 import { successorOf, transferTo } from "../member/raft/leadership-transfer.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 
 const POLL_MS = 10;
 
@@ -79,7 +79,7 @@ export class MemberClusterServer implements ClusterServer {
     return this.#member.linearizableRead();
   }
 
-  async addMember(added: ClusterMember, call?: AskingCall): Promise<readonly ClusterMember[]> {
+  async addMember(added: ClusterMember, call?: RequestCall): Promise<readonly ClusterMember[]> {
     await this.#lastChangeApplied();
     const { config, state, clock } = this.#member;
     if (config.strictReconfigCheck) {
@@ -89,7 +89,7 @@ export class MemberClusterServer implements ClusterServer {
     return this.#change(addChange(added), call);
   }
 
-  async removeMember(id: bigint, call?: AskingCall): Promise<readonly ClusterMember[]> {
+  async removeMember(id: bigint, call?: RequestCall): Promise<readonly ClusterMember[]> {
     await this.#checkRemoval(id);
     await this.#takeLeadershipFrom(id);
     // Check again: another member may have been removed, or have failed, during the leader transfer.
@@ -165,7 +165,7 @@ export class MemberClusterServer implements ClusterServer {
     });
   }
 
-  async updateMember(id: bigint, peerURLs: readonly string[], call?: AskingCall): Promise<readonly ClusterMember[]> {
+  async updateMember(id: bigint, peerURLs: readonly string[], call?: RequestCall): Promise<readonly ClusterMember[]> {
     await this.#lastChangeApplied();
     return this.#change(updateChange(id, peerURLs), call);
   }
@@ -198,7 +198,7 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   /** Promotes a learner on the leader, and counts the success or failure in the metrics. */
-  async #promoteHere(id: bigint, call: AskingCall | undefined): Promise<readonly ClusterMember[]> {
+  async #promoteHere(id: bigint, call: RequestCall | undefined): Promise<readonly ClusterMember[]> {
     const { metrics } = this.#member;
     try {
       const members = await this.#promote(id, call);
@@ -212,7 +212,7 @@ export class MemberClusterServer implements ClusterServer {
     }
   }
 
-  async #promote(id: bigint, call: AskingCall | undefined): Promise<readonly ClusterMember[]> {
+  async #promote(id: bigint, call: RequestCall | undefined): Promise<readonly ClusterMember[]> {
     const { state, node, memberId, config, logger } = this.#member;
     if (state.cluster.member(id) === undefined) throw etcdError("MemberNotFound");
     let match: number | undefined;
@@ -274,7 +274,7 @@ export class MemberClusterServer implements ClusterServer {
     }
   }
 
-  async #change(change: MemberChange, call: AskingCall | undefined): Promise<readonly ClusterMember[]> {
+  async #change(change: MemberChange, call: RequestCall | undefined): Promise<readonly ClusterMember[]> {
     await this.#member.proposer.changeMembership(change, call);
     return this.members();
   }

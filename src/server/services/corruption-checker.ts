@@ -18,9 +18,9 @@ import {
   uncheckedHashes,
   WHOLE_CLUSTER,
 } from "../../core/corruption/compact-hash-check.ts";
-import { judgeInitially } from "../../core/corruption/initial-check.ts";
-import type { PeerHashAnswer } from "../../core/corruption/peer-hash.ts";
-import { judgePeriodically, type LeaderHashes } from "../../core/corruption/periodic-check.ts";
+import { judgeInitialHash } from "../../core/corruption/initial-check.ts";
+import type { PeerHashResponse } from "../../core/corruption/peer-hash.ts";
+import { judgePeriodicHashes, type LeaderHashes } from "../../core/corruption/periodic-check.ts";
 import { type HashStanding, hashStanding } from "../../core/corruption/voter-hashes.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { sleep, type Timer } from "../../io/clock.ts";
@@ -109,7 +109,7 @@ export class CorruptionChecker {
     }
     let mismatches = 0;
     for (const peer of await this.#peerHashes(local.revision)) {
-      const verdict = judgeInitially(local, peer);
+      const verdict = judgeInitialHash(local, peer);
       if (verdict === "different hash") mismatches++;
       const warning = initialCheckWarning(verdict);
       if (warning !== undefined) logger.warn(warning, initialFields(localId, local, peer));
@@ -150,7 +150,7 @@ export class CorruptionChecker {
       await this.#member.linearizableRead();
       const again = await this.#localHash(0);
       const leader: LeaderHashes = { memberId, first, second: hashOf(again), storeRevision: again.revision };
-      return { leader, ...judgePeriodically(leader, peers) };
+      return { leader, ...judgePeriodicHashes(leader, peers) };
     };
     const { leader, findings, checkedCount, corrupt } = await this.#untilDecided(
       compare,
@@ -275,8 +275,8 @@ export class CorruptionChecker {
     const { clusterId, logger, memberId: localId } = this.#member;
     try {
       const found = await this.#requests.hashKv(endpoints, clusterId, revision);
-      const answer: PeerHashAnswer = { kind: "hash", hash: hashOf(found), storeRevision: found.revision };
-      return { memberId, endpoints, answer, error: undefined };
+      const answer: PeerHashResponse = { kind: "hash", hash: hashOf(found), storeRevision: found.revision };
+      return { memberId, endpoints, response: answer, error: undefined };
     } catch (failure) {
       const error = reasonOf(failure);
       logger.warn("failed hash kv request", {
@@ -285,7 +285,7 @@ export class CorruptionChecker {
         "remote-peer-endpoint": endpoints.join(","),
         error,
       });
-      return { memberId, endpoints, answer: { kind: refusalKind(failure) }, error };
+      return { memberId, endpoints, response: { kind: refusalKind(failure) }, error };
     }
   }
 
@@ -312,7 +312,7 @@ function hashOf({ hash, compactRevision, hashRevision, isAmbiguous = false }: Ha
   return { hash, compactRevision, revision: hashRevision, isAmbiguous };
 }
 
-function refusalKind(error: unknown): Exclude<PeerHashAnswer["kind"], "hash"> {
+function refusalKind(error: unknown): Exclude<PeerHashResponse["kind"], "hash"> {
   if (!(error instanceof EtcdError)) return "no answer";
   if (error.kind === "FutureRev") return "future revision";
   if (error.kind === "Compacted") return "compacted";

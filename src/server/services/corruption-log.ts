@@ -34,7 +34,7 @@ export function initialCheckWarning(verdict: InitialVerdict): string | undefined
 }
 
 export function initialFields(localId: string, local: KeyValueHash, peer: QueriedPeer): LogFields {
-  const { answer } = peer;
+  const { response: answer } = peer;
   return {
     "local-member-id": localId,
     "local-member-revision": local.revision,

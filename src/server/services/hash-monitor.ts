@@ -54,7 +54,7 @@ export class HashMonitor {
     });
     if (config.corruptCheckTimeMs > 0 || config.features.CompactHashCheck || this.#member.state !== state) return;
     const ofVoters = hashes.filter((_, i) => !others[i]!.isLearner);
-    const voterHashes = ofVoters.map(({ answer }) => (answer.kind === "hash" ? answer.hash : undefined));
+    const voterHashes = ofVoters.map(({ response: answer }) => (answer.kind === "hash" ? answer.hash : undefined));
     if (hashStanding(own, !state.cluster.isLocalMemberLearner, voterHashes) === "outvoted")
       damage.outvote(own.revision);
   }
@@ -63,9 +63,9 @@ export class HashMonitor {
     return this.#requests.hashKv(peerURLs, this.#member.clusterId, revision).then(
       (found): PeerHash => ({
         memberId,
-        answer: { kind: "hash", hash: { ...found, revision }, storeRevision: found.revision },
+        response: { kind: "hash", hash: { ...found, revision }, storeRevision: found.revision },
       }),
-      (): PeerHash => ({ memberId, answer: { kind: "no answer" } }),
+      (): PeerHash => ({ memberId, response: { kind: "no answer" } }),
     );
   }
 }

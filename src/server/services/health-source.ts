@@ -5,7 +5,7 @@ import { executeRange } from "../../core/kv/range.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { AlarmType, RangeRequest } from "../../proto/generated/rpc.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
-import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import { reportedAlarms } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
 import { type StandbyHost, standbyProblem } from "./standby-calls.ts";
 
@@ -16,7 +16,7 @@ export function healthSource(member: HealthHost): HealthSource {
   return {
     hasLeader: () => member.leader !== NONE,
     isLearner: () => member.state.cluster.isLocalMemberLearner,
-    alarms: () => toldAlarms(member, AlarmType.NONE),
+    alarms: () => reportedAlarms(member, AlarmType.NONE),
     damage: () => member.damage.current?.message,
     probeRead: (serializable) => probeRead(member, serializable),
   };

@@ -11,7 +11,7 @@ import { latin1, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { BackendQuota } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
-import { PIECE_BYTES } from "../../core/kv/large-range.ts";
+import { RESPONSE_CHUNK_BYTES } from "../../core/kv/large-range.ts";
 import { planRange } from "../../core/kv/range-plan.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { Bucket } from "../../core/mvcc/backend.ts";
@@ -77,7 +77,7 @@ test("a streamed range has its declared length even if a new term lengthens the 
   for (const key of ["a", "b", "c"]) store.put(key, utf8(key), utf8("value"), 0n);
   store.endWrite();
   backend.endBatch();
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let announcedBytes = 0;
   class ListCall extends FakeCall {
     override beginMessage(bytes: number = 0): boolean {
@@ -89,7 +89,7 @@ test("a streamed range has its declared length even if a new term lengthens the 
       return true;
     }
     override continueMessage(...parts: Uint8Array[]): boolean {
-      for (const part of parts) pieces.push(part.slice());
+      for (const part of parts) chunks.push(part.slice());
       return true;
     }
   }
@@ -103,7 +103,7 @@ test("a streamed range has its declared length even if a new term lengthens the 
   const { large } = planRange(store, request, { keys: 1, bytes: 1, entries: 1 });
   const call = new ListCall();
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, call);
-  const response = Buffer.concat(pieces);
+  const response = Buffer.concat(chunks);
   assert.equal(response.length, announcedBytes);
   assert.deepEqual(
     RangeResponse.decode(response).kvs.map(({ key }) => latin1(key)),
@@ -124,13 +124,13 @@ test("the chunks of a streamed range take a few milliseconds each on a slow disk
     if (reads++ < 1000) clock.nowMs += 0.5;
     return backend.get(bucket, key);
   };
-  const pieces: { bytes: number; endMs: number }[] = [];
+  const chunks: { bytes: number; endMs: number }[] = [];
   class ListCall extends FakeCall {
     override beginMessage(): boolean {
       return true;
     }
     override continueMessage(...parts: Uint8Array[]): boolean {
-      pieces.push({ bytes: parts[0]!.length, endMs: clock.nowMs });
+      chunks.push({ bytes: parts[0]!.length, endMs: clock.nowMs });
       return true;
     }
   }
@@ -143,9 +143,9 @@ test("the chunks of a streamed range take a few milliseconds each on a slow disk
   const { large } = planRange(store, RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") }));
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, new ListCall());
   assert.equal(clock.nowMs, 500);
-  const longestMs = Math.max(...pieces.map(({ endMs }, i) => endMs - (pieces[i - 1]?.endMs ?? 0)));
+  const longestMs = Math.max(...chunks.map(({ endMs }, i) => endMs - (chunks[i - 1]?.endMs ?? 0)));
   assert.ok(longestMs <= 10, `${longestMs} ms`);
-  assert.ok(pieces.some(({ bytes }) => bytes >= PIECE_BYTES));
+  assert.ok(chunks.some(({ bytes }) => bytes >= RESPONSE_CHUNK_BYTES));
 });
 
 /** Returns a store with the keys k1000 to k3999. */

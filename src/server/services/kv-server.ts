@@ -10,10 +10,10 @@ import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes } from "../../core/apply/quota-c
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../core/auth/request-permission.ts";
-import { hasShortAnswer, readsFewKeys } from "../../core/kv/few-keys.ts";
-import type { LargeAnswer } from "../../core/kv/large-answer.ts";
-import { PIECE_BYTES } from "../../core/kv/large-range.ts";
-import { PiecePace } from "../../core/kv/piece-pace.ts";
+import { ChunkSizer } from "../../core/kv/chunk-sizer.ts";
+import { hasShortResponse, readsFewKeys } from "../../core/kv/few-keys.ts";
+import { RESPONSE_CHUNK_BYTES } from "../../core/kv/large-range.ts";
+import type { LargeResponse } from "../../core/kv/large-response.ts";
 import { RangeStream } from "../../core/kv/range-stream.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { refuseRead } from "../../core/kv/response-limit.ts";
@@ -36,7 +36,7 @@ import {
 import type { AlarmHost } from "../member/apply/no-space-alarm.ts";
 import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 import type { ResponseCheckHost } from "./response-check.ts";
 import { ResponseCheck } from "./response-check.ts";
 import type { StandbyHost } from "./standby-calls.ts";
@@ -178,7 +178,7 @@ export class MemberKvServer implements KvServer {
     call: ServerCall,
     request: RangeRequest | TxnRequest,
   ): void {
-    if (!call.isCongested || call.finished || error !== undefined || hasShortAnswer(this.store, request)) {
+    if (!call.isCongested || call.finished || error !== undefined || hasShortResponse(this.store, request)) {
       waiter(error);
       return;
     }
@@ -197,13 +197,13 @@ export class MemberKvServer implements KvServer {
     return readsFewKeys(this.store, request) ? this.#shortReads : this.#longReads;
   }
 
-  hasRoomForPut(request: Uint8Array): boolean {
+  hasSpaceForPut(request: Uint8Array): boolean {
     // Estimate the key and value size by the message size. Decode for the exact size only near the quota.
     if (fits(this.#member, KEY_VALUE_OVERHEAD_BYTES + request.length)) return true;
-    return this.hasRoomForTxn(txnOf(PutRequest.decode(request)));
+    return this.hasSpaceForTxn(txnOf(PutRequest.decode(request)));
   }
 
-  hasRoomForTxn(request: TxnRequest): boolean {
+  hasSpaceForTxn(request: TxnRequest): boolean {
     return fits(this.#member, txnCostBytes(request)) || this.admission.willRefuse(request);
   }
 
@@ -233,7 +233,7 @@ export class MemberKvServer implements KvServer {
     request: CompactionRequest,
     identity: AuthInfo | undefined,
     span: Span | undefined,
-    call?: AskingCall,
+    call?: RequestCall,
   ): Promise<Uint8Array> {
     const member = this.#member;
     const { applied } = await member.proposer.request(RequestField.Compaction, CompactionRequest.encode(request), {
@@ -259,7 +259,7 @@ export class MemberKvServer implements KvServer {
     return member.header.response(member.state.store.revision);
   }
 
-  async streamLarge(large: LargeAnswer, call: ServerCall): Promise<void> {
+  async streamLarge(large: LargeResponse, call: ServerCall): Promise<void> {
     const { clock, state, header } = this.#member;
     const drain = new DrainSignal(call);
     const { charge } = call;
@@ -289,7 +289,7 @@ export class MemberKvServer implements KvServer {
         reader = undefined;
       });
       let isStarted = false;
-      const pace = new PiecePace(PIECE_BYTES, CHUNK_MS);
+      const pace = new ChunkSizer(RESPONSE_CHUNK_BYTES, CHUNK_MS);
       const sendChunk = (): boolean => {
         if (call.cancelled) return true;
         // Declare the message length in the same event-loop iteration as the first chunk. Later, a new term could have
@@ -297,7 +297,7 @@ export class MemberKvServer implements KvServer {
         if (!isStarted) call.beginMessage(large.messageBytes(header));
         isStarted = true;
         const startMs = clock.now();
-        const chunk = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
+        const chunk = large.nextChunk(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
           call.lend(bytes),
         )!;
         pace.took(chunk.length, clock.now() - startMs);
@@ -325,7 +325,7 @@ export class MemberKvServer implements KvServer {
    * DIVERGES: the response fails if its revision is compacted meanwhile. etcd holds the whole response in memory (ADR
    * 0005).
    */
-  #unpinned(large: LargeAnswer): BackendReader {
+  #unpinned(large: LargeResponse): BackendReader {
     const { store, backend } = this.#member.state;
     if (!large.isFromIndex && large.atRevision < store.compactRevision) throw etcdError("Compacted");
     return backend;

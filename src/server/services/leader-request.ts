@@ -5,7 +5,7 @@ import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import { sleep } from "../../io/clock.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
 import type { MemberHost } from "../member/member-host.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 
 const RETRY_MS = 50;
 
@@ -18,7 +18,7 @@ export interface LeaderRequest<T> {
    */
   readonly check: () => void;
   /** The client's call. Retries stop once it is cancelled. */
-  readonly call?: AskingCall | undefined;
+  readonly call?: RequestCall | undefined;
   /** Forwards the request to the leader. Resolves to undefined if it was queued and `isWanted` then returned false. */
   readonly forward: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }

@@ -30,7 +30,7 @@ import { committedApplied } from "../member/apply/when-applied.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberHost } from "../member/member-host.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
 import { requestFromLeader } from "./leader-request.ts";
@@ -46,7 +46,7 @@ const WAITING_RENEWALS_MAX = 4096;
 const REVOCATION_WAIT_MS = 1000;
 
 /** The parts of a call that a grant or revocation needs: its tracing span and its cancellation state. */
-export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
+export type LeaseCall = Pick<ServerCall, "span"> & RequestCall;
 
 /**
  * The queues of requests forwarded to one leader. Each leader gets its own, so that requests that hang on the previous
@@ -176,7 +176,7 @@ export class MemberLeaseServer implements LeaseServer {
     return this.#renew(id, () => this.#checkRenew(id, identity), call).finally(() => this.#waitingRenewals--);
   }
 
-  hasRoomForRenewals(): boolean {
+  hasRenewalCapacity(): boolean {
     return this.#waitingRenewals < WAITING_RENEWALS_MAX;
   }
 

@@ -50,7 +50,7 @@ test("the reads of a thousand lock waiters are spread over many iterations, and 
 
 test("a lock's key is not proposed if it exceeds the quota", async () => {
   const noSpaceRefusal = async (): Promise<Error> => etcdError("NoSpace");
-  const kv = { txnOpsMax: 128, hasRoomForTxn: () => false, noSpaceRefusal } as unknown as MemberKvServer;
+  const kv = { txnOpsMax: 128, hasSpaceForTxn: () => false, noSpaceRefusal } as unknown as MemberKvServer;
   const local = new MemberLocalKv({} as Member, { kv, leases: {} as MemberLeaseServer, watches: {} as WatchService });
   const success = [RequestOp.create({ requestPut: PutRequest.create({ key: utf8("lock/1") }) })];
   await assert.rejects(local.txn(TxnRequest.create({ success }), undefined), { kind: "NoSpace" });

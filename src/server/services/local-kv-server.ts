@@ -54,7 +54,7 @@ export class MemberLocalKv implements LocalKv {
 
   async txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse> {
     checkTxnRequest(request, this.#kv.txnOpsMax);
-    if (!this.#kv.hasRoomForTxn(request)) throw await this.#kv.noSpaceRefusal();
+    if (!this.#kv.hasSpaceForTxn(request)) throw await this.#kv.noSpaceRefusal();
     const encoded = TxnRequest.encode(request);
     this.#kv.admission.admit(RequestField.Txn, encoded, identity);
     const { response } = await this.#member.proposer.request(RequestField.Txn, encoded, {

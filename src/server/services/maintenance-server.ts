@@ -4,7 +4,7 @@ import type { HealthService } from "../../api/grpc/health.ts";
 import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
-import type { Asker } from "../../base/cancellation.ts";
+import type { QueuedCaller } from "../../base/cancellation.ts";
 import { damageRefusal } from "../../base/errors/damage-refusal.ts";
 import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { minorVersionText, versionText } from "../../base/text/semver.ts";
@@ -34,11 +34,11 @@ import {
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
-import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import { reportedAlarms } from "../member/apply/no-space-alarm.ts";
 import { entryCheck } from "../member/entry-check.ts";
 import type { Member } from "../member/member.ts";
 import { logTransfer } from "../member/raft/leadership-transfer.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
@@ -93,7 +93,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const member = this.#member;
     const { cluster, backend } = member.state;
     const { downgradeInfo } = cluster;
-    const errors = toldAlarms(member, AlarmType.NONE).map((alarm) => alarmText(alarm.memberID, alarm.alarm));
+    const errors = reportedAlarms(member, AlarmType.NONE).map((alarm) => alarmText(alarm.memberID, alarm.alarm));
     if (member.misplacement !== undefined) errors.unshift(member.misplacement.message);
     for (const damage of [member.damage.wal, member.damage.database])
       if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
@@ -117,17 +117,17 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     };
   }
 
-  async alarm(request: AlarmRequest, identity: AuthInfo | undefined, call?: AskingCall): Promise<AlarmResponse> {
+  async alarm(request: AlarmRequest, identity: AuthInfo | undefined, call?: RequestCall): Promise<AlarmResponse> {
     const member = this.#member;
     const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
     // As in etcd, listing alarms goes through the Raft log.
     // DIVERGES: not on a full disk, where the entry may not be writable (docs/reference/compat/failures.md).
     if (!member.outOfSpace) await propose();
-    return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
+    return AlarmResponse.create({ alarms: [...reportedAlarms(member, request.alarm)] });
   }
 
-  defragment(caller?: Asker): Promise<void> {
+  defragment(caller?: QueuedCaller): Promise<void> {
     return this.#member.defragmentation.run({ caller: caller, around: (work) => this.#defragment(work) });
   }
 
@@ -179,7 +179,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const storageVersion = version === undefined ? "" : versionText(version);
     const snapshot = await state.backend.snapshot();
     if (allocate !== undefined) snapshot.allocate = allocate;
-    snapshot.pieceBytes = BACKUP_CHUNK_BYTES;
+    snapshot.chunkBytes = BACKUP_CHUNK_BYTES;
     logger.info("sending database snapshot to client", {
       "total-bytes": snapshot.sizeBytes,
       "storage-version": storageVersion,
@@ -188,7 +188,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return {
       totalBytes: snapshot.sizeBytes,
       storageVersion,
-      pieces: this.#checkedChunks(snapshot, digest),
+      chunks: this.#checkedChunks(snapshot, digest),
       digest: () => {
         logger.info("successfully sent database snapshot to client", {
           "total-bytes": snapshot.sizeBytes,
@@ -208,7 +208,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   async *#checkedChunks(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
     const { logger, state } = this.#member;
     try {
-      for await (const chunk of snapshot.pieces(entryCheck(state.backend.path))) {
+      for await (const chunk of snapshot.chunks(entryCheck(state.backend.path))) {
         digest.update(chunk);
         yield chunk;
       }
@@ -234,7 +234,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     if (member.leader !== target) throw etcdError("TimeoutLeaderTransfer");
   }
 
-  async downgrade(action: number, version: string, call?: AskingCall): Promise<string> {
+  async downgrade(action: number, version: string, call?: RequestCall): Promise<string> {
     const member = this.#member;
     if (action === DowngradeAction.CANCEL) return this.#cancelDowngrade(call);
     if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE) throw etcdError("UnknownMethod");
@@ -252,7 +252,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return this.#minorVersionText();
   }
 
-  async #cancelDowngrade(call: AskingCall | undefined): Promise<string> {
+  async #cancelDowngrade(call: RequestCall | undefined): Promise<string> {
     const member = this.#member;
     await member.linearizableRead();
     const refusal = refuseDowngradeCancel(member.state.cluster.downgradeInfo);

@@ -9,15 +9,15 @@ import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { Refusal } from "../../core/auth/access-checks.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseTxn } from "../../core/auth/request-permission.ts";
-import { asksForValues, estimateResponse, unproposedRefusal } from "../../core/kv/response-estimate.ts";
+import { estimateResponse, requestsValues, unproposedRefusal } from "../../core/kv/response-estimate.ts";
 import { checkOps } from "../../core/kv/txn.ts";
 import { flatOps, pathOf } from "../../core/kv/txn-path.ts";
-import { PASSED_PER_ENTRY } from "../../core/mvcc/live-entries.ts";
+import { SCANNED_PER_LIVE_KEY } from "../../core/mvcc/live-entries.ts";
 import type { Steps } from "../../core/mvcc/staged-write.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
-import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { RequestCall } from "../member/raft/pending-requests.ts";
 
 /** The maximum size of the protobuf tag and length before each KeyValue. */
 const FIELD_BYTES_MAX = 6;
@@ -37,11 +37,11 @@ export class ResponseCheck {
    * Returns undefined if the write may be proposed immediately. Otherwise returns a promise that resolves when it may
    * be proposed, or rejects if it may not.
    */
-  check(txn: TxnRequest, identity: AuthInfo | undefined, call: AskingCall | undefined): Promise<void> | undefined {
+  check(txn: TxnRequest, identity: AuthInfo | undefined, call: RequestCall | undefined): Promise<void> | undefined {
     const { store, memory } = this.#member.state;
     const branches = [allOps(txn.success), allOps(txn.failure)];
     const storeBytes = store.usage.liveBytes + FIELD_BYTES_MAX * store.index.liveKeys;
-    const suspects = branches.filter((ops) => ops.filter(asksForValues).length * storeBytes > memory.responseBytesMax);
+    const suspects = branches.filter((ops) => ops.filter(requestsValues).length * storeBytes > memory.responseBytesMax);
     // Skip the check for a caller without permission, who must not learn any sizes. Applying the write will reject it.
     if (suspects.length === 0 || this.#refusePermission(txn, identity) !== undefined) return undefined;
     const steps = this.#anyExceeds(suspects);
@@ -52,7 +52,7 @@ export class ResponseCheck {
   async #decide(
     first: IteratorResult<void, boolean>,
     steps: Steps<boolean>,
-    { txn, identity, call }: { txn: TxnRequest; identity: AuthInfo | undefined; call: AskingCall | undefined },
+    { txn, identity, call }: { txn: TxnRequest; identity: AuthInfo | undefined; call: RequestCall | undefined },
   ): Promise<void> {
     if (!(first.done === true ? first.value : await this.#finish(steps, call))) return;
     await this.#member.linearizableRead(call);
@@ -75,11 +75,11 @@ export class ResponseCheck {
     const { state, config } = this.#member;
     return estimateResponse(state.store.index, ops, {
       bytesMax,
-      entriesPerStep: config.keysPerStep * PASSED_PER_ENTRY,
+      entriesPerStep: config.keysPerStep * SCANNED_PER_LIVE_KEY,
     });
   }
 
-  async #finish<Result>(steps: Steps<Result>, call: AskingCall | undefined): Promise<Result> {
+  async #finish<Result>(steps: Steps<Result>, call: RequestCall | undefined): Promise<Result> {
     let step: IteratorResult<void, Result> | undefined;
     await this.#jobs.repeat(() => {
       if (call?.cancelled || this.#member.isStopping) return true;

@@ -27,7 +27,8 @@ export class WriteAdmission {
 
   /** Throws an EtcdError if the write is rejected. */
   admit(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined): void {
-    if (this.#member.state.admission?.concerns(field, request.length) === true) this.#decide(field, request, identity);
+    if (this.#member.state.admission?.mayReachLimit(field, request.length) === true)
+      this.#decide(field, request, identity);
   }
 
   /**

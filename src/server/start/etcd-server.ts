@@ -4,8 +4,8 @@
  */
 
 import { idHex } from "../../base/bytes.ts";
+import { deferred } from "../../base/deferred.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
-import { settlement } from "../../base/settlement.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { AcceptingTurns } from "../../io/accepting-turns.ts";
@@ -36,14 +36,14 @@ import type { ServerConfig } from "../config/config.ts";
 import { type MemberConfig, memberConfig } from "../config/member-config.ts";
 import { logQuota, warnOfSizes } from "../config/size-warnings.ts";
 import { ActivityBoard } from "../member/activity-board.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 import { handOverLeadership } from "../member/raft/leadership-transfer.ts";
 import { descriptorLimit } from "../monitoring/process-metrics.ts";
 import { startTracing, type Tracing } from "../monitoring/tracing.ts";
 import { readRootPassword, requireAuth } from "../services/auth/required-auth.ts";
 import { JoinPorts } from "./join-ports.ts";
 import type { LaunchPlan } from "./launch-plan.ts";
-import { type EtcdServer, type Life, MemberLoop } from "./member-loop.ts";
+import { type EtcdServer, MemberLoop, type MemberRun } from "./member-loop.ts";
 import { type RunningMember, runMember } from "./running-member.ts";
 import { limitClientWait, portReserver } from "./starting-ports.ts";
 import { createTransports, type Transports } from "./transports.ts";
@@ -59,34 +59,34 @@ const PEER_URL_CHECK_MS = 3000;
 const STANDBY_WAIT_MS = 1500;
 
 /** Resolves once the server is serving clients. */
-export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
+export async function startEtcdServer(settings: ServerConfig, machine: Platform): Promise<EtcdServer> {
   const { clock, logger } = machine;
-  const outside = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
+  const platform = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
   logger.info("configuring peer listeners", { "listen-peer-urls": urlTexts(settings.listenPeerUrls) });
   logger.info("configuring client listeners", { "listen-client-urls": urlTexts(settings.listenClientUrls) });
   const connectionsMax = clientConnectionsMax(descriptorLimit());
   warnOfSizes(settings, logger);
   logQuota(settings.quotaBackendBytes, logger);
-  const hasData = await walExists(outside.fileSystem, dataDir(settings.dataDir, settings.walDir).wal);
+  const hasData = await walExists(platform.fileSystem, dataDir(settings.dataDir, settings.walDir).wal);
   // As in etcd, peer certificates must name the --discovery-srv domain only if this start discovers the peers through
   // that domain.
-  const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
+  const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, platform);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
-  const reserve = portReserver(settings, { hasData, connectionsMax }, outside);
+  const reserve = portReserver(settings, { hasData, connectionsMax }, platform);
   const joinPorts: JoinPorts = new JoinPorts(settings, clock, async () => activityPorts.attach(await reserve()));
   const board = new ActivityBoard(clock);
-  const activityPorts = new ActivityPorts(settings, outside, { board, tls, reserved: () => joinPorts.held });
+  const activityPorts = new ActivityPorts(settings, platform, { board, tls, reserved: () => joinPorts.held });
   await joinPorts.reserved();
   try {
-    const config = await configAtStart(settings, hasData, outside);
+    const config = await configAtStart(settings, hasData, platform);
     const closing = new AbortController();
     const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
-    const launch = (plan: LaunchPlan): Promise<Life> =>
-      launchMember(plan, outside, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword });
+    const launch = (plan: LaunchPlan): Promise<MemberRun> =>
+      launchMember(plan, platform, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword });
     const environment = nodeRepairEnvironment(
       config,
-      { ...outside, activity: board },
+      { ...platform, activity: board },
       { tls, activityPorts },
       closing.signal,
     );
@@ -108,7 +108,7 @@ interface StartParts {
   readonly rootPassword: string | undefined;
 }
 
-async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartParts): Promise<Life> {
+async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartParts): Promise<MemberRun> {
   const { config, stored } = plan;
   const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
   board.noteData(undefined);
@@ -116,13 +116,13 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
   if (board.kind !== "joining")
     board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
   const ports = await joinPorts.reserved();
-  const { promise: ended, resolve: onEnd } = settlement<Error>();
-  const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
-  const tracing = startTracing(config.tracing, outside, process.env);
-  const turns = new AcceptingTurns(outside.clock);
+  const { promise: ended, resolve: onEnd } = deferred<Error>();
+  const peers = createPeers({ ...platform, config, dialer: peerDialer(config, platform, tls.dialPeers) });
+  const tracing = startTracing(config.tracing, platform, process.env);
+  const turns = new AcceptingTurns(platform.clock);
   const running = await runMember(
     config,
-    { cpuWait: cpuWaitReader(), ...outside, clock: turns.clock },
+    { cpuWait: cpuWaitReader(), ...platform, clock: turns.clock },
     { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
   running.member.upkeep.add(peerPortWarning(running.member));
@@ -146,7 +146,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
  * A member with data already knows its cluster, so it skips discovery and starts even if --initial-cluster is invalid.
  * For such a member, the flag only matters if the first start was interrupted.
  */
-async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
+async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Platform): Promise<MemberConfig> {
   if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimits());
   if (settings.discovery.endpoints.length > 0) {
     logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
@@ -162,7 +162,7 @@ type ListenerParts = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | 
 };
 
 /** A member together with its listeners. Defines the order in which they start and stop. */
-class ListeningMember implements Life {
+class ListeningMember implements MemberRun {
   readonly running: RunningMember;
   /** Resolves when the member stops by itself, with the error that stopped it or a {@link MemberRemovedError}. */
   readonly ended: Promise<Error>;
@@ -248,7 +248,7 @@ class ListeningMember implements Life {
    * clients meanwhile to report its progress (`services/standby-calls.ts`).
    */
   async #awaitBriefly(serves: Promise<void>): Promise<void> {
-    const waited = settlement();
+    const waited = deferred();
     const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
     await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
   }

@@ -16,7 +16,7 @@ import { webSocketGateway } from "../../api/http/websocket.ts";
 import { ACTIVITY_PATH } from "../../base/member-activity.ts";
 import { parseBigJson } from "../../base/text/big-json.ts";
 import { statusText } from "../../core/raft/status.ts";
-import { answerVersion } from "../../net/peer/member-handler.ts";
+import { serveVersion } from "../../net/peer/member-handler.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler } from "../../net/transport/http/upgrade.ts";
@@ -44,7 +44,7 @@ export interface HttpSurface {
 
 export function httpSurface(
   running: RunningMember,
-  outside: {
+  platform: {
     /** The metrics of the transports that serve clients. Calls through the gateway are counted there too. */
     readonly metrics: TransportMetrics;
     readonly clientMemory: ClientMemory;
@@ -60,10 +60,10 @@ export function httpSurface(
   const health = new HealthPages(logger);
   const scrapes = newScrapeCounters();
   const families = memberMetricFamilies(running, {
-    transport: outside.metrics,
+    transport: platform.metrics,
     health: health.counters,
     scrapes,
-    peers: outside.peers,
+    peers: platform.peers,
   });
   const source = healthSource(member);
   const client = new HttpRouter();
@@ -72,17 +72,17 @@ export function httpSurface(
   health.install(client, source);
   // The metrics port opens before the client port, so its health check must also consider whether clients are served
   // yet.
-  health.install(metrics, { ...source, servesClients: outside.servesClients });
+  health.install(metrics, { ...source, servesClients: platform.servesClients });
   for (const router of [client, metrics]) router.on("/metrics", scrape);
-  client.on(ACTIVITY_PATH, outside.activity);
-  client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
+  client.on(ACTIVITY_PATH, platform.activity);
+  client.on("/version", (exchange) => serveVersion(exchange, member.state.versions()));
   refuseV2Api(client, logger);
   refuseV3Alpha(client, logger);
   const commandLine = redactArguments(process.argv);
   installDebugVars(client, {
     client_memory: () => {
       const { transitBytes, transitBytesMax, lasting, lastingBytes, lastingBytesMax, evictions, refusals } =
-        outside.clientMemory;
+        platform.clientMemory;
       return {
         bytes: transitBytes + lasting.watches + lasting.streams,
         limit_bytes: transitBytesMax + lastingBytes,
@@ -108,14 +108,14 @@ export function httpSurface(
   if (config.enableGrpcGateway) {
     const gateway = gatewayHandler({
       methods: running.methods,
-      metrics: outside.metrics,
+      metrics: platform.metrics,
       tracer: member.tracer,
       clock,
       logger,
-      messageBytesMax: outside.messageBytesMax,
+      messageBytesMax: platform.messageBytesMax,
     });
     client.on("/v3/", gateway);
-    upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: outside.messageBytesMax * 2 });
+    upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: platform.messageBytesMax * 2 });
   } else refuseGateway(client, logger);
   return { client: access.guard(client.handle), originHeaders: access.originHeaders, upgrade, metrics: metrics.handle };
 }

@@ -9,8 +9,8 @@ import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
 import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
-import { placeHolder } from "../../core/membership/rejoin-safety.ts";
-import { foundersOf } from "../../core/membership/rival-cluster.ts";
+import { findOwnEntry } from "../../core/membership/rejoin-safety.ts";
+import { classifyFounders } from "../../core/membership/rival-cluster.ts";
 import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
@@ -20,14 +20,14 @@ import type { Survey } from "../../storage/survey/survey.ts";
 import { searchCluster } from "../cluster/join/cluster-search.ts";
 import { type JoinEnvironment, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { findOldCluster } from "../cluster/join/lone-founder.ts";
-import { awaitPlace, placeOf } from "../cluster/join/rejoin.ts";
+import { awaitMembershipVerdict, placeOf } from "../cluster/join/rejoin.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
 import { warnOfMissingDirectory } from "../cluster/join/worker-archive.ts";
 import { findReplacement, type Replacement } from "../cluster/repair/database-repair.ts";
 import {
   memberLists,
-  PEER_PATIENCE_MS,
   PEER_RETRY_MS,
+  PEER_WAIT_MS_MAX,
   probeAll,
   whileListening,
 } from "../cluster/repair/peer-search.ts";
@@ -97,7 +97,7 @@ export class Inquiry {
     const { environment, survey, memory } = round;
     const { config } = environment;
     const { members } = survey.database;
-    const holder = placeHolder(placeOf(config), members);
+    const holder = findOwnEntry(placeOf(config), members);
     const memberId = survey.markers.walMark.value?.memberId ?? holder?.id ?? 0n;
     const clusterId = survey.markers.rejoin.value?.clusterId ?? 0n;
     this.answers = {};
@@ -161,7 +161,7 @@ export class Inquiry {
     this.identity = { ...planned, memberId: own.id };
     const urls = planned.members.flatMap((member) => (member === own ? [] : member.peerURLs));
     const responses = await probeAll(environment, urls, firstStartTimeoutMs(config));
-    return foundersOf({ clusterId: planned.clusterId, own, token: config.initialClusterToken }, responses);
+    return classifyFounders({ clusterId: planned.clusterId, own, token: config.initialClusterToken }, responses);
   }
 
   async #hasQuorum(): Promise<boolean> {
@@ -210,7 +210,7 @@ export class Inquiry {
     // Without a WAL the cluster ID is unknown, so recognize the cluster by this member's ID.
     const isOwn = (list: FetchedCluster): boolean =>
       clusterId === 0n ? list.members.some(({ id }) => id === memberId) : list.clusterId === clusterId;
-    const patienceMs = { removed: 0, readmitted: 0, alone: UNLISTED_PEERS_WAIT_MS, member: PEER_PATIENCE_MS }[
+    const patienceMs = { removed: 0, readmitted: 0, alone: UNLISTED_PEERS_WAIT_MS, member: PEER_WAIT_MS_MAX }[
       found.standing
     ];
     const kind = environment.activity?.kind === "repairing" ? "repairing" : "joining";
@@ -228,7 +228,7 @@ export class Inquiry {
       // The wait for a quorum has no timeout, so its log messages include what the operator can do.
       const hint = "if the quorum is lost for good, stop all members, and run `etcdutl recover` on their directories";
       const waiting = found.standing === "removed" ? logger : logger.with({ damage: found.logProblem, hint });
-      this.cluster = await awaitPlace({ ...environment, logger: waiting }, listed, instance);
+      this.cluster = await awaitMembershipVerdict({ ...environment, logger: waiting }, listed, instance);
       if (this.cluster === undefined) return "none";
       this.identity = { ...this.identity, clusterId: this.cluster.clusterId };
       return "held";

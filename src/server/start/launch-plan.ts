@@ -11,7 +11,7 @@ import type { Repair } from "../../core/repair/repair-plan.ts";
 import { isFaulty, type Markers } from "../../core/start/facts.ts";
 import { type FollowRecord, type MarkerValues, NO_SOURCE } from "../../core/start/markers.ts";
 import type { Launch } from "../../core/start/start-table.ts";
-import { passFileError } from "../../io/discard.ts";
+import { ignoreFileError } from "../../io/discard.ts";
 import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
@@ -122,7 +122,7 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
     });
   // Persist the WAL mark before the WAL grows, because new entries hide the signs of missing ones. A failed write is
   // ignored: a full disk also keeps the WAL from growing.
-  if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
+  if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(ignoreFileError);
   const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
   return {
     log: { start: readLog.start, tail: readLog.tail, contents: readLog.contents },
@@ -170,8 +170,8 @@ function createAttach(
     const follower = follow && new Follower(environment, member, follow);
     member.follower = follower;
     await dropFaultyMarkers(environment, markers);
-    if (hasForceFlag) await writeMarker(environment, "forced", member.memberId).catch(passFileError);
-    else if (markers.forced.state === "intact") await removeMarker(environment, "forced").catch(passFileError);
+    if (hasForceFlag) await writeMarker(environment, "forced", member.memberId).catch(ignoreFileError);
+    else if (markers.forced.state === "intact") await removeMarker(environment, "forced").catch(ignoreFileError);
     member.upkeep.add(follower, rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
     if (!searchesForCluster(config)) return { ready: member.ready };
     for (const action of actions) member.metrics.maintenance.count(action);
@@ -191,7 +191,7 @@ function createAttach(
     if (proposal === undefined) return { ready };
     await markSnapshotUsed(environment, proposal);
     await writeMarker(environment, "bootstrap", { proposal, hasRun: true });
-    return { ready: ready.then(() => removeMarker(environment, "bootstrap")).catch(passFileError) };
+    return { ready: ready.then(() => removeMarker(environment, "bootstrap")).catch(ignoreFileError) };
   };
 }
 
@@ -205,7 +205,7 @@ async function dropFaultyMarkers(environment: RepairEnvironment, markers: Marker
     environment.logger.warn("a marker file is damaged; check the disk", { path: markerPath(environment, name) });
     if (name === "walMark" || name === "incarnation" || name === "origin" || name === "follow") continue;
     // The search for the cluster may have rewritten the marker after the survey.
-    if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(passFileError);
+    if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(ignoreFileError);
   }
 }
 
@@ -221,7 +221,7 @@ async function prepareFollowing(
   const marker: Markers["follow"] = survey.markers.follow;
   if (config.follow.length === 0) {
     // Remove the obsolete marker. If it were damaged later, a start would be refused.
-    if (marker.state !== "absent") await removeMarker(environment, "follow").catch(passFileError);
+    if (marker.state !== "absent") await removeMarker(environment, "follow").catch(ignoreFileError);
     return undefined;
   }
   if (isFirstStart) {

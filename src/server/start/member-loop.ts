@@ -5,12 +5,12 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { type Repair, recentRepairs } from "../../core/repair/repair-plan.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
-import { passFileError } from "../../io/discard.ts";
+import { ignoreFileError } from "../../io/discard.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
@@ -42,7 +42,7 @@ export interface EtcdServer {
 }
 
 /** One run of the member, from opening its files until it stops. */
-export interface Life extends EtcdServer {
+export interface MemberRun extends EtcdServer {
   /** Starts the member, and serves clients once `ready` resolves. Rejects if the member stops before that. */
   open(ready: Promise<void>): Promise<void>;
 }
@@ -56,7 +56,7 @@ export interface Host {
   /** Aborted by `MemberLoop.close()`. */
   readonly closing: AbortController;
   /** Creates a run of the member by calling `runMember()`. */
-  launch(plan: LaunchPlan): Promise<Life>;
+  launch(plan: LaunchPlan): Promise<MemberRun>;
   /** Called when the loop exits, and will not run the member again. */
   readonly onOver?: () => void;
 }
@@ -67,7 +67,7 @@ export interface Host {
  * - `launched`: a member has opened its files. The next step is to run it until it stops.
  */
 type LoopState = { readonly kind: "surveying"; readonly memory: StartMemory } | Launched;
-type Launched = { readonly kind: "launched"; readonly run: Life } & Pick<LaunchPlan, "attach" | "repairs">;
+type Launched = { readonly kind: "launched"; readonly run: MemberRun } & Pick<LaunchPlan, "attach" | "repairs">;
 
 /**
  * A read error may be transient. So when one stops the member for the first time, the loop trusts the next survey, and
@@ -95,11 +95,11 @@ export class MemberLoop implements EtcdServer {
   readonly ended: Promise<Error>;
   readonly #environment: RepairEnvironment;
   readonly #host: Host;
-  readonly #firstStart: Settlement<void>;
+  readonly #firstStart: Deferred<void>;
   /** The run of the member that is serving clients, or that served them last. */
-  #lastRun: Life | undefined;
+  #lastRun: MemberRun | undefined;
   /** Resolves when the member serves clients, or when the loop exits. */
-  #starting: Settlement<void>;
+  #starting: Deferred<void>;
   /** Completed repairs, to be logged once the member is ready. */
   #repaired: Repaired[];
   #retry: RetryState;
@@ -107,7 +107,7 @@ export class MemberLoop implements EtcdServer {
   private constructor(environment: RepairEnvironment, host: Host) {
     this.#environment = environment;
     this.#host = host;
-    this.#firstStart = this.#starting = settlement();
+    this.#firstStart = this.#starting = deferred();
     this.#lastRun = undefined;
     this.#repaired = [];
     this.#retry = { kind: "none" };
@@ -194,7 +194,7 @@ export class MemberLoop implements EtcdServer {
     let failure: Error | undefined;
     try {
       closing.signal.throwIfAborted();
-      if (config.autoMaintenance) void fileSystem.remove(stagedPath(dirs)).catch(passFileError);
+      if (config.autoMaintenance) void fileSystem.remove(stagedPath(dirs)).catch(ignoreFileError);
       const { ready } = await attach(run.running);
       await run.open(ready.then(() => this.#report()));
     } catch (error) {
@@ -212,7 +212,7 @@ export class MemberLoop implements EtcdServer {
     // If the loop exits after the member has served clients, closing the member is left to the caller of `close()`.
     const isFinal = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
     if (hasServed && ((isFinal && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
-    if (hasServed) this.#starting = settlement();
+    if (hasServed) this.#starting = deferred();
     const ran = identityOf(member);
     environment.activity?.restart();
     await closeAfterFailure(run);

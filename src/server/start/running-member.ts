@@ -20,11 +20,11 @@ import { connectMembers } from "../member/apply/membership-effects.ts";
 import { whenApplied } from "../member/apply/when-applied.ts";
 import type { StoredData } from "../member/bootstrap/bootstrap.ts";
 import { openDataDir } from "../member/bootstrap/open-data-dir.ts";
+import { failOnDiskErrors } from "../member/disk-error-guard.ts";
 import { Member } from "../member/member.ts";
-import type { MemberEnvironment, Outside } from "../member/member-environment.ts";
+import type { MemberEnvironment, Platform } from "../member/member-environment.ts";
 import { type MemberNetwork, NO_NETWORK } from "../member/member-parts.ts";
 import { MemberMetrics } from "../member/metrics/member-metrics.ts";
-import { readingTurns } from "../member/reading-turns.ts";
 import { DataDirWatch } from "../member/upkeep/data-dir-watch.ts";
 import { checkV2Keys } from "../member/v2-check.ts";
 import { resourceMetricsMethod } from "../monitoring/resource-families.ts";
@@ -57,7 +57,7 @@ export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
  */
 export async function runMember(
   config: MemberConfig,
-  machine: Outside,
+  machine: Platform,
   options: {
     network?: MemberNetwork | undefined;
     /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
@@ -72,12 +72,12 @@ export async function runMember(
   const { random, logger } = machine;
   const { network = NO_NETWORK, onEnd, tracer, bcrypt = lazyBcrypt(logger) } = options;
   let member: Member | undefined;
-  const clock = readingTurns(machine.clock, (error) => member?.state.backend.fail(error));
-  const outside = { ...machine, clock };
+  const clock = failOnDiskErrors(machine.clock, (error) => member?.state.backend.fail(error));
+  const platform = { ...machine, clock };
   const dirs = dataDir(config.dataDir, config.walDir);
-  const dataDirWatch = new DataDirWatch(outside, dirs.db);
+  const dataDirWatch = new DataDirWatch(platform, dirs.db);
   const environment: MemberEnvironment = {
-    ...outside,
+    ...platform,
     fileSystem: dataDirWatch.fileSystem,
     config,
     dirs,
@@ -87,7 +87,7 @@ export async function runMember(
   };
   const passwords = new PasswordHasher({ bcrypt, random, logger, cost: config.bcryptCost });
   const tokens = await createTokenProvider({
-    ...outside,
+    ...platform,
     text: config.authToken,
     simpleTtlMs: config.authTokenTtlSeconds * 1000,
     simpleTokensMax: config.simpleTokensMax,

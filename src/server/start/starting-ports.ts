@@ -8,7 +8,7 @@
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { closePorts, type ReservedPorts, reservePorts } from "../cluster/listeners.ts";
 import type { ServerConfig } from "../config/config.ts";
-import type { Outside } from "../member/member-environment.ts";
+import type { Platform } from "../member/member-environment.ts";
 
 /**
  * How long a client connection may wait. Longer than an ordinary restart, and shorter than the usual request timeouts.
@@ -16,7 +16,7 @@ import type { Outside } from "../member/member-environment.ts";
 const CLIENT_WAIT_MS = 2000;
 
 type ClientUrls = Pick<ServerConfig, "listenClientUrls" | "listenClientHttpUrls">;
-type Surroundings = Pick<Outside, "clock" | "logger">;
+type PortsPlatform = Pick<Platform, "clock" | "logger">;
 
 /**
  * Returns the function that reserves the ports before each run of the member. A member that searches for its cluster or
@@ -26,13 +26,13 @@ type Surroundings = Pick<Outside, "clock" | "logger">;
 export function portReserver(
   config: ServerConfig,
   { hasData, connectionsMax }: { readonly hasData: boolean; readonly connectionsMax: number },
-  outside: Surroundings,
+  platform: PortsPlatform,
 ): () => Promise<ReservedPorts> {
   const withoutClients = { ...config, listenClientUrls: [], listenClientHttpUrls: [] };
   const searches = (config.join ?? []).length > 0 || config.autoBootstrap === true;
   let isFirst = true;
   return async () => {
-    const ports = await reservePorts(isFirst ? config : withoutClients, connectionsMax, outside.logger);
+    const ports = await reservePorts(isFirst ? config : withoutClients, connectionsMax, platform.logger);
     isFirst = false;
     if (searches && !hasData) {
       const clients = clientPorts(config, ports);
@@ -41,7 +41,7 @@ export function portReserver(
     }
     const named = parseUrlsMap(config.initialCluster);
     const namesOthers = (config.join ?? []).length > 0 || (named.ok && named.members.size > 1);
-    if (config.initialClusterState === "existing" || (hasData && namesOthers)) limitClientWait(config, ports, outside);
+    if (config.initialClusterState === "existing" || (hasData && namesOthers)) limitClientWait(config, ports, platform);
     return ports;
   };
 }
@@ -50,7 +50,7 @@ export function portReserver(
  * Closes client connections that have waited for CLIENT_WAIT_MS, for a member whose peers may be serving. The ports
  * stay open for TCP probes, which also succeed while etcd starts.
  */
-export function limitClientWait(config: ClientUrls, ports: ReservedPorts, { clock }: Surroundings): void {
+export function limitClientWait(config: ClientUrls, ports: ReservedPorts, { clock }: PortsPlatform): void {
   for (const port of clientPorts(config, ports).values()) port.limitWait(clock, CLIENT_WAIT_MS);
 }
 

@@ -8,7 +8,7 @@
  */
 import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
-import { passFileError } from "../../io/discard.ts";
+import { ignoreFileError } from "../../io/discard.ts";
 import { claimDirectory, type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
@@ -116,7 +116,7 @@ export class WalMarkKeeper implements Job {
     this.#saving = this.#saving
       .then(() => this.#write(syncs))
       .then(() => this.#renewClaim())
-      .catch(passFileError);
+      .catch(ignoreFileError);
     return this.#saving;
   }
 

@@ -83,14 +83,14 @@ test("a snapshot is unaffected by concurrent writes, and opens as a database", a
   put(backend, 0, 3000, "a");
   const hash = await backend.hash();
   const snapshot = await backend.snapshot();
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let round = 0;
   for await (const chunk of snapshot) {
-    pieces.push(chunk);
+    chunks.push(chunk);
     put(backend, 0, 3000, `b${round++}`);
     await backend.commit();
   }
-  const bytes = Buffer.concat(pieces);
+  const bytes = Buffer.concat(chunks);
   assert.equal(bytes.length, snapshot.sizeBytes);
   disk.setContents("copy/db", bytes);
   const copy = await OfflineBolt.open({ fileSystem: disk, clock, path: "copy/db" });

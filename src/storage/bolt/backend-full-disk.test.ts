@@ -173,15 +173,15 @@ for (const pageSize of [1024, 16384])
     assert.equal(backend.outOfSpace, true);
     // The disk gets free space again while the snapshot is being read.
     put(backend, 0, 9000, "c");
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for await (const chunk of snapshot) {
-      pieces.push(chunk);
-      put(backend, 0, 9000, `d${pieces.length}`);
+      chunks.push(chunk);
+      put(backend, 0, 9000, `d${chunks.length}`);
       await backend.commit();
     }
     assert.equal(backend.openReaders, 0);
     await backend.close();
-    const bytes = Buffer.concat(pieces);
+    const bytes = Buffer.concat(chunks);
     assert.equal(bytes.length, snapshot.sizeBytes);
     disk.setContents("copy/db", bytes);
     const copy = await BoltBackend.open(options(disk, { path: "copy/db" }));

@@ -17,10 +17,10 @@ test("a stalled backup retains only its own pages, so the file does not grow wit
   }
   assert.ok(backend.sizeBytes < 5 * snapshot.sizeBytes, `${backend.sizeBytes} bytes beside ${snapshot.sizeBytes}`);
   await checked(backend);
-  const pieces: Uint8Array[] = [];
-  for await (const chunk of snapshot) pieces.push(chunk);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of snapshot) chunks.push(chunk);
   const disk = new MemoryDisk();
-  disk.setContents(PATH, concatBytes(pieces));
+  disk.setContents(PATH, concatBytes(chunks));
   const copy = await BoltBackend.open(options(disk));
   assert.equal(dump(copy), before);
   await Promise.all([copy.close(), backend.close()]);

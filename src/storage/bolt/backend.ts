@@ -12,7 +12,7 @@ import { assert } from "../../base/assert.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
 import { type Backend, BUCKET_KEY_BYTES_MAX, Bucket, type SortedEntries } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
-import { allTried, closeAfterFailure } from "../../io/closing.ts";
+import { closeAfterFailure, runAllSteps } from "../../io/closing.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
 import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
@@ -360,7 +360,7 @@ export class BoltBackend implements Backend {
   async #close(): Promise<void> {
     this.#writes.stop();
     await this.#defragmenter.stop();
-    await allTried([() => this.#writes.finish(), () => this.#leaveFile()]);
+    await runAllSteps([() => this.#writes.finish(), () => this.#leaveFile()]);
   }
 
   async #leaveFile(): Promise<void> {

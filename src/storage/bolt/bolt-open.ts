@@ -72,7 +72,7 @@ export async function readMeta(file: File, fileBytes: number): Promise<FoundMeta
       const second = await readMetaAt(file, pageSize);
       if (second.ok && second.meta.pageSize === pageSize)
         found = { newest: second, damage: { offset: 0, reason: first.reason } };
-      else if (!second.ok && second.magicIsRight) reasons.push(`meta page at offset ${pageSize}: ${second.reason}`);
+      else if (!second.ok && second.hasValidMagic) reasons.push(`meta page at offset ${pageSize}: ${second.reason}`);
     }
   }
   if (found === undefined) throw damaged(`not a bbolt database: ${reasons.join("; ")}`);

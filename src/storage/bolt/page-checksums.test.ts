@@ -47,12 +47,12 @@ async function scrub(backend: BoltBackend): Promise<void> {
   }
 }
 
-async function snapshotOf(backend: BoltBackend, pieceBytes = 2 * PAGE_BYTES): Promise<Uint8Array> {
+async function snapshotOf(backend: BoltBackend, chunkBytes = 2 * PAGE_BYTES): Promise<Uint8Array> {
   const snapshot = await backend.snapshot();
-  snapshot.pieceBytes = pieceBytes;
-  const pieces = [];
-  for await (const chunk of snapshot) pieces.push(chunk);
-  return new Uint8Array(Buffer.concat(pieces));
+  snapshot.chunkBytes = chunkBytes;
+  const chunks = [];
+  for await (const chunk of snapshot) chunks.push(chunk);
+  return new Uint8Array(Buffer.concat(chunks));
 }
 
 const READS: Record<string, (backend: BoltBackend) => unknown> = {

@@ -14,7 +14,7 @@ import type { BoltPinnedReader } from "./pinned-reader.ts";
 import { StreamCheck } from "./stream-check.ts";
 
 /** The default chunk size of the stream. With 128 KiB chunks, sending a database took twice the CPU time. */
-export const SNAPSHOT_PIECE_BYTES = 524288;
+export const SNAPSHOT_CHUNK_BYTES = 524288;
 
 export class BoltSnapshot {
   /** The size of the whole stream. */
@@ -27,20 +27,20 @@ export class BoltSnapshot {
    */
   allocate: (bytes: number) => Uint8Array;
   /** The size of the chunks after the meta pages, a multiple of the page size. The last chunk may be smaller. */
-  pieceBytes: number;
+  chunkBytes: number;
   readonly #onClose: () => void;
   #check: StreamCheck | undefined;
   #at: number;
   #hasFailed: boolean;
   #closed: boolean;
   #cancellation: Error | undefined;
-  /** True while {@link pieces} is suspended at a `yield`, so that no read is in flight. */
+  /** True while {@link chunks} is suspended at a `yield`, so that no read is in flight. */
   #isWaiting: boolean;
 
   constructor(reader: BoltPinnedReader, onClose: () => void) {
     this.reader = reader;
     this.allocate = (bytes) => new Uint8Array(bytes);
-    this.pieceBytes = SNAPSHOT_PIECE_BYTES;
+    this.chunkBytes = SNAPSHOT_CHUNK_BYTES;
     this.#onClose = onClose;
     this.sizeBytes = reader.sizeBytes;
     this.#check = undefined;
@@ -51,7 +51,7 @@ export class BoltSnapshot {
     this.#isWaiting = false;
   }
 
-  /** True once {@link pieces} has reached the end of the file, or a read has failed. */
+  /** True once {@link chunks} has reached the end of the file, or a read has failed. */
   get isExhausted(): boolean {
     return this.#hasFailed || this.#at >= this.sizeBytes;
   }
@@ -69,7 +69,7 @@ export class BoltSnapshot {
       this.#at = pages.length;
       return pages;
     }
-    const chunk = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
+    const chunk = this.allocate(Math.min(this.chunkBytes, this.sizeBytes - this.#at));
     const got = await this.reader.file.pager.reads.read(chunk, this.#at);
     if (got < chunk.length) throw new FileError("read", this.reader.file.file.path, "EOF");
     if (!this.#closed) this.#verify(chunk);
@@ -93,7 +93,7 @@ export class BoltSnapshot {
    * copy would walk them. That happens after the last chunk, when the OS has the file cached. Throws BoltDamagedError
    * or FileError.
    */
-  async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
+  async *chunks(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
     try {
       for (let chunk = await this.read(); chunk !== undefined; chunk = await this.read()) {
         this.#isWaiting = true;
@@ -112,7 +112,7 @@ export class BoltSnapshot {
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, void> {
-    return this.pieces();
+    return this.chunks();
   }
 
   /** Walks the trees in the file itself, because the page cache would hide corruption on disk. */
@@ -124,7 +124,7 @@ export class BoltSnapshot {
     await walkFile(pager, clock, meta, visit);
   }
 
-  /** Releases the transaction as soon as no read is in flight, and makes {@link pieces} throw `reason`. */
+  /** Releases the transaction as soon as no read is in flight, and makes {@link chunks} throw `reason`. */
   cancel(reason: Error): void {
     this.#cancellation = reason;
     if (this.#isWaiting) this.close();

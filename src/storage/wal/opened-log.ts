@@ -9,9 +9,9 @@ import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot } from "../../codec/wal/record-data.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
-import { allEnded } from "../../io/all-ended.ts";
+import { allAfterSettled } from "../../io/all-after-settled.ts";
 import { closeAll } from "../../io/closing.ts";
-import { discard, passFileError } from "../../io/discard.ts";
+import { discard, ignoreFileError } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -123,7 +123,7 @@ export async function openLog(
   let isOpen = false;
   try {
     for (const path of selected.paths) files.push({ file: await fileSystem.open(path, "write"), path });
-    const locks = await allEnded(files.map(({ file }) => file.lock({ mayHoldLoop: true })));
+    const locks = await allAfterSettled(files.map(({ file }) => file.lock({ mayHoldLoop: true })));
     const path = selected.paths[locks.indexOf(false)];
     if (path !== undefined)
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };
@@ -136,18 +136,18 @@ export async function openLog(
     const problem = short ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
     warnAboutDroppedRecords(options.log, end);
-    const segments = await allEnded(files.map(segmentOf));
+    const segments = await allAfterSettled(files.map(segmentOf));
     const rewrite = {
       start: rewriteOffset({ contents, replacedBytes: collector.replacedBytes, end }, applied),
       end: end.offset,
     };
-    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, rewrite)]);
+    const [last] = await allAfterSettled([reserveTail(segments.pop()!, options), makeDurable(options, files, rewrite)]);
     segments.push(last);
     const { metadata, hardState } = contents;
     isOpen = true;
     return { ok: true, log: { segments, tail: { ...end, isNew: false }, metadata, hardState, lastIndex }, contents };
   } finally {
-    if (!isOpen) await closeAll(files).catch(passFileError);
+    if (!isOpen) await closeAll(files).catch(ignoreFileError);
   }
 }
 
@@ -223,5 +223,8 @@ async function makeDurable(
     // A copy-on-write file system can run out of space even when it overwrites existing bytes.
     if (!isOutOfSpace(error)) throw error;
   }
-  await allEnded([options.fileSystem.syncDirectory(options.directory), ...files.map(({ file }) => file.datasync())]);
+  await allAfterSettled([
+    options.fileSystem.syncDirectory(options.directory),
+    ...files.map(({ file }) => file.datasync()),
+  ]);
 }

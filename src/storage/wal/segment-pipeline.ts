@@ -5,7 +5,7 @@
  */
 
 import type { Clock, Timer } from "../../io/clock.ts";
-import { discard, passFileError } from "../../io/discard.ts";
+import { discard, ignoreFileError } from "../../io/discard.ts";
 import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 
@@ -91,7 +91,7 @@ export class SegmentPipeline {
     this.#ready = undefined;
     if (left === undefined) return;
     // The file contains no records, so an error on closing does not matter.
-    await left.file.close().catch(passFileError);
+    await left.file.close().catch(ignoreFileError);
     await this.#options.fileSystem.remove(left.file.path);
   }
 

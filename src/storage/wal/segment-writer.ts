@@ -10,15 +10,15 @@
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
 import { closeAll } from "../../io/closing.ts";
 import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BRIEF_BYTES_MAX, BriefWrites } from "./brief-writes.ts";
-import { RoomWait } from "./room-wait.ts";
+import { DiskFullRetry } from "./disk-full-retry.ts";
 import type { WalOptions } from "./wal-options.ts";
 
 const SLOW_SYNC_MS = 1000;
@@ -82,9 +82,9 @@ export class SegmentWriter {
   readonly #lastBlock: LastBlock;
   #bytesWritten: number;
   readonly #brief: BriefWrites;
-  readonly #spaceWait: RoomWait;
+  readonly #spaceWait: DiskFullRetry;
   /** Set while {@link hold} has paused writes. Resolves when they may resume. */
-  #release: Settlement<void> | undefined;
+  #release: Deferred<void> | undefined;
   /**
    * True once {@link endWaits} has aborted a waiting write. Remembered for the close, which may be called while that
    * write is still in progress.
@@ -102,7 +102,7 @@ export class SegmentWriter {
     this.#lastBlock = new LastBlock();
     this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
-    this.#spaceWait = new RoomWait(options.clock, options.log, "WAL records");
+    this.#spaceWait = new DiskFullRetry(options.clock, options.log, "WAL records");
     this.#release = undefined;
     this.#abortedWait = false;
     if (options.failsWhenFull === true) this.#spaceWait.end();
@@ -127,7 +127,7 @@ export class SegmentWriter {
     return this.#bytesWritten;
   }
 
-  get waitsForRoom(): boolean {
+  get isWaitingForSpace(): boolean {
     return this.#spaceWait.isWaiting;
   }
 
@@ -274,7 +274,7 @@ export class SegmentWriter {
 
   /** See `Wal.hold`. */
   hold(isHeld: boolean): void {
-    if (isHeld && !this.#spaceWait.isEnded) this.#release ??= settlement();
+    if (isHeld && !this.#spaceWait.isEnded) this.#release ??= deferred();
     else {
       this.#release?.resolve();
       this.#release = undefined;

@@ -8,7 +8,7 @@ import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { closeAll } from "../../io/closing.ts";
-import { passFileError } from "../../io/discard.ts";
+import { ignoreFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { type Entry, EntryType, type HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -110,7 +110,7 @@ export async function reading<R>(
     for (const path of paths) segments.push({ path, file: await fileSystem.open(path, "read") });
     return await read(segments);
   } finally {
-    await closeAll(segments).catch(passFileError);
+    await closeAll(segments).catch(ignoreFileError);
   }
 }
 

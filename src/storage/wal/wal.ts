@@ -19,13 +19,13 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { type Settlement, settlement } from "../../base/settlement.ts";
+import { type Deferred, deferred } from "../../base/deferred.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
 import { entryRecordBytesMax, RECORD_OVERHEAD_BYTES_MAX, RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { SYNC_MARK_BYTES_MAX } from "../../codec/wal/sync-mark.ts";
-import { allTried } from "../../io/closing.ts";
+import { runAllSteps } from "../../io/closing.ts";
 import type { File } from "../../io/file-system.ts";
 import type { Entry, HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
@@ -64,7 +64,7 @@ export class Wal {
   #hardState: HardState | undefined;
   #lastIndex: number;
   /** Settles when the next batch is durable. Undefined if no caller is waiting for that batch. */
-  #nextBatch: Settlement<void> | undefined;
+  #nextBatch: Deferred<void> | undefined;
   #writing: boolean;
   #isRotationDue: boolean;
   #failure: WalWriteError | undefined;
@@ -113,13 +113,13 @@ export class Wal {
    * be preallocated and the current one is half full. (Until it is half full, space for one segment is enough.)
    */
   get outOfSpace(): boolean {
-    if (this.waitsForRoom) return true;
+    if (this.isWaitingForSpace) return true;
     return this.#pipeline.outOfSpace && this.#offset + this.#encoder.length > this.#target.reservedBytes / 2;
   }
 
   /** True while a write is being retried because the disk is full. */
-  get waitsForRoom(): boolean {
-    return this.#writer.waitsForRoom;
+  get isWaitingForSpace(): boolean {
+    return this.#writer.isWaitingForSpace;
   }
 
   /** The file of the last segment that has been renamed into place. */
@@ -250,7 +250,7 @@ export class Wal {
     const flushed = this.#failure === undefined ? this.sync() : DONE;
     this.#closed = true;
     const abortedWait = this.endWaits();
-    await allTried([
+    await runAllSteps([
       () => (abortedWait ? flushed.catch(() => undefined) : flushed),
       () => this.#pipeline.close(),
       () => this.#writer.close(this.#target),
@@ -336,7 +336,7 @@ export class Wal {
    */
   #flush(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    this.#nextBatch ??= settlement();
+    this.#nextBatch ??= deferred();
     const { promise } = this.#nextBatch;
     if (!this.#writing) void this.#writeAll();
     return promise;

@@ -255,7 +255,7 @@ export class FollowWorld implements LinkWorld {
     const save = async (): Promise<SourceBackup> => {
       const snapshot = await maintenance.snapshot();
       const parts: Uint8Array[] = [];
-      for await (const piece of snapshot.pieces) parts.push(new Uint8Array(piece));
+      for await (const piece of snapshot.chunks) parts.push(new Uint8Array(piece));
       snapshot.close();
       return { bytes: concatBytes([...parts, snapshot.digest()]), line };
     };

@@ -49,8 +49,8 @@ function assertUnrestricted(node: SimulatedNode): void {
 
 /** A client that has begun to save a snapshot. The result reads the rest. */
 async function stalledSnapshot(cluster: RepairCluster, node: SimulatedNode): Promise<() => Promise<void>> {
-  const { pieces, totalBytes } = await cluster.await(node.running!.maintenance.snapshot(), 1000, "a snapshot");
-  const iterator = pieces[Symbol.asyncIterator]();
+  const { chunks, totalBytes } = await cluster.await(node.running!.maintenance.snapshot(), 1000, "a snapshot");
+  const iterator = chunks[Symbol.asyncIterator]();
   let bytes = (await cluster.await(iterator.next(), 1000, "its first chunk")).value.length;
   const read = async (): Promise<void> => {
     for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) bytes += next.value.length;

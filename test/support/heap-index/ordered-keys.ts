@@ -46,7 +46,7 @@ export class OrderedKeys {
 
   /** Takes in an entry whose key is not here. */
   add(entry: KeyEntry): void {
-    const block = this.#makeRoom(entry.key);
+    const block = this.#freeDiskSpace(entry.key);
     block.add(entry);
     this.#count(block, entry);
   }
@@ -82,7 +82,7 @@ export class OrderedKeys {
   }
 
   /** The block that is to take a new key. */
-  #makeRoom(key: string): KeyBlock {
+  #freeDiskSpace(key: string): KeyBlock {
     const blocks = this.#blocks;
     const firstKeys = this.#firstKeys;
     if (blocks.length === 0) return this.#appendBlock(key);

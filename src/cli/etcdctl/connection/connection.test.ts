@@ -9,9 +9,9 @@ import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
 import { until } from "../../../../test/support/until.ts";
+import { deferred } from "../../../base/deferred.ts";
 import { ETCD_ERRORS, type EtcdErrorName, etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
@@ -259,7 +259,7 @@ test("an endpoint that is down is dialled five times a second, so a short lease 
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
   await new Promise<void>((resolve) => server.close(() => resolve()));
   const pausesMs: number[] = [];
-  const enough = settlement();
+  const enough = deferred();
   class FastClock extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {
       // Longer timers are dial timeouts.
@@ -346,8 +346,8 @@ test("a call that times out reports which endpoints failed, and why", async () =
   }
   const clock = new LateClock();
   const told: string[][] = [];
-  const onNoAnswer = (endpoint: string, reason: string): void => void told.push([endpoint, reason]);
-  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints, onNoAnswer }, clock);
+  const onNoResponse = (endpoint: string, reason: string): void => void told.push([endpoint, reason]);
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints, onNoResponse }, clock);
   await assert.rejects(connection.call(KVService.range, {}, clock.now() + 300_000), {
     message: "context deadline exceeded",
   });
@@ -367,10 +367,10 @@ test("a call without a response reports the endpoint that it waited on, and thos
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const answering = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const told: string[][] = [];
-  const onNoAnswer = (endpoint: string, reason: string): void => void told.push([endpoint, reason]);
+  const onNoResponse = (endpoint: string, reason: string): void => void told.push([endpoint, reason]);
   const clock = new NodeClock();
   const endpoints = ["127.0.0.1", answering];
-  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints, onNoAnswer }, clock);
+  const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints, onNoResponse }, clock);
   await assert.rejects(connection.call(KVService.range, {}, clock.now() + 300), {
     message: "context deadline exceeded",
   });

@@ -7,7 +7,7 @@
  * error texts. The library in `src/client` does not have that constraint.
  */
 import type { ConnectionOptions } from "node:tls";
-import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
+import { RETRY_WRITE_MESSAGE } from "../../../base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { hasRawBytes } from "../../../base/text/raw-text.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
@@ -152,7 +152,7 @@ export class Connection {
         const failure = clientError(error, isLate);
         if (attempt + 1 >= RETRIES_MAX) throw failure;
         if (error.unprocessed) continue;
-        if (error.code === GrpcCode.Unavailable && error.details === WRITE_ELSEWHERE) continue;
+        if (error.code === GrpcCode.Unavailable && error.details === RETRY_WRITE_MESSAGE) continue;
         if (await this.renewToken(failure, deadline)) continue;
         if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
         // A member without a leader times out by itself. Go's client then retries writes too, and may apply them twice.

@@ -10,7 +10,7 @@ import { Connection } from "./connection.ts";
 import { type ClientSettings, clock, commandDeadline, failed, listedEndpoints } from "./session.ts";
 
 /** Returns the endpoints from --endpoints, or with --cluster the client URLs of all members. */
-export async function endpointsAsked(invocation: Invocation, settings: ClientSettings): Promise<readonly string[]> {
+export async function targetEndpoints(invocation: Invocation, settings: ClientSettings): Promise<readonly string[]> {
   if (!invocation.flags.bool("cluster")) {
     const endpoints = listedEndpoints(invocation);
     // DIVERGES: with no endpoints, etcd's etcdctl queries nothing and succeeds.

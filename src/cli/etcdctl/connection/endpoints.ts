@@ -26,7 +26,7 @@ export interface EndpointsConfig {
   /**
    * Called for each unresponsive endpoint when a call times out, because "context deadline exceeded" does not name one.
    */
-  readonly onNoAnswer: (endpoint: string, reason: string, usesTls: boolean) => void;
+  readonly onNoResponse: (endpoint: string, reason: string, usesTls: boolean) => void;
   /**
    * Called once when a call without a deadline has waited five seconds for the first connection. The unresponsive
    * endpoints are reported first.
@@ -131,9 +131,9 @@ export class Endpoints {
   #reportSilent(pendingChannel?: GrpcChannel): void {
     for (const { channel, text, failure, address, httpError } of this.#endpoints) {
       const usesTls = this.#tlsFor(address) !== undefined;
-      if (channel === undefined) this.#config.onNoAnswer(text, failure, usesTls);
-      else if (httpError !== undefined) this.#config.onNoAnswer(text, httpError, usesTls);
-      else if (channel === pendingChannel) this.#config.onNoAnswer(text, "connected, but no answer in time", usesTls);
+      if (channel === undefined) this.#config.onNoResponse(text, failure, usesTls);
+      else if (httpError !== undefined) this.#config.onNoResponse(text, httpError, usesTls);
+      else if (channel === pendingChannel) this.#config.onNoResponse(text, "connected, but no answer in time", usesTls);
     }
   }
 

@@ -6,7 +6,7 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { parseEndpoint } from "../../../client/connection/endpoint.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../../client/etcd-client.ts";
-import { examined, withProxy } from "../../../net/transport/client/failure-evidence.ts";
+import { withPortProbe, withProxy } from "../../../net/transport/client/failure-evidence.ts";
 import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -72,7 +72,7 @@ export async function unreachableHint(error: unknown, options: FlagClientOptions
   // Remove the endpoint from the message, so that its name cannot match a hint's pattern.
   const reason = error.message.replace(endpoint, "");
   const failure = { endpoint, reason, usesTls: parseEndpoint(endpoint, options.tls !== undefined).tls };
-  return connectionHint(await examined(withProxy(failure, options.machine?.proxyFor)));
+  return connectionHint(await withPortProbe(withProxy(failure, options.machine?.proxyFor)));
 }
 
 function positive(value: number): number | undefined {

@@ -5,7 +5,7 @@
  * This is separate from the client's lease-keeper.ts because, like Go's client, it gives the lease up when a whole TTL
  * passes without a response, whereas the client keeps renewing until the server reports that the lease is gone.
  */
-import { settlement } from "../../../base/settlement.ts";
+import { deferred } from "../../../base/deferred.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
@@ -48,7 +48,7 @@ class LeaseKeeper {
   #over: boolean;
 
   constructor(connection: Connection, id: bigint, onReply: (reply: LeaseKeepAliveResponse) => void) {
-    const { promise, resolve } = settlement<void>();
+    const { promise, resolve } = deferred<void>();
     this.expired = promise;
     this.#connection = connection;
     this.#id = id;

@@ -3,8 +3,8 @@
  * (client.go, retry_interceptor.go).
  */
 
+import { deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import { logInWithAny } from "../../../net/transport/client/password-login.ts";
@@ -125,7 +125,7 @@ export class Login {
   /** Starts a precautionary login, or joins the one in progress. If it fails, the old token is kept. */
   #refresh(): Refresh {
     if (this.#refreshing !== undefined) return this.#refreshing;
-    const { promise, resolve } = settlement<void>();
+    const { promise, resolve } = deferred<void>();
     const timer = this.#clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.#config.dialTimeoutMs / 2), resolve);
     const onDone = (failure?: ClientError): ClientError | undefined => {
       timer.cancel();

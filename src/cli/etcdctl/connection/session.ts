@@ -4,10 +4,10 @@
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
-import { type Passwords, withoutMark } from "../../../base/text/saved-password.ts";
+import { type Passwords, withoutByteOrderMark } from "../../../base/text/saved-password.ts";
 import { splitUrlList } from "../../../base/text/url-list.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
-import { examined, withProxy } from "../../../net/transport/client/failure-evidence.ts";
+import { withPortProbe, withProxy } from "../../../net/transport/client/failure-evidence.ts";
 import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
@@ -98,7 +98,7 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
     receiveBytesMax: flags.number("max-recv-bytes"),
     tls: files?.tlsFromFlags(secure),
     proxyFor: proxyFromEnvironment(process.env),
-    onNoAnswer: logNoResponse,
+    onNoResponse: logNoResponse,
     onLongWait: () => writeError(`Hint: still trying to connect. ${connectionHint(silences.splice(0)[0]!)}\n`),
     ...auth,
   });
@@ -114,7 +114,7 @@ let etcdctl: readonly string[] | undefined;
 export async function explainFailure(reason: string | undefined): Promise<string | undefined> {
   const silence = blamedSilence(reason, silences);
   if (silence === undefined) return errorHint(reason ?? "", limits, etcdctl);
-  return connectionHint(silence.reason.startsWith("connected") ? silence : await examined(silence));
+  return connectionHint(silence.reason.startsWith("connected") ? silence : await withPortProbe(silence));
 }
 
 /**
@@ -312,7 +312,7 @@ export async function userAndPassword(user: string, password: string, prompt: st
  */
 function givenPasswords(given: string): Passwords {
   const line = given.replace(/\r$/, "");
-  return [given, ...new Set([line, withoutMark(line)].filter((each) => each !== given && each !== ""))];
+  return [given, ...new Set([line, withoutByteOrderMark(line)].filter((each) => each !== given && each !== ""))];
 }
 
 function login(username: string, [password, ...otherPasswords]: Passwords): AuthFlags {

@@ -1,7 +1,7 @@
 /** Reads standard input: all at once, line by line, or as a password without echo. */
 
 import { readSync } from "node:fs";
-import { markedEncoding } from "../../../base/text/byte-order-mark.ts";
+import { detectEncoding } from "../../../base/text/byte-order-mark.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { type Passwords, possiblePasswords, trimmedLine } from "../../../base/text/saved-password.ts";
 import { writeError, writeOut } from "../../print/output.ts";
@@ -92,7 +92,7 @@ export async function* streamLines(): AsyncGenerator<string> {
 export type LineDecodings = readonly [string, ...string[]];
 
 /** The encoding of piped stdin, detected from the byte order mark of the first line that has two bytes. */
-let pipedEncoding: ReturnType<typeof markedEncoding> | undefined;
+let pipedEncoding: ReturnType<typeof detectEncoding> | undefined;
 
 /** Reads one line, byte by byte so that nothing after the newline is consumed. A UTF-8 byte order mark is kept. */
 export function readPipedLine(): LineDecodings {
@@ -100,7 +100,7 @@ export function readPipedLine(): LineDecodings {
   const byte = new Uint8Array(1);
   while (readSome(byte) > 0) {
     bytes.push(byte[0]!);
-    if (bytes.length === 2) pipedEncoding ??= markedEncoding(Uint8Array.from(bytes));
+    if (bytes.length === 2) pipedEncoding ??= detectEncoding(Uint8Array.from(bytes));
     const newline = NEWLINES[pipedEncoding ?? "utf-8"];
     const isWholeUnit = bytes.length % newline.length === 0;
     if (isWholeUnit && newline.every((each, at) => bytes.at(at - newline.length) === each)) break;

@@ -13,7 +13,7 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { CLOSED_AFTER_HANDSHAKE } from "../socket/tls-error-text.ts";
 import { connectionAdvice, PEER_HOP } from "./connection-advice.ts";
-import { examined } from "./failure-evidence.ts";
+import { withPortProbe } from "./failure-evidence.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
 
 const authority = new CertificateAuthority("test CA");
@@ -43,7 +43,7 @@ async function adviceFor(
   const dial = GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port }, tls, proxy });
   const reason = await dial.then(() => assert.fail("it connected"), reasonOf);
   const failure = { endpoint: `127.0.0.1:${port}`, reason, usesTls: tls !== undefined };
-  return connectionAdvice(await examined({ ...failure, proxy: proxy && `127.0.0.1:${proxy.port}` }));
+  return connectionAdvice(await withPortProbe({ ...failure, proxy: proxy && `127.0.0.1:${proxy.port}` }));
 }
 
 test("each way in which a connection fails gets its own advice", async (t) => {

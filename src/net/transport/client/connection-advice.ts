@@ -301,6 +301,6 @@ function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: H
 }
 
 /** Whether the error message means that nothing responded at the endpoint. */
-export function isUnanswered(reason: string): boolean {
+export function isNoResponse(reason: string): boolean {
   return [REFUSED, UNRESOLVED, UNROUTED, TIMED_OUT, /connect ENOENT/].some((pattern) => pattern.test(reason));
 }

@@ -5,9 +5,9 @@
 
 import { connect as connectTcp, type Socket } from "node:net";
 import { basename } from "node:path";
+import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { splitHostPort, tlsServerName } from "../../../base/go/go-address.ts";
-import { type Settlement, settlement } from "../../../base/settlement.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
 import { Deadlines } from "../grpc/deadlines.ts";
@@ -16,7 +16,7 @@ import type { KeepaliveOptions } from "../http2/keepalive.ts";
 import { alternativeNames, matchesHost } from "../socket/certificate-names.ts";
 import { type LookupSettings, withHostLookup } from "../socket/host-lookup.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
-import { askIfRefused, type DialTls } from "../socket/second-opinion.ts";
+import { type DialTls, useSecondOpinion } from "../socket/second-opinion.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { OutputBufferPool } from "../socket/socket-output.ts";
 import { tlsErrorText } from "../socket/tls-error-text.ts";
@@ -63,7 +63,7 @@ export class Dialling {
   readonly #options: DialOptions;
   #socket: Socket | undefined;
   readonly #timer: Timer;
-  readonly #outcome: Settlement<ClientConnection>;
+  readonly #outcome: Deferred<ClientConnection>;
   #isOver: boolean;
 
   constructor(options: DialOptions) {
@@ -71,7 +71,7 @@ export class Dialling {
     this.#options = options;
     this.#socket = undefined;
     this.#timer = clock.setTimer(options.dialTimeoutMs ?? GRPC_DIAL_TIMEOUT_MS, () => this.#fail("dial timed out"));
-    this.#outcome = settlement();
+    this.#outcome = deferred();
     this.#isOver = false;
     if (proxy === undefined || "socketPath" in address) {
       this.#connect();
@@ -99,7 +99,7 @@ export class Dialling {
       return;
     }
     this.#socket = socket;
-    askIfRefused(socket, this.#options.tls?.secondOpinion);
+    useSecondOpinion(socket, this.#options.tls?.secondOpinion);
     let isConnected = false;
     socket.on("error", (error) => {
       // Once connected, `ClientConnection` reports errors itself.

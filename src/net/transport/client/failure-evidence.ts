@@ -15,7 +15,7 @@ export function withProxy(failure: ConnectionFailure, proxyFor: ProxyChoice | un
 }
 
 /** Probes the port with a second connection if the error names no cause. Never rejects. */
-export async function examined(failure: ConnectionFailure): Promise<ConnectionFailure> {
+export async function withPortProbe(failure: ConnectionFailure): Promise<ConnectionFailure> {
   const { target } = endpointAddress(failure.endpoint);
   if (target === undefined || !needsObservation(failure)) return failure;
   return { ...failure, behaviour: await observePort(target, failure.usesTls) };

@@ -3,7 +3,7 @@
  * the client use grpc-go's messages.
  */
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
+import { ENVELOPE_BYTES, isReassembled, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import { codeOfHttpStatus, codeOfReset } from "../../../codec/grpc/status.ts";
 import { Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
@@ -278,7 +278,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       return false;
     }
     try {
-      this.#listener.onMessage(isGathered(message) ? message : this.#client.messageMemory.copy(message));
+      this.#listener.onMessage(isReassembled(message) ? message : this.#client.messageMemory.copy(message));
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
       if (!this.#finished) this.#refuse(GrpcCode.Internal, malformedReply(error));

@@ -1,8 +1,8 @@
 /** Reads a streamed response that has a deadline, from gRPC or from etcd's JSON gateway. */
 
 import { concatBytes } from "../../../base/bytes.ts";
+import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { type Settlement, settlement } from "../../../base/settlement.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { CallOptions } from "./grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-call.ts";
@@ -51,7 +51,7 @@ export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequ
   let givenUp: string | undefined;
   /** When the caller received the chunk that it is still processing. */
   let takenMs: number | undefined;
-  let arrival: Settlement<void> | undefined;
+  let arrival: Deferred<void> | undefined;
   const listener: CallListener = {
     onMessage: () => undefined,
     onBody(bytes) {
@@ -86,7 +86,7 @@ export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequ
   try {
     while (queue.length > 0 || end === undefined) {
       if (queue.length === 0) {
-        arrival = settlement();
+        arrival = deferred();
         await arrival.promise;
         continue;
       }

@@ -17,7 +17,7 @@ before(async () => {
 after(() => server.transport.close(100));
 
 const PIECES = 120;
-const PIECE_BYTES = 100_000;
+const RESPONSE_CHUNK_BYTES = 100_000;
 
 async function reply(raw: RawHttp2): Promise<Buffer> {
   await raw.next((f) => f.type === FrameType.Headers && (f.flags & FrameFlag.EndStream) !== 0);
@@ -25,17 +25,17 @@ async function reply(raw: RawHttp2): Promise<Buffer> {
 }
 
 function expectPieces(message: Buffer): void {
-  assert.equal(message.length, PIECES * PIECE_BYTES + 1);
+  assert.equal(message.length, PIECES * RESPONSE_CHUNK_BYTES + 1);
   for (let i = 0; i < PIECES; i++) {
-    const piece = message.subarray(i * PIECE_BYTES, (i + 1) * PIECE_BYTES);
-    assert.ok(piece.equals(Buffer.alloc(PIECE_BYTES, i)), `piece ${i} is as it was sent`);
+    const piece = message.subarray(i * RESPONSE_CHUNK_BYTES, (i + 1) * RESPONSE_CHUNK_BYTES);
+    assert.ok(piece.equals(Buffer.alloc(RESPONSE_CHUNK_BYTES, i)), `piece ${i} is as it was sent`);
   }
 }
 
 test("with large windows, lent buffers are reused and every chunk arrives intact", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 100_000_000]]);
   raw.openWindow(0, 100_000_000);
-  raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${PIECE_BYTES}`)));
+  raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${RESPONSE_CHUNK_BYTES}`)));
   const message = await reply(raw);
   expectPieces(message);
   const memories = message.at(-1)!;
@@ -45,7 +45,7 @@ test("with large windows, lent buffers are reused and every chunk arrives intact
 
 test("lent buffers are not reused while a client stops reading or its window is closed", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 100_000_000]]);
-  raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${PIECE_BYTES}`)));
+  raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${RESPONSE_CHUNK_BYTES}`)));
   for (let round = 0; round < 5; round++) {
     raw.socket.pause();
     raw.openWindow(0, 2_000_000 + round);
@@ -79,10 +79,10 @@ test("a response's buffers are reused by later calls, also on other connections"
   const memories = new Set<ArrayBufferLike>();
   for (let i = 0; i < 20; i++) {
     const { raw, call } = await open();
-    const piece = call.lend(PIECE_BYTES).fill(i);
+    const piece = call.lend(RESPONSE_CHUNK_BYTES).fill(i);
     memories.add(piece.buffer);
     call.reply(piece);
-    assert.ok((await reply(raw)).equals(Buffer.alloc(PIECE_BYTES, i)));
+    assert.ok((await reply(raw)).equals(Buffer.alloc(RESPONSE_CHUNK_BYTES, i)));
   }
   // Allow a few more buffers, because a garbage collection may run in between.
   assert.ok(memories.size <= 5, `${memories.size} memories`);
@@ -90,7 +90,7 @@ test("a response's buffers are reused by later calls, also on other connections"
 
 test("a short queued part retains less than twice its accounted size, even if larger buffers are free", async (t) => {
   const open = await callsByHand(t);
-  for (const bytes of [PIECE_BYTES, 32_768, 16_385, 16_384, 4096, 2049, 2048, 100]) {
+  for (const bytes of [RESPONSE_CHUNK_BYTES, 32_768, 16_385, 16_384, 4096, 2049, 2048, 100]) {
     const { raw, call } = await open();
     const piece = call.lend(bytes);
     assert.ok(piece.length === bytes && piece.buffer.byteLength < 2 * bytes, `${piece.buffer.byteLength} for ${bytes}`);
@@ -120,12 +120,12 @@ test("short parts of varying length also reuse buffers, and arrive intact", asyn
 test("a failed call's buffers are not reused, because its handler may still be filling them", async (t) => {
   const open = await callsByHand(t);
   const failing = await open();
-  failing.call.send(failing.call.lend(PIECE_BYTES).fill(1));
-  const { buffer } = failing.call.lend(PIECE_BYTES);
+  failing.call.send(failing.call.lend(RESPONSE_CHUNK_BYTES).fill(1));
+  const { buffer } = failing.call.lend(RESPONSE_CHUNK_BYTES);
   failing.call.fail({ code: GrpcCode.Internal, message: "no more" });
   await reply(failing.raw);
   const { call } = await open();
-  for (let i = 0; i < 3; i++) assert.notEqual(call.lend(PIECE_BYTES).buffer, buffer);
+  for (let i = 0; i < 3; i++) assert.notEqual(call.lend(RESPONSE_CHUNK_BYTES).buffer, buffer);
 });
 
 test("a finished response's buffers are not reused while the socket still holds them", async (t) => {
@@ -134,10 +134,10 @@ test("a finished response's buffers are not reused while the socket still holds 
   // Simulate a kernel that accepts no bytes.
   const { server } = first.call as GrpcServerCall;
   server.socket.cork();
-  first.call.reply(first.call.lend(PIECE_BYTES).fill(1));
+  first.call.reply(first.call.lend(RESPONSE_CHUNK_BYTES).fill(1));
   await until(() => server.streams.size === 0);
-  second.call.reply(second.call.lend(PIECE_BYTES).fill(2));
-  assert.ok((await reply(second.raw)).equals(Buffer.alloc(PIECE_BYTES, 2)));
+  second.call.reply(second.call.lend(RESPONSE_CHUNK_BYTES).fill(2));
+  assert.ok((await reply(second.raw)).equals(Buffer.alloc(RESPONSE_CHUNK_BYTES, 2)));
   server.socket.uncork();
-  assert.ok((await reply(first.raw)).equals(Buffer.alloc(PIECE_BYTES, 1)));
+  assert.ok((await reply(first.raw)).equals(Buffer.alloc(RESPONSE_CHUNK_BYTES, 1)));
 });

@@ -11,7 +11,7 @@
  * 2. The connection's output buffer is empty, so the socket has the part. The socket's byte total is recorded.
  * 3. The socket has written everything up to that total.
  */
-import { unfilledBuffer } from "../../../base/platform.ts";
+import { uninitializedBuffer } from "../../../base/platform.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import type { ReplyMemory } from "./reply-memory.ts";
 
@@ -54,7 +54,7 @@ export class LentMemory {
     this.#passedBytes += this.#lastBytes;
     this.#lastBytes = bytes;
     this.#reclaim();
-    if (bytes <= FRESH_BYTES_MAX) return new Uint8Array(unfilledBuffer(bytes));
+    if (bytes <= FRESH_BYTES_MAX) return new Uint8Array(uninitializedBuffer(bytes));
     const memory = this.#spare.take(bytes);
     this.#lent.push({ memory, lentEnd: this.#passedBytes + bytes, handedEnd: -1 });
     return memory.subarray(0, bytes);

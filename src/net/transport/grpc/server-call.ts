@@ -93,7 +93,7 @@ export interface ServerCall {
   /** The bytes queued for this call because of flow control or the socket's back-pressure. */
   readonly bufferedBytes: number;
   /** Roughly how many more bytes can be sent before `send` returns false. */
-  readonly roomBytes: number;
+  readonly freeSendBytes: number;
   /**
    * Accounts for memory that the handler holds in proportion to the client's requests. The transport already accounts
    * for the call itself, a single request, and sent messages.

@@ -81,7 +81,7 @@ export class Http1Server {
     const { uploadPath, clock } = this.#options;
     const upload = uploadPath === undefined ? undefined : takeUpload(socket, first, uploadPath, clock);
     if (upload !== undefined) {
-      this.#onRequest(upload.request, upload.response, upload.pieces);
+      this.#onRequest(upload.request, upload.response, upload.chunks);
       return;
     }
     socket.prependListener("end", () => this.#onClientEnd(socket));

@@ -12,13 +12,13 @@ test("a body buffered as single bytes is read quickly, complete and in order", a
   body.push(sent.slice(0, 20_000));
   body.push(sent.slice(0, 5));
   body.end();
-  let pieces = 0;
+  let chunks = 0;
   const read: Uint8Array[] = [];
   for await (const piece of body.stream()) {
     read.push(piece);
-    pieces++;
+    chunks++;
   }
   assert.deepEqual(Buffer.concat(read), Buffer.concat([sent, sent.subarray(0, 20_000), sent.subarray(0, 5)]));
   assert.equal(taken, 220_005);
-  assert.ok(pieces < 50, `${pieces} pieces`);
+  assert.ok(chunks < 50, `${chunks} pieces`);
 });

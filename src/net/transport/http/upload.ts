@@ -18,7 +18,7 @@ export interface Upload {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** The request body. Each chunk is valid only until the next is requested. */
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 /** How long the client has to read the response and close the connection. */
@@ -56,7 +56,7 @@ export function takeUpload(socket: Socket, first: Uint8Array, path: string, cloc
     socket.end();
     closeWithin(socket, CLOSE_TIMEOUT_MS, clock);
   });
-  return { request, response, pieces: body };
+  return { request, response, chunks: body };
 }
 
 /** A double-buffered body: incoming bytes fill one buffer while the consumer uses the other. */
@@ -72,7 +72,10 @@ class UploadBody implements AsyncIterable<Uint8Array> {
 
   constructor(socket: Socket, onHead: (fields: ReadonlyMap<string, string>) => void) {
     this.#socket = socket;
-    this.#reader = new ResponseReader({ head: ({ fields }) => onHead(fields), piece: (bytes) => this.#gather(bytes) });
+    this.#reader = new ResponseReader({
+      head: ({ fields }) => onHead(fields),
+      bodyChunk: (bytes) => this.#gather(bytes),
+    });
     this.#gathered = new Uint8Array(MEMORY_BYTES);
     this.#gatheredBytes = 0;
     this.#lent = new Uint8Array(MEMORY_BYTES);
@@ -111,11 +114,11 @@ class UploadBody implements AsyncIterable<Uint8Array> {
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, void> {
     for (;;) {
       if (this.#gatheredBytes > 0) {
-        const piece = this.#gathered.subarray(0, this.#gatheredBytes);
+        const chunk = this.#gathered.subarray(0, this.#gatheredBytes);
         [this.#gathered, this.#lent] = [this.#lent, this.#gathered];
         this.#gatheredBytes = 0;
         if (this.#socket.isPaused()) this.#socket.resume();
-        yield piece;
+        yield chunk;
       } else if (this.#reader.isComplete) return;
       else if (this.#fault !== undefined) throw new ClientGoneError(this.#fault);
       else if (this.#socket.destroyed) throw new ClientGoneError("the client went away");

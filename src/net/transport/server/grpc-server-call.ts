@@ -3,10 +3,10 @@
  * gzip). The sending half is in grpc-server-reply.ts. Error messages are grpc-go's, because clients and tests match
  * them. A unary call allocates one object and usually nothing else.
  */
-import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
+import { RETRY_WRITE_MESSAGE } from "../../../base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { NO_MEMORY } from "../../../base/errors/memory-refusal.ts";
-import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
+import { ENVELOPE_BYTES, isReassembled, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";
 import { type ServerCall, SMALL_REQUEST_BYTES_MAX, type UnaryMethod } from "../grpc/server-call.ts";
@@ -208,7 +208,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       if (this.#request === undefined) {
         // The message may be a view of the shared read buffer. Copy it, unless the handler runs during this read or the
         // message has a buffer of its own.
-        this.#request = last || isGathered(message) ? message : message.slice();
+        this.#request = last || isReassembled(message) ? message : message.slice();
         if (message.length > SMALL_REQUEST_BYTES_MAX) {
           this.#takesTurn = !last || this.#inflates !== undefined;
           this.gather(message.length, true);
@@ -262,7 +262,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
    * etcd's Go client retries even a write.
    */
   #refuseForMemory(): void {
-    this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? WRITE_ELSEWHERE : NO_MEMORY.message);
+    this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? RETRY_WRITE_MESSAGE : NO_MEMORY.message);
   }
 
   takeInflated(message: Uint8Array): void {

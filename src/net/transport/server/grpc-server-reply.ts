@@ -85,7 +85,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     return this.queuedBytes;
   }
 
-  get roomBytes(): number {
+  get freeSendBytes(): number {
     return Math.max(0, this.http2.limits.sendHighWaterBytes - this.queuedBytes);
   }
 

@@ -29,10 +29,10 @@ interface Http2Reply {
   readonly headers: Readonly<Record<string, unknown>>;
 }
 
-async function http2(headers: OutgoingHttpHeaders, ...pieces: Buffer[]): Promise<Http2Reply> {
-  const stream = session.request(headers, { endStream: pieces.length === 0 });
-  for (const piece of pieces) stream.write(piece);
-  if (pieces.length > 0) stream.end();
+async function http2(headers: OutgoingHttpHeaders, ...chunks: Buffer[]): Promise<Http2Reply> {
+  const stream = session.request(headers, { endStream: chunks.length === 0 });
+  for (const piece of chunks) stream.write(piece);
+  if (chunks.length > 0) stream.end();
   const [received] = (await once(stream, "response")) as [Record<string, unknown>];
   const parts: Buffer[] = [];
   for await (const part of stream) parts.push(part as Buffer);

@@ -13,7 +13,7 @@ import { type ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { FIRST_BYTES } from "../socket/memory-account.ts";
 import { socketBelow } from "../socket/node-internals.ts";
-import { probeWhenSilent } from "../socket/tcp-keepalive.ts";
+import { enableTcpKeepalive } from "../socket/tcp-keepalive.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
 import { type Guest, Guests, looksLikeGrpc } from "./guests.ts";
@@ -195,7 +195,7 @@ export class IncomingSockets {
       }
       this.#guestsBySocket.set(socket, guest);
     } else this.#count(bytes, 1);
-    probeWhenSilent(socket);
+    enableTcpKeepalive(socket);
     this.#taker.connected();
     this.#sockets.add(socket);
     this.#metrics.connections++;

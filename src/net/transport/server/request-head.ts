@@ -3,7 +3,7 @@
  * block share one instance.
  */
 import { isGrpcContentType, replyContentType } from "../../../codec/grpc/content-type.ts";
-import { binaryHeaderFault } from "../../../codec/grpc/status.ts";
+import { binaryHeaderError } from "../../../codec/grpc/status.ts";
 import { parseTimeout } from "../../../codec/grpc/timeout.ts";
 import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { GrpcMethod, GrpcRouter } from "../grpc/server-call.ts";
@@ -119,7 +119,7 @@ export class RequestHead {
         }
         default:
           if (binaryError !== undefined || !name.endsWith("-bin")) break;
-          binaryError = binaryHeaderFault(name, value);
+          binaryError = binaryHeaderError(name, value);
           if (binaryError !== undefined) badBinaryBytes = name.length + value.length;
       }
     }

@@ -75,7 +75,7 @@ test("unread runs stay within the call's buffer limit", async () => {
   raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("100000 95 100")));
   await raw.settle();
   const [call] = server.open;
-  assert.equal(call!.roomBytes, 0);
+  assert.equal(call!.freeSendBytes, 0);
   assert.ok(call!.bufferedBytes >= 65_536 && call!.bufferedBytes <= 65_536 + 10_000, String(call!.bufferedBytes));
   raw.destroy();
 });

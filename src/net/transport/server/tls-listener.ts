@@ -5,7 +5,7 @@ import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
 import { serverContextOf, socketBelow } from "../socket/node-internals.ts";
 import { peerChain } from "../socket/peer-chain.ts";
-import { askIfServerRefuses } from "../socket/second-opinion.ts";
+import { useSecondOpinionForServer } from "../socket/second-opinion.ts";
 import { remoteAddressOf } from "../socket/socket-info.ts";
 import { type ListenerTls, TlsContext } from "../socket/tls-context.ts";
 import { CLOSED_AFTER_HANDSHAKE, CLOSED_DURING_HANDSHAKE, tlsErrorText } from "../socket/tls-error-text.ts";
@@ -48,7 +48,10 @@ export class TlsListener {
     });
     trustGivenAuthorities(this.server, this.#context.material);
     if (this.#context.material.secondOpinion !== undefined)
-      askIfServerRefuses(this.server, (chain, error) => this.#context.material.secondOpinion?.(chain, error) === true);
+      useSecondOpinionForServer(
+        this.server,
+        (chain, error) => this.#context.material.secondOpinion?.(chain, error) === true,
+      );
     this.server.prependListener("connection", (socket: Socket) => this.#onConnection(socket));
     this.server.on("tlsClientError", (error, socket) => this.#reject(socket, this.#reasonOf(error, socket)));
     this.server.on("secureConnection", (socket) => this.#onSecured(socket));

@@ -51,13 +51,13 @@ export interface ClientMemoryLimits {
   /** A higher limit that applies if all bytes in transit are requests that no handler has seen yet. */
   arrivingBytesMax?(lastingBytes: number): number;
   /** How many bytes of the largest response are exempt from the limit for bytes in transit. */
-  readonly answerBytesMax: number;
+  readonly exemptResponseBytesMax: number;
 }
 
 export const UNLIMITED: ClientMemoryLimits = {
   lastingBytesMax: Number.POSITIVE_INFINITY,
   transitBytesMax: () => Number.POSITIVE_INFINITY,
-  answerBytesMax: 0,
+  exemptResponseBytesMax: 0,
 };
 
 export class ClientMemory {
@@ -89,8 +89,8 @@ export class ClientMemory {
   #arrivingDiscount: number;
   #largeTlsBytes: number;
   /**
-   * The bytes exempt from the limit: at least the largest response held, up to `answerBytesMax`, and at most all bytes
-   * in transit except unhandled requests.
+   * The bytes exempt from the limit: at least the largest response held, up to `exemptResponseBytesMax`, and at most
+   * all bytes in transit except unhandled requests.
    */
   #responseBytes: number;
   #isEvictionDue: boolean;
@@ -268,7 +268,7 @@ export class ClientMemory {
   /** Records that this many of the bytes in transit belong to a single response. */
   sawResponse(bytes: number): void {
     if (bytes > this.#responseBytes)
-      this.#responseBytes = Math.min(bytes, this.#transitBytes, this.#limits.answerBytesMax);
+      this.#responseBytes = Math.min(bytes, this.#transitBytes, this.#limits.exemptResponseBytesMax);
   }
 
   closed(account: MemoryAccount): void {

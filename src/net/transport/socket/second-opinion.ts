@@ -65,7 +65,7 @@ export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boo
  * Makes the socket consult `opinion` if OpenSSL rejects the peer's chain. Call this before the handshake completes. It
  * has no effect on a plaintext socket.
  */
-export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined): void {
+export function useSecondOpinion(socket: Socket, opinion: SecondOpinion | undefined): void {
   if (opinion === undefined) return;
   socket.prependListener("secure", () => {
     const handle = verifierOf(socket);
@@ -88,22 +88,23 @@ function namesOf({ raw, leaf }: PeerChain): object {
 }
 
 /**
- * Like {@link askIfRefused}, for an HTTP request's connection. A reused connection has already completed its handshake.
+ * Like {@link useSecondOpinion}, for an HTTP request's connection. A reused connection has already completed its
+ * handshake.
  */
-export function askIfRequestRefused(request: ClientRequest, opinion: SecondOpinion | undefined): ClientRequest {
+export function useSecondOpinionForRequest(request: ClientRequest, opinion: SecondOpinion | undefined): ClientRequest {
   return request.once("socket", (socket) => {
-    if (!request.reusedSocket) askIfRefused(socket, opinion);
+    if (!request.reusedSocket) useSecondOpinion(socket, opinion);
   });
 }
 
-/** Like {@link askIfRefused}, for each connection of a server. */
-export function askIfServerRefuses(server: Server, opinion: SecondOpinion): void {
+/** Like {@link useSecondOpinion}, for each connection of a server. */
+export function useSecondOpinionForServer(server: Server, opinion: SecondOpinion): void {
   const prepared = new WeakSet<TLSSocket>();
   // "keylog" is the only event that exposes the socket in every handshake before Node verifies the peer. The keys are
   // ignored.
   server.on("keylog", (_keys, socket) => {
     if (prepared.has(socket)) return;
     prepared.add(socket);
-    askIfRefused(socket, opinion);
+    useSecondOpinion(socket, opinion);
   });
 }

@@ -10,7 +10,7 @@
  * ADR 0007 has the measurements (etcd's benchmark, linearizable get, 100 clients).
  */
 import type { Socket } from "node:net";
-import { unfilledBuffer } from "../../../base/platform.ts";
+import { uninitializedBuffer } from "../../../base/platform.ts";
 import { findReadFields, type ReadFields, setOnRead } from "./node-internals.ts";
 
 /** The maximum size of one read. */
@@ -66,7 +66,7 @@ export class InputBuffer {
     // A chunk larger than a quarter of a slab gets its own allocation.
     if (bytes > SLAB_BYTES / 4) return new Uint8Array(this.#shared.subarray(0, bytes));
     if (this.#at + bytes > this.#slab.length) {
-      this.#slab = new Uint8Array(unfilledBuffer(SLAB_BYTES));
+      this.#slab = new Uint8Array(uninitializedBuffer(SLAB_BYTES));
       this.#at = 0;
     }
     const chunk = this.#slab.subarray(this.#at, this.#at + bytes);

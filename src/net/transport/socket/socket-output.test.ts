@@ -25,20 +25,20 @@ function recorder(unsentBytes = 0): { readonly socket: Socket; readonly writes: 
 test("many small chunks are sent in one write, in order, even if they overflow the small buffer", () => {
   const { socket, writes } = recorder();
   const output = new SocketOutput(socket, new OutputBufferPool());
-  const pieces = Array.from({ length: 100 }, (_, i) => String(i).padStart(90, "."));
-  for (const piece of pieces) output.append(Buffer.from(piece));
+  const chunks = Array.from({ length: 100 }, (_, i) => String(i).padStart(90, "."));
+  for (const piece of chunks) output.append(Buffer.from(piece));
   output.flush();
-  assert.deepEqual(writes, [pieces.join("")]);
+  assert.deepEqual(writes, [chunks.join("")]);
   assert.equal(output.sentBytes, 9000);
 });
 
 test("chunks keep their order around one that is passed by reference", () => {
   const { socket, writes } = recorder();
   const output = new SocketOutput(socket, new OutputBufferPool());
-  const pieces = ["a".repeat(1500), "b".repeat(20_000), "c".repeat(1500), "d".repeat(1500)];
-  for (const piece of pieces) output.append(Buffer.from(piece));
+  const chunks = ["a".repeat(1500), "b".repeat(20_000), "c".repeat(1500), "d".repeat(1500)];
+  for (const piece of chunks) output.append(Buffer.from(piece));
   output.flush();
-  assert.equal(writes.join(""), pieces.join(""));
+  assert.equal(writes.join(""), chunks.join(""));
 });
 
 test("a chunk of a few kilobytes is sent with its neighbours in one write, unless the peer reads slowly", () => {
@@ -48,23 +48,23 @@ test("a chunk of a few kilobytes is sent with its neighbours in one write, unles
   ] as const) {
     const { socket, writes } = recorder(unsentBytes);
     const output = new SocketOutput(socket, new OutputBufferPool());
-    const pieces = ["head", "v".repeat(5000), "tail"];
-    for (const piece of pieces) output.append(Buffer.from(piece));
+    const chunks = ["head", "v".repeat(5000), "tail"];
+    for (const piece of chunks) output.append(Buffer.from(piece));
     output.flush();
-    assert.equal(writes.join(""), pieces.join(""));
+    assert.equal(writes.join(""), chunks.join(""));
     assert.equal(writes.length, writesExpected);
   }
 });
 
 test("a buffer is released only when the last write of its bytes has completed successfully", (t) => {
-  for (const pieces of [["short"], ["head", "v".repeat(20_000), "tail"]]) {
+  for (const chunks of [["short"], ["head", "v".repeat(20_000), "tail"]]) {
     for (const error of [undefined, new Error("reset")]) {
       const { socket, writes, ends } = recorder();
       const pool = new OutputBufferPool();
       const give = t.mock.method(pool, "give").mock;
       const onWritten = t.mock.fn();
       const output = new SocketOutput(socket, pool);
-      for (const piece of pieces) output.append(Buffer.from(piece));
+      for (const piece of chunks) output.append(Buffer.from(piece));
       output.whenWritten(onWritten);
       output.flush();
       const last = writes.length - 1;

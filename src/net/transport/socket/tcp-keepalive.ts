@@ -23,6 +23,6 @@ interface ProbedSocket {
   setKeepAlive(enable: boolean, idleMs: number, intervalMs: number, probes: number): unknown;
 }
 
-export function probeWhenSilent(socket: ProbedSocket): void {
+export function enableTcpKeepalive(socket: ProbedSocket): void {
   socket.setKeepAlive(true, TAKES_INTERVAL ? IDLE_MS : IDLE_WITHOUT_INTERVAL_MS, INTERVAL_MS, PROBES);
 }

@@ -61,14 +61,14 @@ export async function planInitialCluster(
  */
 export async function discoverMembers(
   config: MemberConfig,
-  outside: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
+  platform: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
 ): Promise<MemberConfig["initialCluster"]> {
   if (config.discovery.endpoints.length === 0 || config.initialClusterState !== "new") return config.initialCluster;
-  outside.logger.info("Bootstrapping cluster using v3 discovery.");
+  platform.logger.info("Bootstrapping cluster using v3 discovery.");
   const own = staticMembers(config.initialCluster, config.initialClusterToken);
   if (!own.ok) throw new BootstrapError(own.reason);
   const member = { id: own.members[0]!.id, urls: urlsMapText(config.initialCluster) };
-  const joined = parseUrlsMap(await joinByDiscovery(config.discovery, member, outside));
+  const joined = parseUrlsMap(await joinByDiscovery(config.discovery, member, platform));
   if (!joined.ok) throw new BootstrapError(joined.reason);
   const urls = [...joined.members.values()].flat();
   if (new Set(urls).size !== urls.length)

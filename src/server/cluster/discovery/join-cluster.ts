@@ -39,15 +39,15 @@ interface ClusterView {
 export async function joinByDiscovery(
   config: DiscoveryConfig,
   member: { readonly id: bigint; readonly urls: string },
-  outside: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
+  platform: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,
 ): Promise<string> {
-  const logger = outside.logger.with({
+  const logger = platform.logger.with({
     "discovery-token": config.token,
     "discovery-endpoints": config.endpoints.join(","),
   });
-  const service = new DiscoveryService(config, outside.clock, outside.secondOpinions);
+  const service = new DiscoveryService(config, platform.clock, platform.secondOpinions);
   try {
-    const joining = new DiscoveryJoin(config.token, member, service, outside.clock, logger);
+    const joining = new DiscoveryJoin(config.token, member, service, platform.clock, logger);
     const cluster = await joining.join();
     logger.info("discovery joined cluster successfully", { cluster });
     return cluster;

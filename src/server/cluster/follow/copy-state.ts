@@ -79,7 +79,7 @@ export class CopyState implements CopyView {
     const free = await read();
     if (free >= wantedBytes) return free;
     await snapshotFiles.databases.removeUnused();
-    await snapshotFiles.makeRoom();
+    await snapshotFiles.freeDiskSpace();
     return await read();
   }
 

@@ -18,7 +18,7 @@ import { revisionKey } from "../../../core/mvcc/revision-key.ts";
 import { MessageType, newMessage } from "../../../core/raft/types.ts";
 import { sleep } from "../../../io/clock.ts";
 import { withClosing } from "../../../io/closing.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { IncrementalSync } from "../../../io/incremental-sync.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
@@ -123,7 +123,7 @@ export async function readDatabase<T>(
 export async function* ownDatabase({ state: { backend } }: Pick<Member, "state">): AsyncGenerator<Uint8Array> {
   const snapshot = await backend.snapshot();
   try {
-    yield* snapshot.pieces(entryCheck(backend.path));
+    yield* snapshot.chunks(entryCheck(backend.path));
   } finally {
     snapshot.close();
   }
@@ -150,7 +150,7 @@ export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<s
     await fileSystem.syncDirectory(folder);
     return path;
   } catch (error) {
-    await fileSystem.remove(`${path}.tmp`).catch(passFileError);
+    await fileSystem.remove(`${path}.tmp`).catch(ignoreFileError);
     throw error;
   } finally {
     copy.close();

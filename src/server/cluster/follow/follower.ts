@@ -3,9 +3,9 @@
  * connection to the source cluster) after another, until the source conflicts with the copy or the member is promoted.
  */
 
+import { deferred } from "../../../base/deferred.ts";
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { settlement } from "../../../base/settlement.ts";
 import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
@@ -56,7 +56,7 @@ export class Follower implements Job, Following {
   readonly parts: SessionParts;
   readonly refusal: EtcdError;
   readonly budget: BudgetKeeper;
-  readonly #copied = settlement();
+  readonly #copied = deferred();
   readonly #pauses: Pauses;
   #running: Promise<void> = Promise.resolve();
   #isPaused = false;

@@ -6,7 +6,7 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { minorVersion, minorVersionText, parseVersion, versionLessThan } from "../../../base/text/semver.ts";
 import { otherUrls, type Reached, type SourceMember, withList } from "../../../core/follow/source-members.ts";
 import { SERVER_MINOR_VERSION, V3_5 } from "../../../core/version/server-version.ts";
-import { isUnanswered } from "../../../net/transport/client/connection-advice.ts";
+import { isNoResponse } from "../../../net/transport/client/connection-advice.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { SourceRefusal, SourceUnreachable } from "./follow-errors.ts";
@@ -115,9 +115,9 @@ function searchError(failures: readonly Failure[], endpoints: readonly string[])
   // Only silence or a missing leader suggests an outage. After a rejected certificate, for example, the source may
   // still be serving other clients.
   const isSilent = ({ error }: Failure): boolean =>
-    isUnanswered(briefText(error)) || briefText(error) === ETCD_ERRORS.NoLeader.message;
+    isNoResponse(briefText(error)) || briefText(error) === ETCD_ERRORS.NoLeader.message;
   if (!given.every(isSilent)) return new Error(list(failureText));
-  const isSlow = ({ error, isAlive }: Failure): boolean => isAlive === true && isUnanswered(briefText(error));
+  const isSlow = ({ error, isAlive }: Failure): boolean => isAlive === true && isNoResponse(briefText(error));
   const slowUrls = failures.filter(isSlow).map(({ endpoint }) => endpoint);
   const silentUrls = failures.filter((each) => isSilent(each) && !isSlow(each)).map(({ endpoint }) => endpoint);
   return new SourceUnreachable({ message: list(failureText), brief: list(briefText) }, { silentUrls, slowUrls });

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { FieldStream } from "../../../codec/grpc/field-stream.ts";
-import { isHopeless, STALL_MS } from "../../../core/follow/source-budget.ts";
+import { STALL_MS, willMissDeadline } from "../../../core/follow/source-budget.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { TransferMeter } from "../../../io/transfer-meter.ts";
 import { type BodyRequest, StreamEnded } from "../../../net/transport/client/response-body.ts";
@@ -32,7 +32,7 @@ export async function* snapshotChunks(
   const meter = new TransferMeter(clock, totalBytes);
   const reasonToEnd = (): string | undefined => {
     if (meter.silentMs >= STALL_MS) return `it has stood still for ${STALL_MS / 1000} s`;
-    return isHopeless(meter.transfer, timeoutMs)
+    return willMissDeadline(meter.transfer, timeoutMs)
       ? `it would take more than ${Math.round(timeoutMs / 1000)} s`
       : undefined;
   };

@@ -7,7 +7,7 @@
 import { EMPTY_BYTES, utf8Text } from "../../../base/bytes.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
-import { ALL_KEYS, catchingUp, HASH, SNAPSHOT, type Work } from "../../../core/follow/source-budget.ts";
+import { ALL_KEYS, catchUpCost, HASH, SNAPSHOT, type Work } from "../../../core/follow/source-budget.ts";
 import { isSameKeyValue, logBreak, type Sighting } from "../../../core/follow/source-evidence.ts";
 import type { SourceMember } from "../../../core/follow/source-members.ts";
 import { Pauses } from "../../../io/pauses.ts";
@@ -218,7 +218,7 @@ export class Source {
    * known status.
    */
   prefersSnapshot(afterRevision: number): boolean {
-    return this.#catchingUp(afterRevision, undefined).prefersSnapshot;
+    return this.#catchUpCost(afterRevision, undefined).prefersSnapshot;
   }
 
   /**
@@ -246,7 +246,7 @@ export class Source {
 
   async #admitHistory(afterRevision: number, revisionBytes: number | undefined): Promise<void> {
     const decide = (): Work => {
-      const work = this.#catchingUp(afterRevision, revisionBytes);
+      const work = this.#catchUpCost(afterRevision, revisionBytes);
       const behind = `the copy is ${this.#calls.revision - afterRevision} revisions behind`;
       if (work.prefersSnapshot) throw new Error(`${behind}, which would cost the source more than a snapshot`);
       return work;
@@ -256,9 +256,9 @@ export class Source {
     await this.#parts.budget.charge(decide(), databaseBytes);
   }
 
-  #catchingUp(afterRevision: number, revisionBytes: number | undefined): ReturnType<typeof catchingUp> {
+  #catchUpCost(afterRevision: number, revisionBytes: number | undefined): ReturnType<typeof catchUpCost> {
     const { dbSize, dbSizeInUse } = this.#seen!.status;
-    return catchingUp({
+    return catchUpCost({
       revisions: this.#calls.revision - afterRevision,
       revisionBytes,
       databaseBytes: dbSize,

@@ -5,7 +5,7 @@
  */
 import { idHex } from "../../../base/bytes.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
-import { hasRoom } from "../../../core/space/space-policy.ts";
+import { isWellBelowQuota } from "../../../core/space/space-policy.ts";
 import type { RejoinRecord } from "../../../core/start/markers.ts";
 import { AlarmAction, AlarmRequest, AlarmType } from "../../../proto/generated/rpc.ts";
 import { type MarkerLocation, removeMarker } from "../../../storage/marker-file.ts";
@@ -40,7 +40,7 @@ export function formerAlarmsJob(location: MarkerLocation, member: RejoinedMember
       return;
     }
     if (member.state.alarms.isRaised(AlarmType.CORRUPT) || member.misplacement !== undefined) return;
-    if (hasRoom(countedUsage(member.state))) for (const id of ids) await disarm(member, id);
+    if (isWellBelowQuota(countedUsage(member.state))) for (const id of ids) await disarm(member, id);
     // Raise the alarm under this member's ID too. Only a member's own alarm triggers the emergency compaction that
     // frees space.
     else if (!alarmedIds().includes(member.memberId)) await new Promise<void>((done) => raiseNoSpace(member, done));

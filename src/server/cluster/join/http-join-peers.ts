@@ -18,12 +18,12 @@ import { isCompatible } from "../../../net/peer/join-cluster.ts";
 import { MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../../net/peer/member-handler.ts";
 import { senderOf } from "../../../net/peer/peer-headers.ts";
 import { PeerRequests } from "../../../net/peer/peer-requests.ts";
-import { httpError } from "../../../net/transport/http/http-answer.ts";
+import { httpError } from "../../../net/transport/http/http-error.ts";
 import type { HttpExchange } from "../../../net/transport/http/http-exchange.ts";
 import { Transport } from "../../../net/transport/server/transport.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 import type { ActivityPorts } from "../activity-ports.ts";
 import { listenAll } from "../listeners.ts";
 import { peerDialer } from "../peers.ts";
@@ -33,11 +33,16 @@ const PROBE_TIMEOUT_MS = 3000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;
 const WAITING = "this member is waiting to join or start a cluster";
 
-export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls, ports: ActivityPorts): JoinPeers {
-  const { clock, logger } = outside;
+export function httpJoinPeers(
+  config: MemberConfig,
+  platform: Platform,
+  tls: ServerTls,
+  ports: ActivityPorts,
+): JoinPeers {
+  const { clock, logger } = platform;
   // Each request gets its own dialer. A running member also probes, and must not keep idle connections open.
   const dialing = async <T>(use: (dialer: PeerDialer) => Promise<T>): Promise<T> => {
-    const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+    const dialer = peerDialer(config, { ...platform, logger: SILENT_LOGGER }, tls.dialPeers);
     try {
       return await use(dialer);
     } finally {

@@ -10,7 +10,7 @@ import type { Owner } from "../../../core/start/facts.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
 import type { DataDir } from "../../../storage/data-dir.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 
 /** etcd's Cluster service at a client URL. Rejects with BootstrapError when a retry cannot help. */
 export interface ClusterAdmin {
@@ -55,7 +55,7 @@ export interface JoinArchive {
   discardRestore(): Promise<void>;
 }
 
-export interface JoinEnvironment extends Outside {
+export interface JoinEnvironment extends Platform {
   readonly config: MemberConfig;
   readonly dirs: DataDir;
   readonly admin: ClusterAdmin;

@@ -10,7 +10,7 @@ import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Owner } from "../../../core/start/facts.ts";
 import type { IncarnationRecord } from "../../../core/start/markers.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import { readMarker, writeMarker } from "../../../storage/marker-file.ts";
 import { asidePath } from "../../../storage/set-aside.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
@@ -52,7 +52,7 @@ export async function incarnationJob(
 export async function recordRemoval(environment: JoinEnvironment, { clusterId, memberId }: Owner): Promise<void> {
   const { joinIncarnation } = environment.config;
   if (joinIncarnation === "") return;
-  const stored = await readMarker(environment, "incarnation").catch(passFileError);
+  const stored = await readMarker(environment, "incarnation").catch(ignoreFileError);
   // Treat a damaged record as belonging to the current incarnation, so that damage cannot trigger a rejoin.
   const incarnation = stored?.state === "absent" ? "" : (stored?.value?.incarnation ?? joinIncarnation);
   await save(environment, { incarnation, clusterId, memberId, isRemoved: true });
@@ -90,7 +90,8 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
   if (removeTree === undefined || (await fileSystem.stat(folder)) === undefined) return;
   for (const name of (await fileSystem.list(folder)).filter((each) => /^\d+$/.test(each))) {
     const path = `${folder}/${name}`;
-    const record = (await readMarker({ fileSystem, dirs: { root: path } }, "incarnation").catch(passFileError))?.value;
+    const record = (await readMarker({ fileSystem, dirs: { root: path } }, "incarnation").catch(ignoreFileError))
+      ?.value;
     if (record?.isRemoved !== true || record.clusterId !== clusterId) continue;
     if (config.walDir !== "") await removeTree(asidePath(config.walDir, name));
     // Delete `incarnation.json` last, so that the next start repeats an interrupted deletion.
@@ -106,7 +107,7 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
 async function save(environment: JoinEnvironment, record: IncarnationRecord): Promise<void> {
   const { logger } = environment;
   await writeMarker(environment, "incarnation", record).catch((error: unknown) => {
-    passFileError(error);
+    ignoreFileError(error);
     logger.warn("failed to record --join-incarnation", { error: reasonOf(error) });
   });
 }

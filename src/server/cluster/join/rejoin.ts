@@ -7,7 +7,7 @@ import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import type { Member } from "../../../core/membership/member.ts";
-import { placeHolder, setAsideStep } from "../../../core/membership/rejoin-safety.ts";
+import { findOwnEntry, setAsideStep } from "../../../core/membership/rejoin-safety.ts";
 import { sleep } from "../../../io/clock.ts";
 import { MemberRemovedError } from "../../../net/peer/peer-error.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
@@ -37,7 +37,7 @@ export function identityOf({ clusterId, memberId, state }: RunningMember): Forme
  * not. `listed` returns member lists that may be stale. `instance` is the random ID in this process's EmptyStatus.
  * Rejects with BootstrapError.
  */
-export async function awaitPlace(
+export async function awaitMembershipVerdict(
   environment: JoinEnvironment,
   listed: () => Promise<FetchedCluster[]>,
   instance: string,
@@ -45,7 +45,7 @@ export async function awaitPlace(
   const { config, clock, admin } = environment;
   const place = placeOf(config);
   const withPlace = async (): Promise<FetchedCluster | undefined> =>
-    (await listed()).find(({ members }) => placeHolder(place, members));
+    (await listed()).find(({ members }) => findOwnEntry(place, members));
   const logWait = waitLog(environment, "waiting to set this member's data aside and rejoin");
   for (let attempt = 0, seen = await withPlace(); seen !== undefined; attempt++, seen = (await withPlace()) ?? seen) {
     const endpoints = [...config.join, ...voterEndpoints(seen.members, config.name)];
@@ -58,7 +58,7 @@ export async function awaitPlace(
         throw new Error(`it leads to another cluster, ${idHex(current.clusterId)}`);
       const step = setAsideStep({ ...place, urlOwner }, current.members);
       if (step.kind === "stay-out") return undefined;
-      const { id } = placeHolder(place, current.members)!;
+      const { id } = findOwnEntry(place, current.members)!;
       const reason = step.kind === "wait" ? step.reason : await removalRefusal(environment, current, id);
       if (reason === undefined) return current;
       logWait(reason);
@@ -91,7 +91,7 @@ export function successorWatch(environment: JoinEnvironment, member: RunningMemb
     const lacksMember = (members: readonly Member[]): boolean => members.every(({ id }) => id !== former.memberId);
     const lists = await memberLists(environment, otherPeerUrls(former.members, config));
     const seen = lists.find(
-      (list) => list.clusterId === former.clusterId && placeHolder(placeOf(config), list.members),
+      (list) => list.clusterId === former.clusterId && findOwnEntry(placeOf(config), list.members),
     )?.members;
     if (seen === undefined || !lacksMember(seen)) return;
     const endpoints = voterEndpoints(seen, config.name);

@@ -5,8 +5,8 @@
 
 import { changing, inlineCommand } from "../../../base/text/printed-command.ts";
 import { commonName } from "../../../codec/subject-name.ts";
-import { readTlsFile } from "../../../tls/followed-files.ts";
 import { readCertificates } from "../../../tls/shared-authority.ts";
+import { readTlsFile } from "../../../tls/watched-files.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Member } from "../../member/member.ts";
 import type { RootLogin } from "../../member/metrics/maintenance-metrics.ts";

@@ -13,7 +13,7 @@ import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { Member } from "../../../core/membership/member.ts";
 import type { RejoinRecord } from "../../../core/start/markers.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../storage/data-dir.ts";
@@ -51,7 +51,7 @@ export async function setDataAside(
   await makeDurableDirectory(fileSystem, config.dataDir);
   const asideNumber = await nextNumber(location);
   await requireUnlocked(location);
-  const marker = await readMarker(location, "quotaAlarm").catch(passFileError);
+  const marker = await readMarker(location, "quotaAlarm").catch(ignoreFileError);
   const before = await rejoinRecordOf(location, clusterId);
   const record: RejoinRecord = {
     clusterId,

@@ -15,16 +15,16 @@ import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../../storage/data-dir.ts";
 import { asidePath } from "../../../storage/set-aside.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 import type { JoinArchive } from "./join-environment.ts";
 
-export function workerArchive(config: MemberConfig, outside: Outside): JoinArchive {
-  return workerSource(config, outside, { method: "firstStart", flag: "--backup-url", url: config.backupUrl });
+export function workerArchive(config: MemberConfig, platform: Platform): JoinArchive {
+  return workerSource(config, platform, { method: "firstStart", flag: "--backup-url", url: config.backupUrl });
 }
 
-export function workerSnapshot(config: MemberConfig, outside: Outside): Omit<JoinArchive, "isEmpty"> {
+export function workerSnapshot(config: MemberConfig, platform: Platform): Omit<JoinArchive, "isEmpty"> {
   const url = config.initialClusterFromSnapshot;
-  return workerSource(config, outside, { method: "snapshotStart", flag: "--initial-cluster-from-snapshot", url });
+  return workerSource(config, platform, { method: "snapshotStart", flag: "--initial-cluster-from-snapshot", url });
 }
 
 /**
@@ -33,7 +33,7 @@ export function workerSnapshot(config: MemberConfig, outside: Outside): Omit<Joi
  */
 export async function warnOfMissingDirectory(
   { backupUrl }: MemberConfig,
-  { fileSystem, logger }: Pick<Outside, "fileSystem" | "logger">,
+  { fileSystem, logger }: Pick<Platform, "fileSystem" | "logger">,
 ): Promise<void> {
   const parsed = parseArchiveUrl(backupUrl);
   if (!parsed.ok || parsed.location.kind !== "file") return;
@@ -44,7 +44,7 @@ export async function warnOfMissingDirectory(
 
 function workerSource(
   config: MemberConfig,
-  { fileSystem, logger }: Outside,
+  { fileSystem, logger }: Platform,
   { method, flag, url }: { method: "firstStart" | "snapshotStart"; flag: string; url: string },
 ): JoinArchive {
   const { name, dataDir, walDir, backupIdentityFile } = config;

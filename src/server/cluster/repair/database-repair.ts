@@ -21,7 +21,7 @@ import { otherPeerUrls } from "../join/join-environment.ts";
 import { stagedPath } from "./database-files.ts";
 import { stageEmpty, stageFromBackup, stageFromPeer, stageOwnTransaction } from "./database-sources.ts";
 import { readOwnLog } from "./own-log.ts";
-import { PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "./peer-search.ts";
+import { PEER_RETRY_MS, PEER_WAIT_MS_MAX, whileListening } from "./peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
 /** A verified database at `stagedPath()`, which matched the WAL when it was built. */
@@ -73,7 +73,7 @@ export function findReplacement(
     const kept = prepared && (await verifyAndReplay(environment, prepared.source, search).catch(() => undefined));
     if (kept !== undefined) return kept;
     for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
-    const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
+    const endMs = clock.now() + (hasPeers ? PEER_WAIT_MS_MAX : 0);
     const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
     // If the member stopped itself for this repair, do not reuse its own file. Its hash may differ from the majority's,
     // which page checksums cannot reveal.

@@ -14,7 +14,7 @@ import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { dataDir } from "../../../storage/data-dir.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 import type { ActivityPorts } from "../activity-ports.ts";
 import type { SourceDialer } from "../follow/source-link.ts";
 import { dialWithJoinTls, grpcClusterAdmin, readPasswords } from "../join/grpc-cluster-admin.ts";
@@ -32,30 +32,30 @@ const ARCHIVE_END_TIMEOUT_MS = 10_000;
 /** `closed` fires when the server is closed, and aborts the transfers and waits of a repair. */
 export function nodeRepairEnvironment(
   config: MemberConfig,
-  outside: Outside,
+  platform: Platform,
   { tls, activityPorts }: { readonly tls: ServerTls; readonly activityPorts: ActivityPorts },
   closed: AbortSignal,
 ): RepairEnvironment {
-  const { clock } = outside;
-  const peers = httpJoinPeers(config, outside, tls, activityPorts);
+  const { clock } = platform;
+  const peers = httpJoinPeers(config, platform, tls, activityPorts);
   return {
-    ...outside,
+    ...platform,
     config,
     dirs: dataDir(config.dataDir, config.walDir),
-    admin: grpcClusterAdmin(config, clock, outside.secondOpinions),
+    admin: grpcClusterAdmin(config, clock, platform.secondOpinions),
     peers: {
       ...peers,
       probe: (url, sender) =>
         closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : peers.probe(url, sender),
     },
-    archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
-    snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, outside),
+    archive: config.backupUrl === "" ? undefined : workerArchive(config, platform),
+    snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, platform),
     removeTree: (path) => rm(path, { recursive: true, force: true }),
     closed,
-    sourceDialer: nodeSourceDialer(config, outside),
+    sourceDialer: nodeSourceDialer(config, platform),
     backup: config.backupUrl === "" ? undefined : workerRepairArchive(config, clock, closed),
     async hashKv(peerUrls, clusterId, revision) {
-      const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+      const dialer = peerDialer(config, { ...platform, logger: SILENT_LOGGER }, tls.dialPeers);
       const requests = new PeerRequests({ dialer, clock, logger: SILENT_LOGGER, timeoutMs: HASH_TIMEOUT_MS });
       return await untilClosed(
         closed,
@@ -63,7 +63,7 @@ export function nodeRepairEnvironment(
         () => requests.hashKv(peerUrls, clusterId, revision),
       );
     },
-    withPeerDatabase: (source, owner, use) => withPeerDatabase({ config, outside, tls, closed }, source, owner, use),
+    withPeerDatabase: (source, owner, use) => withPeerDatabase({ config, platform, tls, closed }, source, owner, use),
   };
 }
 
@@ -87,7 +87,7 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
  * Dials a standby's source cluster with the --join-* credentials. The files are read on each use, so they can be
  * rotated.
  */
-function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Outside): SourceDialer {
+function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Platform): SourceDialer {
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };
   return {
     dial: (endpoint) => dialWithJoinTls(endpoint, { config, clock, secondOpinions }, purpose),

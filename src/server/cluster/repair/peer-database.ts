@@ -3,8 +3,8 @@
  * login. etcd and earlier etcd-ts releases offer only the Snapshot RPC on the client port, which needs both.
  */
 
+import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { type Settlement, settlement } from "../../../base/settlement.ts";
 import type { Owner } from "../../../core/start/facts.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
@@ -17,7 +17,7 @@ import { onlyAttemptTimeoutMs } from "../../../net/transport/client/snapshot-lim
 import { MaintenanceService, SnapshotResponse, StatusResponse } from "../../../proto/generated/rpc.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 import { withJoinChannel } from "../join/grpc-cluster-admin.ts";
 import { peerDialer } from "../peers.ts";
 import { type DatabaseSource, type PeerDatabase, RepairRefusal } from "./repair-environment.ts";
@@ -27,7 +27,7 @@ const NO_BYTES = new Uint8Array(0);
 
 interface DownloadParts {
   readonly config: MemberConfig;
-  readonly outside: Outside;
+  readonly platform: Platform;
   readonly tls: Pick<ServerTls, "dialPeers">;
   /** Fires when the server is closed, and aborts the download. */
   readonly closed: AbortSignal;
@@ -43,9 +43,9 @@ export async function withPeerDatabase<T>(
   owner: Owner,
   use: (database: PeerDatabase) => Promise<T>,
 ): Promise<T> {
-  const { config, outside, tls, closed } = parts;
-  const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
-  const request = { dialer, clock: outside.clock, local: { ...owner, peerUrls: [] }, source };
+  const { config, platform, tls, closed } = parts;
+  const dialer = peerDialer(config, { ...platform, logger: SILENT_LOGGER }, tls.dialPeers);
+  const request = { dialer, clock: platform.clock, local: { ...owner, peerUrls: [] }, source };
   const copied = await untilClosed(
     closed,
     () => dialer.close(),
@@ -67,12 +67,12 @@ export async function withPeerDatabase<T>(
 }
 
 function withSnapshotCall<T>(
-  { config, outside, closed }: DownloadParts,
+  { config, platform, closed }: DownloadParts,
   endpoint: string,
   { clusterId }: Owner,
   use: (database: PeerDatabase) => Promise<T>,
 ): Promise<T> {
-  return withJoinChannel(endpoint, { ...outside, config }, (channel) =>
+  return withJoinChannel(endpoint, { ...platform, config }, (channel) =>
     untilClosed(
       closed,
       () => channel.close(),
@@ -81,7 +81,7 @@ function withSnapshotCall<T>(
         const status = await channel.unary(MaintenanceService.status.path, NO_BYTES, { timeoutMs });
         const { header, dbSize } = StatusResponse.decode(status);
         if (header?.clusterId !== clusterId) throw new RepairRefusal(`${endpoint} leads to another cluster`);
-        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, outside.clock, dbSize) });
+        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, platform.clock, dbSize) });
       },
     ),
   );
@@ -103,7 +103,7 @@ async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: nu
   const queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let end: CallStatus | undefined;
-  let arrival: Settlement<void> | undefined;
+  let arrival: Deferred<void> | undefined;
   const listener: CallListener = {
     onMessage(message) {
       const { blob } = SnapshotResponse.decode(message);
@@ -125,7 +125,7 @@ async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: nu
     const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
     try {
       if (queue.length === 0) {
-        arrival = settlement();
+        arrival = deferred();
         await arrival.promise;
         continue;
       }

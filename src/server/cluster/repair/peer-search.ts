@@ -1,14 +1,14 @@
 /** Finds the running members of a cluster, for a member whose own member list may be unreadable. */
 import { idHex } from "../../../base/bytes.ts";
+import { deferred } from "../../../base/deferred.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
-import { settlement } from "../../../base/settlement.ts";
 import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
 import type { Member } from "../../../core/membership/member.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
 import { type JoinEnvironment, otherPeerUrls } from "../join/join-environment.ts";
 
 /** How long a stopped member waits for its peers before it exits with a hint for the operator. */
-export const PEER_PATIENCE_MS = 30_000;
+export const PEER_WAIT_MS_MAX = 30_000;
 export const PEER_RETRY_MS = 500;
 const DIALERS_MAX = 32;
 
@@ -18,7 +18,7 @@ export async function probeAll(
   urls: Iterable<string>,
   timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<Map<string, PeerState>> {
-  const late = settlement<PeerState>();
+  const late = deferred<PeerState>();
   const giveUp = (): void => late.resolve({ kind: "silent", reason: "request timed out" });
   const timer = Number.isFinite(timeoutMs) ? clock.setTimer(timeoutMs, giveUp) : undefined;
   const probes = [...urls].map(async (url) => [url, await Promise.race([peers.probe(url), late.promise])] as const);

@@ -6,7 +6,7 @@
 import { DamageError } from "../../../base/errors/damage-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { type RepairMethod, repeatRefusal, stopRefusal } from "../../../core/repair/repair-plan.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member/member.ts";
 import { handOverLeadership } from "../../member/raft/leadership-transfer.ts";
@@ -58,7 +58,7 @@ export class RepairJob implements Job {
     this.#onRepaired = onRepaired;
     this.#job = periodicJob(member, { periodMs: CHECK_MS, failureMessage: "failed to repair this member" }, () => {
       const attempt = this.#check();
-      this.#attempt = attempt.catch(passFileError);
+      this.#attempt = attempt.catch(ignoreFileError);
       return attempt;
     });
     this.#attempt = Promise.resolve();

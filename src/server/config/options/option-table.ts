@@ -89,7 +89,10 @@ export function ownSettings(config: Partial<OwnSettings>): OwnSettings {
  * Validates the settings that only etcd-ts has. Returns an error message, or undefined. `nameOf` returns an option's
  * name as the user wrote it.
  */
-export function ownRefusal(settings: OwnSettings, nameOf: (option: TableOption) => string): string | undefined {
+export function validateOwnSettings(
+  settings: OwnSettings,
+  nameOf: (option: TableOption) => string,
+): string | undefined {
   for (const option of OWN_OPTIONS) {
     const value = settingOf(settings, option);
     const reason = kindRefusal(option, value) ?? option.check?.(value as never, settings as never);

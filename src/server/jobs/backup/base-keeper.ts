@@ -166,7 +166,7 @@ export class BaseKeeper {
       const anchor = await log.anchorAt(index);
       const revisions = new StoredRevisions();
       await writer.beginBase(history, { index, timeMs, writer: writerId, databaseBytes: snapshot.sizeBytes });
-      for await (const chunk of snapshot.pieces(entryCheck(backend.path, revisions))) await writer.appendBase(chunk);
+      for await (const chunk of snapshot.chunks(entryCheck(backend.path, revisions))) await writer.appendBase(chunk);
       if (this.#pinned.cancelled !== undefined) throw new Error(`cancelled: ${this.#pinned.cancelled}`);
       const revision = Math.max(revisions.main, scheduled, finished);
       const base = await writer.finishBase({ revision, anchor, etcdVersion: SERVER_VERSION_TEXT, runMs });

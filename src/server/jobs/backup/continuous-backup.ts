@@ -8,7 +8,6 @@ import { isStepBack, memberOfWriter, newWriterId } from "../../../backup/archive
 import type { ArchiveWriter } from "../../../backup/writer/archive-writer.ts";
 import { Backlog } from "../../../core/backup/backlog.ts";
 import {
-  calmMs,
   isPollDue,
   nextShippingState,
   roundMs,
@@ -17,6 +16,7 @@ import {
   type ShippingState,
   type ShippingView,
   shippingStep,
+  undisturbedMs,
 } from "../../../core/backup/shipping-step.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
@@ -251,7 +251,7 @@ export class ContinuousBackup implements Job {
   }
 
   async #poll(): Promise<void> {
-    const hasOtherAdvanced = await this.#tracker.poll(calmMs(this.#state, this.#parts.member.clock.now()));
+    const hasOtherAdvanced = await this.#tracker.poll(undisturbedMs(this.#state, this.#parts.member.clock.now()));
     this.#record({ kind: "polled", hasOtherAdvanced });
   }
 

@@ -55,14 +55,14 @@ export class HistoryTracker {
   }
 
   /**
-   * Checks the archive for newer segments. Resolves to true if another writer has made progress. `calmMs` is how long
-   * the shipper has been unchanged.
+   * Checks the archive for newer segments. Resolves to true if another writer has made progress. `undisturbedMs` is how
+   * long the shipper has been unchanged.
    */
-  async poll(calmMs: number): Promise<boolean> {
+  async poll(undisturbedMs: number): Promise<boolean> {
     const { member, writer, tuning } = this.#parts;
     const sinceMs = member.clock.now() - (this.#surveyedMs ?? 0);
     const isSurveyDue = sinceMs >= tuning.surveyMs;
-    const isSearchDue = isSurveyDue && sinceMs >= Math.min(calmMs / 2, SEARCH_SURVEYS_MAX * tuning.surveyMs);
+    const isSearchDue = isSurveyDue && sinceMs >= Math.min(undisturbedMs / 2, SEARCH_SURVEYS_MAX * tuning.surveyMs);
     if ((this.tip === undefined || isSearchDue) && (await this.#survey())) return true;
     if (this.tip === undefined) return false;
     const { history } = this.tip;

@@ -6,7 +6,7 @@
  * filled the database, and lets other writes use a reserve above the quota.
  */
 import { type Blame, parseBlame } from "../../../core/space/blame.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import type { MemberEnvironment } from "../../member/member-environment.ts";
 
@@ -24,7 +24,7 @@ export class BlameFile {
 
   /** Loads the file. Call this before the member starts. */
   async load(): Promise<void> {
-    const text = (await readMarker(this.#location, "quotaBlame").catch(passFileError))?.value;
+    const text = (await readMarker(this.#location, "quotaBlame").catch(ignoreFileError))?.value;
     this.#blame = typeof text === "string" ? parseBlame(text) : undefined;
   }
 
@@ -44,6 +44,6 @@ export class BlameFile {
       blame === undefined
         ? removeMarker(this.#location, "quotaBlame")
         : writeMarker(this.#location, "quotaBlame", JSON.stringify(blame));
-    this.#changes = this.#changes.then(change).catch(passFileError);
+    this.#changes = this.#changes.then(change).catch(ignoreFileError);
   }
 }

@@ -4,7 +4,7 @@
  * removes the file when the alarm is cleared.
  */
 import type { AlarmStore } from "../../../core/alarm/alarm-store.ts";
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import { type AlarmMember, AlarmType } from "../../../proto/generated/rpc.ts";
 import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import type { MemberEnvironment } from "../../member/member-environment.ts";
@@ -47,7 +47,7 @@ export class QuotaAlarm {
   /** Loads the marker file. Call this before the member applies entries. */
   async load(): Promise<void> {
     const { clock } = this.#environment;
-    if ((await readMarker(this.#environment, "quotaAlarm").catch(passFileError))?.value !== this.#member.memberId)
+    if ((await readMarker(this.#environment, "quotaAlarm").catch(ignoreFileError))?.value !== this.#member.memberId)
       return;
     this.#claim = { sinceMs: clock.now(), seen: undefined };
     this.observe();
@@ -102,6 +102,6 @@ export class QuotaAlarm {
   }
 
   #change(change: () => Promise<void>): void {
-    this.#marker = this.#marker.then(change).catch(passFileError);
+    this.#marker = this.#marker.then(change).catch(ignoreFileError);
   }
 }

@@ -10,7 +10,12 @@ import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import type { ResourceUsage } from "../../../core/space/resource-usage.ts";
 import { RevisionAges } from "../../../core/space/revision-ages.ts";
-import { ALARM_MS_MIN, isWorthRescue, mayEndAlarm, needsCompaction } from "../../../core/space/space-policy.ts";
+import {
+  ALARM_MS_MIN,
+  mayClearAlarm,
+  needsCompaction,
+  needsRescueCompaction,
+} from "../../../core/space/space-policy.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member/member.ts";
 import { countedUsage, isCompactedByKubernetes } from "../../member/upkeep/space-usage.ts";
@@ -57,7 +62,7 @@ export class QuotaRescue {
     const usage = countedUsage(state);
     return (
       needsCompaction(usage) &&
-      isWorthRescue(usage, this.#history.ages.expiredRevision - state.store.usage.droppedBytes)
+      needsRescueCompaction(usage, this.#history.ages.expiredRevision - state.store.usage.droppedBytes)
     );
   }
 
@@ -115,7 +120,7 @@ export class QuotaRescue {
     const { clock, state } = this.#member;
     const { raisedMs } = this.#alarm;
     if (raisedMs === undefined || clock.now() - raisedMs < ALARM_MS_MIN) return false;
-    return mayEndAlarm(countedUsage(state), state.admission?.guard?.reserveBytes ?? 0);
+    return mayClearAlarm(countedUsage(state), state.admission?.guard?.reserveBytes ?? 0);
   }
 
   #propose(field: RequestField, request: Uint8Array): Promise<unknown> {

@@ -1,10 +1,10 @@
 /**
  * Keeps old WAL segments deletable on a disk that is filling up. On a full disk, a member deletes them to get space for
- * compaction and defragmentation (`SnapshotFiles.makeRoom`). They are only deletable after a Raft snapshot, which
+ * compaction and defragmentation (`SnapshotFiles.freeDiskSpace`). They are only deletable after a Raft snapshot, which
  * cannot be written to a full disk. So while space is low, every new WAL segment triggers a snapshot.
  */
 
-import { passFileError } from "../../../io/discard.ts";
+import { ignoreFileError } from "../../../io/discard.ts";
 import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { MemberHost } from "../../member/member-host.ts";
 import type { Job } from "../../member/upkeep/job.ts";
@@ -33,7 +33,7 @@ export function walReserveJob({ config, onApplied }: WalReserveHost, parts: WalR
   const listener = (): void => {
     if (parts.wal.tailFile === tail) return;
     tail = parts.wal.tailFile;
-    measure().catch(passFileError);
+    measure().catch(ignoreFileError);
   };
   return { start: () => void onApplied.add(listener), stop: () => void onApplied.delete(listener) };
 }

@@ -70,7 +70,7 @@ export class MemberEffects implements ApplyEffects {
     this.#snapshots = parts.snapshots;
     this.#versions = parts.versions;
     this.#authChanges = new AuthChanges(member.logger, member.state.auth);
-    this.#authWithdrawals = member.state.auth.withdrawals;
+    this.#authWithdrawals = member.state.auth.permissionReductions;
     this.#clusterVersion = member.state.cluster.version;
   }
 
@@ -159,7 +159,7 @@ export class MemberEffects implements ApplyEffects {
   #notifyAuthChange(): void {
     // Notify only when a permission may have been revoked. Each notification rechecks every running watch, and users
     // and roles may be created by the thousand.
-    const { withdrawals } = this.#member.state.auth;
+    const { permissionReductions: withdrawals } = this.#member.state.auth;
     if (withdrawals === this.#authWithdrawals) return;
     this.#authWithdrawals = withdrawals;
     for (const listener of this.#member.onAuthChange) listener();

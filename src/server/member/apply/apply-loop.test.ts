@@ -54,7 +54,7 @@ test("a multi-step entry takes one step per iteration, finishes before the next 
   };
   const loop = loopWith(clock, effects, ({ index }) => {
     clock.advance(1);
-    return { goesOn: index === 2 && ++turns < 3 };
+    return { isUnfinished: index === 2 && ++turns < 3 };
   });
   let isDone = false;
   loop.apply(threeEntries(), () => {
@@ -73,7 +73,7 @@ test("quick steps of an entry share one event-loop iteration until the time limi
   let steps = 0;
   const step = (): Partial<ApplyResult> => {
     clock.advance(0.25);
-    return { goesOn: ++steps < 20 };
+    return { isUnfinished: ++steps < 20 };
   };
   const loop = loopWith(clock, {}, step, new MemoryBackend(), { writeStepsMs: 2 });
   loop.apply(threeEntries(), () => undefined);

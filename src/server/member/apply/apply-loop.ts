@@ -20,7 +20,7 @@ import type { ApplyResult, EntryContext } from "../../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "../../../core/apply/consistent-index.ts";
 import { RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../../core/apply/v2-request.ts";
-import { dropResponse } from "../../../core/kv/encoded-pieces.ts";
+import { dropResponse } from "../../../core/kv/encoded-chunks.ts";
 import type { LeaseClock } from "../../../core/lease/lease-clock.ts";
 import { countV2Keys } from "../../../core/membership/v2-keys.ts";
 import type { CompactionJob } from "../../../core/mvcc/compaction.ts";
@@ -340,7 +340,7 @@ export class ApplyLoop {
     this.#context.index = entry.index;
     this.#context.nowMs = this.#leaseClock.at(stepStartMs);
     const result = this.#state.applier.apply(request, payload, wanted, this.#context);
-    if (result.goesOn) {
+    if (result.isUnfinished) {
       if (result.events.length > 0) this.#effects.prepare(result.events);
       this.#firstStepMs ??= stepStartMs;
       return false;

@@ -5,12 +5,12 @@ import { AlarmStore } from "../../../core/alarm/alarm-store.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
-import { noSpaceRefusal, toldAlarms } from "./no-space-alarm.ts";
+import { noSpaceRefusal, reportedAlarms } from "./no-space-alarm.ts";
 
 test("a member with a full disk lists one NOSPACE alarm for itself, but not in a query for CORRUPT alarms", () => {
   const alarms = new AlarmStore(new MemoryBackend());
   const member = { memberId: 1n, outOfSpace: true, state: { alarms } } as unknown as MemberHost;
-  const alarmed = (type: AlarmType): bigint[] => toldAlarms(member, type).map(({ memberID }) => memberID);
+  const alarmed = (type: AlarmType): bigint[] => reportedAlarms(member, type).map(({ memberID }) => memberID);
   assert.deepEqual(alarmed(AlarmType.CORRUPT), []);
   alarms.activate(2n, AlarmType.NOSPACE);
   assert.deepEqual(alarmed(AlarmType.NONE), [2n, 1n]);

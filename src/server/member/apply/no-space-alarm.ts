@@ -19,7 +19,7 @@ export type AlarmHost = Pick<MemberHost, "config" | "logger" | "memberId" | "pro
  * writes that add nothing fit.
  */
 export function fits({ outOfSpace, state }: SpaceHost, costBytes: number): boolean {
-  return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(countedBytes(state.backend), costBytes));
+  return costBytes === 0 || (!outOfSpace && state.quota.hasSpace(countedBytes(state.backend), costBytes));
 }
 
 /**
@@ -42,7 +42,7 @@ function hasRaised({ memberId, state }: SpaceHost): boolean {
  * Returns the alarms of one type, or of all types, as this member reports them. While the disk is full, the list
  * includes a NOSPACE alarm for this member that is not replicated, and that disappears when space is freed.
  */
-export function toldAlarms(member: SpaceHost, type: AlarmType): readonly AlarmMember[] {
+export function reportedAlarms(member: SpaceHost, type: AlarmType): readonly AlarmMember[] {
   const raised = member.state.alarms.get(type);
   if (!member.outOfSpace || type === AlarmType.CORRUPT || hasRaised(member)) return raised;
   return [...raised, { memberID: member.memberId, alarm: AlarmType.NOSPACE }];

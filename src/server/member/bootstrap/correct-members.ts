@@ -10,7 +10,7 @@
  */
 import { idHex, utf8 } from "../../../base/bytes.ts";
 import {
-  arePlausible,
+  areRolesPlausible,
   coversDatabase,
   type LastApplied,
   loggedRoles,
@@ -31,7 +31,7 @@ export function correctMembers(
   if (!coversDatabase(log, consistent)) return;
   const stored = { members: loadMembers(backend), removed: loadRemovedIds(backend) };
   const roles = loggedRoles(log, consistent.index, stored);
-  if (!arePlausible(roles, stored, ownId)) return;
+  if (!areRolesPlausible(roles, stored, ownId)) return;
   for (const member of stored.members.values()) {
     const key = utf8(idHex(member.id));
     const isLearner = roles.get(member.id);

@@ -1,5 +1,5 @@
 /** Decides which calls a member with a damaged disk rejects, so that its clients switch to other members. */
-import { damageRefusal, WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
+import { damageRefusal, RETRY_WRITE_MESSAGE } from "../../../base/errors/damage-refusal.ts";
 import { type EtcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { MemberHost } from "../member-host.ts";
@@ -28,5 +28,5 @@ export function refuseOnDamage(
   // Avoid Unavailable, which would make the client retry the snapshot on this member.
   if (isOutvoted && method === SNAPSHOT) return textError(GrpcCode.FailedPrecondition, damageRefusal(damage).message);
   if (STILL_SERVED.test(method) || !(isOutvoted || member.voterDisks.hasAlternative)) return undefined;
-  return RETRIED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, WRITE_ELSEWHERE);
+  return RETRIED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, RETRY_WRITE_MESSAGE);
 }

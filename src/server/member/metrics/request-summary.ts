@@ -6,7 +6,7 @@
  */
 import { unreachable } from "../../../base/assert.ts";
 import { concatBytes, latin1, totalLength } from "../../../base/bytes.ts";
-import { shortened } from "../../../io/logger.ts";
+import { truncateForLog } from "../../../io/logger.ts";
 import { fieldEnd, sizeOfBytesField, writeBytesFieldHeader } from "../../../proto/field.ts";
 import { InternalRaftRequest } from "../../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../../proto/message-codec.ts";
@@ -31,7 +31,7 @@ const FIELDS_MAX = 16 * 1024;
 /** Returns the summary of any message. A truncated summary ends with three dots. */
 export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
   const text = fieldsText(codec as unknown as MessageCodec<object>, message, CHARACTERS_MAX);
-  return shortened(text, CHARACTERS_MAX);
+  return truncateForLog(text, CHARACTERS_MAX);
 }
 
 /**

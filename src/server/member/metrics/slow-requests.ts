@@ -7,7 +7,7 @@
 
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
-import { EncodedPieces, type EncodedResponse } from "../../../core/kv/encoded-pieces.ts";
+import { EncodedChunks, type EncodedResponse } from "../../../core/kv/encoded-chunks.ts";
 import { FAILURE_TAG, SUCCESS_TAG } from "../../../core/kv/txn-size.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { LogFields, Logger } from "../../../io/logger.ts";
@@ -175,7 +175,7 @@ const SUCCEEDED = 2;
  */
 function scalarOf(response: EncodedResponse | undefined, field: number): number {
   if (response === undefined) return 0;
-  const head = response instanceof EncodedPieces ? (response.pieces[0] as Uint8Array) : response;
+  const head = response instanceof EncodedChunks ? (response.chunks[0] as Uint8Array) : response;
   const reader = new Reader(head, 0, head.length);
   while (reader.at < reader.end) {
     const tag = reader.tag();

@@ -8,7 +8,7 @@ import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { type RecentWaits, SAMPLE_MS, type SlowCause } from "../../../core/latency/recent-waits.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { LogFields } from "../../../io/logger.ts";
-import type { Outside } from "../member-environment.ts";
+import type { Platform } from "../member-environment.ts";
 import type { Job } from "../upkeep/job.ts";
 
 const PERIOD_MS = 60_000;
@@ -33,7 +33,7 @@ interface Period {
   slowest: { readonly tookMs: number; readonly fields: LogFields } | undefined;
 }
 
-type Parts = Pick<Outside, "clock" | "logger" | "cpuWait"> & {
+type Parts = Pick<Platform, "clock" | "logger" | "cpuWait"> & {
   readonly waits: RecentWaits;
   /** Returns the round-trip time to the slowest peer. */
   roundTripMs(): number;

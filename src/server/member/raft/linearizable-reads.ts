@@ -6,7 +6,7 @@ import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { NONE } from "../../../core/raft/types.ts";
 import type { Logger } from "../../../io/logger.ts";
-import type { AskingCall } from "./pending-requests.ts";
+import type { RequestCall } from "./pending-requests.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import {
   RETRY_MS,
@@ -51,7 +51,7 @@ export class LinearizableReads {
    * Calls `waiter` once, when this member has applied everything that was committed before now. That is immediately if
    * this member is the only voter and is up to date. `waiter` is also called soon after `call` is cancelled.
    */
-  add(waiter: ReadWaiter, call?: AskingCall): void {
+  add(waiter: ReadWaiter, call?: RequestCall): void {
     if (this.#stopped !== undefined) {
       waiter(this.#stopped);
       return;

@@ -6,14 +6,14 @@
 
 import { IdTable } from "../../../base/collections/id-table.ts";
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
-import type { EncodedResponse } from "../../../core/kv/encoded-pieces.ts";
+import type { EncodedResponse } from "../../../core/kv/encoded-chunks.ts";
 import type { Span } from "../../../net/tracing/span.ts";
 import type { ServerCall } from "../../../net/transport/grpc/server-call.ts";
 import type { OutcomeHistograms } from "../metrics/outcome-histograms.ts";
 import { REQUEST_TYPE_NAMES } from "../metrics/request-types.ts";
 
 /** The gRPC call on whose behalf a proposal or a read is made. */
-export type AskingCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection">>;
+export type RequestCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection">>;
 
 export interface PendingRequest {
   /** Called exactly once, with either the encoded response or an error (a rejection, a timeout or a shutdown). */
@@ -24,7 +24,7 @@ export interface PendingRequest {
    * The client's call. If the call is cancelled while the request is still queued, the request is not proposed. A
    * request that was already proposed still gets its response, because the caller may have to clean up.
    */
-  readonly call?: AskingCall | undefined;
+  readonly call?: RequestCall | undefined;
   /**
    * If true, the request is proposed ahead of this member's other queued proposals. Its entry then directly follows
    * what the log held when `call.cancelled` was last checked.

@@ -8,7 +8,7 @@ import { ConfChangeType } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { memoryBudget } from "../../config/memory-budget.ts";
 import { OutcomeHistograms } from "../metrics/outcome-histograms.ts";
-import { type AskingCall, PendingRequests } from "./pending-requests.ts";
+import { PendingRequests, type RequestCall } from "./pending-requests.ts";
 import { Proposer } from "./proposer.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { RequestIdGenerator } from "./request-id.ts";
@@ -91,7 +91,7 @@ test("a large write is queued by its call's deadline and connection, and lease c
     refusal: () => undefined,
   });
   const order: string[] = [];
-  const propose = (name: string, call?: AskingCall, field: RequestField = RequestField.Put): void =>
+  const propose = (name: string, call?: RequestCall, field: RequestField = RequestField.Put): void =>
     proposer.propose(field, new Uint8Array(100), undefined, { call, settle: () => void order.push(name) });
   propose("first");
   propose("late", { deadlineMs: 150 });

@@ -8,11 +8,11 @@ import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { encodeRaftRequest, RequestField } from "../../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import type { LogRequest } from "../../../core/follow/revision-request.ts";
-import { inOnePiece } from "../../../core/kv/encoded-pieces.ts";
+import { inOneBuffer } from "../../../core/kv/encoded-chunks.ts";
 import type { ConfChange } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Span } from "../../../net/tracing/span.ts";
-import type { AppliedRequest, AskingCall, PendingRequest, PendingRequests } from "./pending-requests.ts";
+import type { AppliedRequest, PendingRequest, PendingRequests, RequestCall } from "./pending-requests.ts";
 import { ProposalWindow, type ProposalWindowOwner, type WindowLimits } from "./proposal-window.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestIdGenerator } from "./request-id.ts";
@@ -141,7 +141,7 @@ export class Proposer {
   request(
     field: RequestField,
     request: Uint8Array,
-    options: { identity?: AuthInfo | undefined; span?: Span | undefined; call?: AskingCall | undefined } = {},
+    options: { identity?: AuthInfo | undefined; span?: Span | undefined; call?: RequestCall | undefined } = {},
   ): Promise<{ response: Uint8Array; applied: AppliedRequest | undefined }> {
     const { identity, span, call } = options;
     return new Promise((resolve, reject) => {
@@ -150,7 +150,7 @@ export class Proposer {
         span,
         settle: (response, error, applied) => {
           if (error !== undefined) reject(error);
-          else resolve({ response: inOnePiece(response!), applied });
+          else resolve({ response: inOneBuffer(response!), applied });
         },
       });
     });
@@ -180,7 +180,7 @@ export class Proposer {
   }
 
   /** Proposes a membership change. Resolves once Raft knows that the change is applied. Rejects with EtcdError. */
-  changeMembership(change: Omit<ConfChange, "id">, call?: AskingCall): Promise<void> {
+  changeMembership(change: Omit<ConfChange, "id">, call?: RequestCall): Promise<void> {
     const refusal = this.#refusal(0);
     if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {

@@ -10,7 +10,7 @@
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { uint64Bytes } from "../../../base/uint64.ts";
-import type { AskingCall } from "./pending-requests.ts";
+import type { RequestCall } from "./pending-requests.ts";
 
 /**
  * Called once per read. `error` is undefined if the read may now be served from the applied state, and also if the
@@ -20,7 +20,7 @@ export type ReadWaiter = (error: EtcdError | undefined) => void;
 
 interface WaitingRead {
   readonly waiter: ReadWaiter;
-  readonly call: AskingCall | undefined;
+  readonly call: RequestCall | undefined;
 }
 
 /** A ReadIndex request is resent after this long without a response. */
@@ -64,7 +64,7 @@ export class ReadIndexRounds {
     return this.#queued.length === 0 && this.#current.length === 0;
   }
 
-  add(waiter: ReadWaiter, call?: AskingCall): void {
+  add(waiter: ReadWaiter, call?: RequestCall): void {
     this.#queued.push({ waiter, call });
   }
 

@@ -3,8 +3,8 @@
  * here only makes that start slower.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { deferred } from "../../../base/deferred.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
-import { settlement } from "../../../base/settlement.ts";
 import { type ChunkSteps, RecordWriter } from "../../../codec/chunked-records.ts";
 import { UnusableIndexError, writeLeases, writeStore } from "../../../core/mvcc/saved-store.ts";
 import { discard } from "../../../io/discard.ts";
@@ -34,7 +34,7 @@ export async function saveIndex(environment: Environment, state: State): Promise
   const path = savedIndexPath(environment.dirs);
   const startMs = clock.now();
   const late = new AbortController();
-  const outcome = settlement<number>();
+  const outcome = deferred<number>();
   // Use a timer, so that even a write that hangs cannot delay the shutdown.
   const timer = clock.setTimer(SAVE_MS_MAX, () => {
     late.abort(new UnusableIndexError(`it takes more than ${SAVE_MS_MAX / 1000} s`));

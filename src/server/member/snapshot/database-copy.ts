@@ -26,11 +26,11 @@ export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<Databa
   requireIntact();
   const { backend } = member.state;
   const snapshot = await backend.snapshot();
-  snapshot.pieceBytes = CHUNK_BYTES;
+  snapshot.chunkBytes = CHUNK_BYTES;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     const hash = createHash("sha256");
     let bytes = 0;
-    for await (const chunk of snapshot.pieces(entryCheck(backend.path))) {
+    for await (const chunk of snapshot.chunks(entryCheck(backend.path))) {
       requireIntact();
       hash.update(chunk);
       bytes += chunk.length;

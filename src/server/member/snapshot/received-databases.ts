@@ -92,7 +92,7 @@ export class ReceivedDatabases {
       return await snapshotter.saveDatabase(index, this.#yieldingToLog(chunks), check);
     } catch (error) {
       // Free disk space for the leader's next attempt.
-      if (isOutOfSpace(error) || wal.waitsForRoom) await freeDiskSpace();
+      if (isOutOfSpace(error) || wal.isWaitingForSpace) await freeDiskSpace();
       throw error;
     }
   }
@@ -122,6 +122,6 @@ export class ReceivedDatabases {
    * writes, so taking the space that they need would cause a deadlock.
    */
   #yieldToLog(): void {
-    if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");
+    if (this.#parts.wal.isWaitingForSpace) throw new Error("the disk is full: the log waits for room");
   }
 }

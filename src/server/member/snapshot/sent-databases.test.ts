@@ -15,12 +15,12 @@ import { SentDatabases } from "./sent-databases.ts";
 function damagedLeader() {
   const asked: bigint[] = [];
   const transfer = { isDelivered: false, isExhausted: true, closings: 0 };
-  const pieces = (): never => {
+  const chunks = (): never => {
     throw new FileError("read", "db", "EIO");
   };
   const reader = { get: () => undefined, scan: () => true };
   const close = (): void => void transfer.closings++;
-  const snapshot = async () => ({ reader, sizeBytes: 0, isExhausted: transfer.isExhausted, pieces, close });
+  const snapshot = async () => ({ reader, sizeBytes: 0, isExhausted: transfer.isExhausted, chunks, close });
   const host = {
     isLeader: true,
     isStopping: false,

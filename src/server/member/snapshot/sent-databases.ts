@@ -11,12 +11,12 @@ import { loadMembership } from "../../../core/membership/membership-store.ts";
 import { encodeV2Membership } from "../../../core/membership/v2-snapshot.ts";
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
 import { type Message, NONE } from "../../../core/raft/types.ts";
-import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../../storage/bolt/snapshot.ts";
+import { type BoltSnapshot, SNAPSHOT_CHUNK_BYTES } from "../../../storage/bolt/snapshot.ts";
+import { isReadFailure } from "../disk-error-guard.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 import { CountedTransfer } from "../metrics/catch-up-metrics.ts";
 import { type SuccessorHost, successorOf } from "../raft/leadership-transfer.ts";
-import { isReadFailure } from "../reading-turns.ts";
 
 export type SentDatabasesHost = SuccessorHost &
   Pick<MemberHost, "clock" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
@@ -66,7 +66,7 @@ export class SentDatabases {
         snapshot: { data: encodeV2Membership(membership), metadata: { confState, index, term } },
       };
       logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
-      if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: transfer.count(database) })) {
+      if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, chunks: transfer.count(database) })) {
         this.#triedVoters = [];
         return true;
       }
@@ -84,7 +84,7 @@ export class SentDatabases {
     const database = await this.#member.state.backend.snapshot();
     // Reuse one buffer for all chunks. Allocating a buffer per chunk would trigger one full garbage collection after
     // another.
-    const memory = new Uint8Array(SNAPSHOT_PIECE_BYTES);
+    const memory = new Uint8Array(SNAPSHOT_CHUNK_BYTES);
     database.allocate = (bytes) => memory.subarray(0, bytes);
     return database;
   }
@@ -110,7 +110,7 @@ export class SentDatabases {
   async #findDamage(): Promise<Error | undefined> {
     const database = await this.#pin();
     try {
-      for await (const _ of database.pieces(entryCheck(this.#member.state.backend.path)));
+      for await (const _ of database.chunks(entryCheck(this.#member.state.backend.path)));
       return undefined;
     } catch (error) {
       if (!isReadFailure(error)) throw error;

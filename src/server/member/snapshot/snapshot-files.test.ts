@@ -126,7 +126,7 @@ test("no segment is removed for a local snapshot whose record has not reached th
     await fillSegments(wal, disk);
     disk.inject({ operations: ["write"], path: DIRS.wal, code: "EIO" });
     await assert.rejects(files.save(snapshotAt(10)));
-    assert.equal(await files.makeRoom(), false);
+    assert.equal(await files.freeDiskSpace(), false);
     await wal.close();
   }));
 
@@ -203,10 +203,10 @@ test("a database is rejected while the WAL waits for disk space, because its ins
   withFiles(async (files, wal, disk) => {
     disk.inject({ operations: ["write"], path: DIRS.wal, code: "ENOSPC" });
     const saved = wal.save({ term: 1, vote: 1n, commit: 1 }, [entryAt(1)]);
-    while (!wal.waitsForRoom) await disk.stat(DIRS.wal);
-    const makeRoom = t.mock.method(files, "makeRoom");
+    while (!wal.isWaitingForSpace) await disk.stat(DIRS.wal);
+    const freeDiskSpace = t.mock.method(files, "freeDiskSpace");
     await assert.rejects(files.databases.receive(5, chunks()), /the log waits for room/);
-    assert.equal(makeRoom.mock.callCount(), 1);
+    assert.equal(freeDiskSpace.mock.callCount(), 1);
     assert.deepEqual(await disk.list(DIRS.snap), []);
     await saved;
     await files.databases.receive(5, chunks());

@@ -8,7 +8,7 @@ import type { File, FileSystem } from "../../../io/file-system.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { DataDir } from "../../../storage/data-dir.ts";
 import { Snapshotter } from "../../../storage/snap/snapshotter.ts";
-import { RoomWait } from "../../../storage/wal/room-wait.ts";
+import { DiskFullRetry } from "../../../storage/wal/disk-full-retry.ts";
 import type { Wal } from "../../../storage/wal/wal.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { MemberMetrics } from "../metrics/member-metrics.ts";
@@ -31,7 +31,7 @@ export class SnapshotFiles {
    * start uses the last record and reads the entries after that.
    */
   #recordedIndex: number;
-  readonly #spaceWait: RoomWait;
+  readonly #spaceWait: DiskFullRetry;
   /** Resolves when the .snap file of a received snapshot has been written or has failed. Never rejects. */
   #saving: Promise<void>;
   /** The WAL's last segment as of the last {@link purgeSegments}, or undefined if segments were released since. */
@@ -68,13 +68,13 @@ export class SnapshotFiles {
       },
     });
     this.#recordedIndex = 0;
-    this.#spaceWait = new RoomWait(options.clock, options.logger, "a received snapshot");
+    this.#spaceWait = new DiskFullRetry(options.clock, options.logger, "a received snapshot");
     this.#saving = Promise.resolve();
     this.#purgedTail = undefined;
     this.databases = new ReceivedDatabases({
       ...options,
       snapshotter: this.#snapshotter,
-      freeDiskSpace: () => this.makeRoom(),
+      freeDiskSpace: () => this.freeDiskSpace(),
     });
   }
 
@@ -162,7 +162,7 @@ export class SnapshotFiles {
    * true if any were removed, and never rejects. Those segments are the reserve for a full disk: use it for work that
    * recovers space, not for more writes.
    */
-  async makeRoom(): Promise<boolean> {
+  async freeDiskSpace(): Promise<boolean> {
     try {
       return this.#limits.maxWals > 0 && (await this.#wal.purge(1)).length > 0;
     } catch (error) {

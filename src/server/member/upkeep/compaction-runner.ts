@@ -184,11 +184,11 @@ export class CompactionRunner {
         ownDeletions = 0;
         return this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
       };
-      let doomed = job.doomedEntries;
+      let doomed = job.markedEntries;
       // True for a leaf page that loses some but not all entries. Such a page is cached, because the next commit copies
       // its remaining entries. Reading and verifying those pages again took a tenth of the CPU time.
       const isLeafRewritten = (entries: number): boolean => {
-        const lost = job.doomedEntries - doomed;
+        const lost = job.markedEntries - doomed;
         doomed += lost;
         return lost > 0 && lost < entries;
       };

@@ -14,7 +14,7 @@ function watched() {
   /** The missing path that the error for writes names. */
   const missing = async (isLogInPlace: () => Promise<boolean>): Promise<string | undefined> => {
     wal.tailFile.isAtPath = isLogInPlace;
-    await watch.look(wal as unknown as Wal, database);
+    await watch.check(wal as unknown as Wal, database);
     return watch.refusal?.message.split(" ")[1];
   };
   return { wal, database, fileSystem, missing };

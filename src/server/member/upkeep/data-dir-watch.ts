@@ -15,7 +15,7 @@ import type { BoltBackend } from "../../../storage/bolt/backend.ts";
 import type { Wal } from "../../../storage/wal/wal.ts";
 
 /** The interval between checks. Writes may still be acknowledged for this long after the files have gone. */
-export const DATA_DIR_LOOK_MS = 1000;
+export const DATA_DIR_CHECK_MS = 1000;
 
 type Database = Pick<BoltBackend, "isAtPath">;
 
@@ -51,10 +51,10 @@ export class DataDirWatch {
   }
 
   /**
-   * Checks the files. Call at startup, and then every {@link DATA_DIR_LOOK_MS}. A failing or stalled disk leaves the
+   * Checks the files. Call at startup, and then every {@link DATA_DIR_CHECK_MS}. A failing or stalled disk leaves the
    * result unchanged.
    */
-  async look(wal: Wal, database: Database): Promise<void> {
+  async check(wal: Wal, database: Database): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;
     try {

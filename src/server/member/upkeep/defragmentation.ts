@@ -1,5 +1,5 @@
 /** Defragments a member's database, one run at a time, for the Maintenance service and for background jobs. */
-import type { Asker } from "../../../base/cancellation.ts";
+import type { QueuedCaller } from "../../../base/cancellation.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import { isOutOfSpace } from "../../../io/file-system.ts";
@@ -12,7 +12,7 @@ interface DefragmentedMember {
   readonly config: { readonly heartbeatIntervalMs: number };
   /** The member's current state. It is replaced when a snapshot from the leader is installed. */
   readonly state: { readonly backend: { defragment(restRatio?: RestRatio): Promise<void> } };
-  readonly snapshotFiles: { makeRoom(): Promise<boolean> };
+  readonly snapshotFiles: { freeDiskSpace(): Promise<boolean> };
   readonly isStopping: boolean;
 }
 
@@ -35,7 +35,7 @@ export class Defragmentation {
    */
   async run(
     options: {
-      caller?: Asker | undefined;
+      caller?: QueuedCaller | undefined;
       around?: (work: () => Promise<void>) => Promise<void>;
       restRatio?: RestRatio;
     } = {},
@@ -74,7 +74,7 @@ export class Defragmentation {
       await state.backend.defragment(restRatio);
     } catch (error) {
       const isFull = error instanceof BackendOutOfSpaceError || isOutOfSpace(error);
-      if (!isFull || !(await snapshotFiles.makeRoom())) throw error;
+      if (!isFull || !(await snapshotFiles.freeDiskSpace())) throw error;
       await state.backend.defragment();
     }
   }

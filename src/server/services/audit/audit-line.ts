@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import type { FinishedCall, KeyAccess } from "../../../api/observer/finished-call.ts";
 import { type EtcdErrorName, etcdError } from "../../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES } from "../../../base/errors/grpc-code.ts";
-import { shortened } from "../../../io/logger.ts";
+import { truncateForLog } from "../../../io/logger.ts";
 
 export interface AuditFilter {
   readonly reads: boolean;
@@ -34,8 +34,8 @@ export function auditLine(call: FinishedCall, filter: AuditFilter, time: string)
   const keys = isDenied ? call.keys : recordedKeys(call, filter);
   if (keys === undefined) return undefined;
   let line = `{"time":"${time}","method":"${call.method}","kind":"${call.kind}"`;
-  if (call.user !== "") line += `,"user":${quoted(shortened(call.user))}`;
-  if (call.certificate !== "") line += `,"certificate":${quoted(shortened(call.certificate))}`;
+  if (call.user !== "") line += `,"user":${quoted(truncateForLog(call.user))}`;
+  if (call.certificate !== "") line += `,"certificate":${quoted(truncateForLog(call.certificate))}`;
   line += `,"address":${quoted(call.address)}`;
   if (call.isGateway) line += ',"gateway":true';
   line += `,"keys":[${keys.length === 1 ? keyJson(keys[0]!) : listed(keys).map(keyJson).join(",")}]`;
@@ -44,7 +44,7 @@ export function auditLine(call: FinishedCall, filter: AuditFilter, time: string)
   if (call.revision !== 0) line += `,"revision":${call.revision}`;
   line += `,"result":"${GRPC_CODE_NAMES[call.code]}"`;
   if (isDenied) line += ',"denied":true';
-  if (call.error !== "") line += `,"error":${quoted(shortened(call.error))}`;
+  if (call.error !== "") line += `,"error":${quoted(truncateForLog(call.error))}`;
   return `${line},"duration_us":${Math.round(call.durationMs * 1000)}}\n`;
 }
 

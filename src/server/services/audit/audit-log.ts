@@ -11,7 +11,7 @@ import type { Timer } from "../../../io/clock.ts";
 import { RotatingSink } from "../../../io/node/rotating-sink.ts";
 import type { GrpcRouter } from "../../../net/transport/grpc/server-call.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.ts";
-import type { Outside } from "../../member/member-environment.ts";
+import type { Platform } from "../../member/member-environment.ts";
 import { type AuditFilter, auditLine } from "./audit-line.ts";
 
 /** Lines are batched for this long. One write per call would compete with the WAL for Node's thread pool. */
@@ -26,7 +26,7 @@ export class AuditLog {
   lines: number = 0;
   dropped: number = 0;
   readonly #config: MemberConfig;
-  readonly #outside: Outside;
+  readonly #platform: Platform;
   readonly #filter: AuditFilter;
   readonly #sink: RotatingSink;
   #batch: string[] = [];
@@ -39,9 +39,9 @@ export class AuditLog {
   #timeMs: number = -1;
   #timeText: string = "";
 
-  constructor(config: MemberConfig, outside: Outside) {
+  constructor(config: MemberConfig, platform: Platform) {
     this.#config = config;
-    this.#outside = outside;
+    this.#platform = platform;
     const prefixes = config.auditLogPrefixes.filter((prefix) => prefix !== "").map((prefix) => latin1(utf8(prefix)));
     this.#filter = { reads: config.auditLogReads, prefixes };
     const rotation = {
@@ -51,7 +51,7 @@ export class AuditLog {
       localTime: false,
       compress: false,
     };
-    this.#sink = new RotatingSink(resolve(config.auditLogPath), rotation, () => outside.clock.wallNow());
+    this.#sink = new RotatingSink(resolve(config.auditLogPath), rotation, () => platform.clock.wallNow());
     this.#sink.onDropped = (lines, reason) => this.#countDropped(lines, reason);
   }
 
@@ -68,7 +68,7 @@ export class AuditLog {
   observe(router: GrpcRouter): GrpcRouter {
     const observed = observeCalls(router, {
       observer: (call) => this.#record(call),
-      clock: this.#outside.clock,
+      clock: this.#platform.clock,
       txnOpsMax: this.#config.maxTxnOps,
       outcomeWaitMs: requestTimeoutMs(this.#config),
     });
@@ -81,7 +81,7 @@ export class AuditLog {
     this.#isClosed = true;
     this.#flush();
     await this.#waitForDisk(this.#sink.close()).catch((error: unknown) =>
-      this.#outside.logger.warn("failed to close the audit log", { error: reasonOf(error) }),
+      this.#platform.logger.warn("failed to close the audit log", { error: reasonOf(error) }),
     );
   }
 
@@ -90,7 +90,7 @@ export class AuditLog {
     if (line === undefined || this.#isClosed) return;
     this.lines++;
     this.#batch.push(line);
-    this.#timer ??= this.#outside.clock.setTimer(BATCH_MS, () => this.#flush());
+    this.#timer ??= this.#platform.clock.setTimer(BATCH_MS, () => this.#flush());
   }
 
   #flush(): void {
@@ -103,7 +103,7 @@ export class AuditLog {
   }
 
   #countDropped(lines: readonly string[], reason: string): void {
-    const { clock, logger } = this.#outside;
+    const { clock, logger } = this.#platform;
     this.dropped += lines.filter((line) => !line.startsWith(GAP_PREFIX)).length;
     this.#hasGap = true;
     if (clock.now() - this.#warnedMs < WARNING_INTERVAL_MS) return;
@@ -112,14 +112,14 @@ export class AuditLog {
   }
 
   #time(): string {
-    const nowMs = Math.floor(this.#outside.clock.wallNow());
+    const nowMs = Math.floor(this.#platform.clock.wallNow());
     if (nowMs !== this.#timeMs) this.#timeText = new Date(nowMs).toISOString();
     this.#timeMs = nowMs;
     return this.#timeText;
   }
 
   #waitForDisk(work: Promise<void>): Promise<void> {
-    const { clock, logger } = this.#outside;
+    const { clock, logger } = this.#platform;
     return new Promise((done, reject) => {
       const timer = clock.setTimer(DISK_WAIT_MS, () => {
         logger.warn("the audit log does not respond; continuing", { path: this.#config.auditLogPath });

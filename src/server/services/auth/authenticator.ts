@@ -8,13 +8,13 @@
  */
 
 import { latin1 } from "../../../base/bytes.ts";
-import type { Asker, Cancellable } from "../../../base/cancellation.ts";
+import type { Cancellable, QueuedCaller } from "../../../base/cancellation.ts";
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import type { AuthOutcome } from "../../../core/apply/auth-requests.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import type { AuthStore, TokenKeeper } from "../../../core/auth/auth-store.ts";
-import { type Logger, shortened } from "../../../io/logger.ts";
+import { type Logger, truncateForLog } from "../../../io/logger.ts";
 import type { Random } from "../../../io/random.ts";
 import { SharedJobs } from "../../../io/shared-jobs.ts";
 import type { Span } from "../../../net/tracing/span.ts";
@@ -89,7 +89,7 @@ export class Authenticator {
    * Verifies the password, and returns the auth revision at which it was checked. Rejects with an EtcdError if it is
    * wrong.
    */
-  async checkPassword(username: string, password: string, caller?: Asker): Promise<number> {
+  async checkPassword(username: string, password: string, caller?: QueuedCaller): Promise<number> {
     const found = this.#store.credential(username);
     if (!found.ok) {
       const error = etcdError(found.refusal);
@@ -99,7 +99,7 @@ export class Authenticator {
     const { hash, revision } = found.value;
     const digest = this.#verified.digest(username, hash, password);
     if (this.#verified.has(revision, username, digest)) return revision;
-    const check = async (callers: Asker): Promise<boolean> => {
+    const check = async (callers: QueuedCaller): Promise<boolean> => {
       const isRight = await this.#passwords.compare(password, hash, callers);
       // Cache the result even if all callers have left, so that a client whose deadline is shorter than a bcrypt check
       // succeeds on its next attempt.
@@ -113,7 +113,7 @@ export class Authenticator {
   }
 
   /** Returns the bcrypt hash of a new password in base64, the form that auth requests use. */
-  async hashPassword(password: string, caller?: Asker): Promise<string> {
+  async hashPassword(password: string, caller?: QueuedCaller): Promise<string> {
     return base64(await this.#passwords.hash(password, caller));
   }
 
@@ -168,7 +168,7 @@ export class Authenticator {
     // Log etcd's exact log text, which differs from the client's error. Tools that detect password guessing match on
     // it.
     const reason = error.message.replace(/^etcdserver: /, "auth: ");
-    this.#logger.warn("invalid authentication was requested", { user: shortened(username), error: reason });
+    this.#logger.warn("invalid authentication was requested", { user: truncateForLog(username), error: reason });
   }
 }
 

@@ -1,7 +1,7 @@
 /** The signing methods and keys of --auth-token=jwt. Source of behaviour: etcd server/auth/options.go. */
 
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
-import { foreignFormat, isEncryptedKey, pemOf } from "../../../tls/pem-file.ts";
+import { isEncryptedKey, pemOf, unsupportedFormat } from "../../../tls/pem-file.ts";
 import { AuthOptionsError } from "./token-provider.ts";
 
 type Family = "rsa" | "ec" | "ed25519" | "hmac";
@@ -58,7 +58,9 @@ export function loadKeys(family: Family, publicPem: Uint8Array, privatePem: Uint
 
 function parsePem(family: Exclude<Family, "hmac">, kind: "private" | "public", pem: Uint8Array): KeyObject {
   const text = pemOf(pem);
-  const format = isEncryptedKey(text) ? "encrypted; only keys without a passphrase can be used" : foreignFormat(pem);
+  const format = isEncryptedKey(text)
+    ? "encrypted; only keys without a passphrase can be used"
+    : unsupportedFormat(pem);
   if (format !== undefined) throw new AuthOptionsError(`invalid key: the ${kind} key is ${format}`);
   let key: KeyObject;
   try {

@@ -7,7 +7,7 @@
  * Source of behaviour: etcd server/auth/jwt.go, options.go.
  */
 import { type JWTPayload, jwtVerify, SignJWT } from "jose";
-import type { Asker } from "../../../base/cancellation.ts";
+import type { QueuedCaller } from "../../../base/cancellation.ts";
 import { textError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -135,7 +135,12 @@ export class JwtTokens implements TokenProvider {
     return () => undefined;
   }
 
-  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, caller?: Asker): void {
+  identify(
+    token: string,
+    _revision: number,
+    settle: (info: AuthInfo | undefined) => void,
+    caller?: QueuedCaller,
+  ): void {
     const known = this.#known(token);
     if (known !== undefined) {
       settle(known);

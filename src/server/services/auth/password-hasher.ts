@@ -10,7 +10,7 @@
  */
 
 import { utf8, utf8Text } from "../../../base/bytes.ts";
-import type { Asker } from "../../../base/cancellation.ts";
+import type { QueuedCaller } from "../../../base/cancellation.ts";
 import { textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -120,7 +120,7 @@ export class PasswordHasher {
   }
 
   /** Hashes a password with a new salt. Rejects a password over 72 bytes with the error text of Go's bcrypt. */
-  async hash(password: string, caller?: Asker): Promise<Uint8Array> {
+  async hash(password: string, caller?: QueuedCaller): Promise<Uint8Array> {
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
       throw textError(GrpcCode.Unknown, "bcrypt: password length exceeds 72 bytes");
     }
@@ -137,7 +137,7 @@ export class PasswordHasher {
    * Returns whether the password matches. An invalid hash never matches. As in Go, bytes after the hash (often a
    * newline) are ignored.
    */
-  compare(password: string, hash: Uint8Array, caller?: Asker): Promise<boolean> {
+  compare(password: string, hash: Uint8Array, caller?: QueuedCaller): Promise<boolean> {
     return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), caller);
   }
 }

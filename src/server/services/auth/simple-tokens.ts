@@ -10,7 +10,7 @@
  * right bucket when its old bucket is swept.
  * Source of behaviour: etcd server/auth/simple_token.go.
  */
-import { type Asker, whenCancelled } from "../../../base/cancellation.ts";
+import { type QueuedCaller, whenCancelled } from "../../../base/cancellation.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Random } from "../../../io/random.ts";
@@ -139,8 +139,8 @@ export class SimpleTokens implements TokenProvider {
     text: string,
     revision: number,
     settle: (info: AuthInfo | undefined) => void,
-    caller?: Asker,
-    catchUp?: (caller: Asker | undefined) => Promise<void>,
+    caller?: QueuedCaller,
+    catchUp?: (caller: QueuedCaller | undefined) => Promise<void>,
   ): void {
     const username = this.#use(text);
     if (username !== undefined) {

@@ -1,6 +1,6 @@
 /** The interface that simple tokens and JWTs both implement (etcd auth.TokenProvider). */
 import { createHash } from "node:crypto";
-import type { Asker } from "../../../base/cancellation.ts";
+import type { QueuedCaller } from "../../../base/cancellation.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 
 export interface TokenProvider {
@@ -29,8 +29,8 @@ export interface TokenProvider {
     token: string,
     revision: number,
     settle: (info: AuthInfo | undefined) => void,
-    caller?: Asker,
-    catchUp?: (caller: Asker | undefined) => Promise<void>,
+    caller?: QueuedCaller,
+    catchUp?: (caller: QueuedCaller | undefined) => Promise<void>,
   ): void;
   /** Keeps the token from expiring through inactivity, until the returned function is called. */
   hold(token: string): () => void;

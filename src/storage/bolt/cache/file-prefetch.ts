@@ -5,7 +5,7 @@
  * Only one read is in flight at a time, so that client reads and WAL writes interleave with the prefetch.
  */
 import { type File, FileError } from "../../../io/file-system.ts";
-import { readMemory } from "../../../io/read-memory.ts";
+import { allocateReadBuffer } from "../../../io/read-buffer.ts";
 
 /**
  * The next chunk is requested only in a later event-loop iteration, so a synchronous range read gets in several disk
@@ -55,7 +55,7 @@ export class FilePrefetch {
   }
 
   async #readAll(): Promise<void> {
-    const chunk = readMemory(CHUNK_BYTES);
+    const chunk = allocateReadBuffer(CHUNK_BYTES);
     this.isRunning = true;
     try {
       for (const at of this.#chunks) if (!this.#isStopped) await this.#file.read(chunk, at);

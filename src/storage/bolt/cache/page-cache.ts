@@ -9,7 +9,7 @@
  * views of them. The turn counter advances through `nextTurn` only once nearly all frames are in use. If nothing can be
  * evicted, a page gets its own buffer, which the garbage collector reclaims later.
  */
-import { unfilledBuffer } from "../../../base/platform.ts";
+import { uninitializedBuffer } from "../../../base/platform.ts";
 import { wordsOf } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -188,7 +188,7 @@ export class PageCache {
 
   #takeBuffer(capacity: number): ArrayBuffer {
     const buffer = this.#pool.get(capacity)?.pop();
-    if (buffer === undefined) return unfilledBuffer(capacity);
+    if (buffer === undefined) return uninitializedBuffer(capacity);
     this.#poolBytes -= capacity;
     return buffer;
   }

@@ -11,7 +11,7 @@
 import { wordsOf } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { File } from "../../../io/file-system.ts";
-import { readMemory } from "../../../io/read-memory.ts";
+import { allocateReadBuffer } from "../../../io/read-buffer.ts";
 import type { Pager } from "./pager.ts";
 
 /** The maximum size of one read, and the largest gap between pages that one read covers. */
@@ -195,7 +195,7 @@ export class PageWindow {
     const { pageSize } = this.#pager;
     const length = (overflow + 1) * pageSize;
     let bytes = this.#spare.pop();
-    if (bytes === undefined || bytes.length < length) bytes = readMemory(length);
+    if (bytes === undefined || bytes.length < length) bytes = allocateReadBuffer(length);
     const got = await source.read(bytes.subarray(0, length), id * pageSize);
     return got < length ? undefined : new NodePage(id, bytes, wordsOf(bytes), 0, length);
   }

@@ -10,7 +10,7 @@ import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 import { LOW_WORD } from "../../../codec/bolt/layout.ts";
 import { NodePage, overflowOf } from "../../../codec/bolt/node-page.ts";
 import type { File } from "../../../io/file-system.ts";
-import { readMemory } from "../../../io/read-memory.ts";
+import { allocateReadBuffer } from "../../../io/read-buffer.ts";
 import { Slices } from "../../../io/slices.ts";
 import type { BoltDamagedError } from "../errors.ts";
 import { type PageReads, watchedReads } from "../failed-reads.ts";
@@ -57,7 +57,7 @@ export class Pager implements PageOwner {
     this.file = file;
     this.reads = watchedReads(file, (range) => this.verifier.suspect(range));
     this.verifier = new PageVerifier(this.reads, { pageSize: this.pageSize, pageCount });
-    this.windowMemory = new SpareMemory(readMemory);
+    this.windowMemory = new SpareMemory(allocateReadBuffer);
     this.scatteredReads = new ScatteredReads(this.reads, cache.clock);
     this.#table = new PageTable();
     this.#table.reserve(pageCount);

@@ -4,7 +4,7 @@
  * filled at once is listed. So after two lookups of adjacent entries, the next entry is tried first. Otherwise the last
  * entry is tried, since it may be a hot key.
  */
-import { lastAtOrBelow, shareOfChild } from "../../../codec/bolt/interpolation.ts";
+import { lastAtOrBelow, positionInChild } from "../../../codec/bolt/interpolation.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import { CachedPage } from "../cache/cached-page.ts";
 import type { Pager } from "../cache/pager.ts";
@@ -85,7 +85,7 @@ export class TreeLookup {
       parent = page;
       // Use binary search in the root: it has no key bounds to interpolate between, and is in the CPU cache anyway.
       leafIndex = depth === 0 ? page.childIndex(key) : Math.max(0, lastAtOrBelow(page, key, share));
-      share = shareOfChild(page, leafIndex, key);
+      share = positionInChild(page, leafIndex, key);
       const child = pager.lookUp(page.child(leafIndex));
       if (!(child instanceof CachedPage)) return this.#copyFrom(child, key, share);
       page = child;

@@ -1,6 +1,6 @@
 /** `etcdctl user *`. Source of behaviour: etcdctl/ctlv3/command/user_command.go. These calls have no deadline. */
 
-import { firstWord, trimmedLine, withoutMark } from "../../../../base/text/saved-password.ts";
+import { firstWord, trimmedLine, withoutByteOrderMark } from "../../../../base/text/saved-password.ts";
 import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
@@ -128,7 +128,7 @@ async function readNewPassword(name: string, isInteractive: boolean): Promise<Ne
   const warnings = [
     ...(password === "" ? [EMPTY_WARNING] : []),
     ...(password === trimmedLine(line) ? [] : [FIRST_WORD_WARNING]),
-    ...(password === withoutMark(password) ? [] : [BOM_WARNING]),
+    ...(password === withoutByteOrderMark(password) ? [] : [BOM_WARNING]),
     ...(password.includes("\ufffd") ? [ENCODING_WARNING] : []),
   ];
   return { password, warnings };
@@ -139,7 +139,8 @@ async function askTwice(name: string): Promise<string> {
   if (first === "") throw badArgs("empty password");
   const [second] = await askPassword(`Type password of ${name} again for confirmation: `);
   // If both lines are piped from a file, only the first has the file's byte order mark.
-  if (second !== first && second !== trimmedLine(withoutMark(first))) throw badArgs("given passwords are different");
+  if (second !== first && second !== trimmedLine(withoutByteOrderMark(first)))
+    throw badArgs("given passwords are different");
   if (second === "") throw badArgs("empty password");
   return second;
 }

@@ -8,13 +8,13 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import { ClientError } from "../../connection/client-error.ts";
-import { endpointsAsked, openMember } from "../../connection/endpoint-list.ts";
+import { openMember, targetEndpoints } from "../../connection/endpoint-list.ts";
 import { clientSettings, clock, commandDeadline, failed } from "../../connection/session.ts";
 
 export async function runDefrag(invocation: Invocation): Promise<void> {
   const settings = await clientSettings(invocation);
   let failures = 0;
-  const endpoints = await endpointsAsked(invocation, settings);
+  const endpoints = await targetEndpoints(invocation, settings);
   for (const endpoint of endpoints) {
     const connection = await openMember(settings, endpoint, endpoints).catch((error: unknown) => {
       throw failed(error, ExitCode.BadConnection);

@@ -9,13 +9,13 @@ import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "../../../pr
 import { ClientError, isKind } from "../../connection/client-error.ts";
 import { Connection, type ConnectionConfig } from "../../connection/connection.ts";
 import type { Deadline } from "../../connection/deadline.ts";
-import { endpointsAsked, openMember } from "../../connection/endpoint-list.ts";
+import { openMember, targetEndpoints } from "../../connection/endpoint-list.ts";
 import { clientSettings, clock, commandDeadline, failed } from "../../connection/session.ts";
 
 /** Checks all endpoints concurrently and lists them in the order in which they respond. */
 export async function runEndpointHealth(invocation: Invocation): Promise<void> {
   const settings = await clientSettings(invocation);
-  const endpoints = await endpointsAsked(invocation, settings);
+  const endpoints = await targetEndpoints(invocation, settings);
   const configs = endpoints.map((endpoint) => settings.config([endpoint]));
   const list: EndpointHealth[] = [];
   await Promise.all(
@@ -94,7 +94,7 @@ async function eachEndpoint(
 }> {
   const settings = await clientSettings(invocation);
   let failure: ClientError | undefined;
-  const endpoints = await endpointsAsked(invocation, settings);
+  const endpoints = await targetEndpoints(invocation, settings);
   let loginFailure: ClientError | undefined;
   for (const endpoint of endpoints) {
     let connection: Connection | undefined;

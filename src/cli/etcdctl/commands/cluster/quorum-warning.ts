@@ -30,7 +30,7 @@ export async function warnOfLostQuorum(connection: Connection, members: readonly
 
 /** Returns the members that accept a connection. Stops waiting once `enough` have. No password or token is sent. */
 async function reachable({ config, clock }: Connection, members: readonly Member[], enough: number): Promise<Member[]> {
-  const anonymous = { ...config, username: "", password: "", token: "", onNoAnswer: (): void => undefined };
+  const anonymous = { ...config, username: "", password: "", token: "", onNoResponse: (): void => undefined };
   const probes = await Promise.all(
     members.map(({ clientURLs }) => Connection.open({ ...anonymous, endpoints: clientURLs }, clock)),
   );

@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import { equalBytes } from "../../../../base/bytes.ts";
+import { deferred } from "../../../../base/deferred.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
-import { settlement } from "../../../../base/settlement.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import { sleep } from "../../../../io/clock.ts";
 import type { IncrementalSync } from "../../../../io/incremental-sync.ts";
@@ -140,7 +140,7 @@ export class SnapshotDownload {
     deadline: Deadline,
     attempts: SnapshotLimits,
   ): Promise<ClientError | undefined> {
-    const { promise, resolve, reject } = settlement<void>();
+    const { promise, resolve, reject } = deferred<void>();
     const timeoutMs = attempts.begin(() => this.#call?.cancel());
     this.#call = await connection.open(
       MaintenanceService.snapshot.path,

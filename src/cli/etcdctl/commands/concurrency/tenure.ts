@@ -2,7 +2,7 @@
  * Detects the loss of a held lock or leadership. It is lost when its key is deleted. It also counts as lost when its
  * lease has not been renewed for a whole TTL, because another client may hold it from then on.
  */
-import { settlement } from "../../../../base/settlement.ts";
+import { deferred } from "../../../../base/deferred.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
@@ -25,7 +25,7 @@ export class Tenure {
 
   /** The contender must already hold the lock or the leadership. */
   constructor(connection: Connection, contender: Contender, { lease, expired }: LeaseSession) {
-    const { promise: ended, resolve } = settlement<void>();
+    const { promise: ended, resolve } = deferred<void>();
     this.#connection = connection;
     this.#lease = lease;
     this.#end = resolve;
@@ -49,7 +49,7 @@ export class Tenure {
    */
   #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
     const key = rawBytes(text);
-    const { promise, resolve, reject } = settlement<"deleted">();
+    const { promise, resolve, reject } = deferred<"deleted">();
     const watches = new WatchStream(this.#connection);
     void ended.then(() => watches.close());
     const retry = (action: () => void): void => {

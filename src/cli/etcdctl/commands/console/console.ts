@@ -9,7 +9,7 @@ import { SILENT_LOGGER } from "../../../../io/logger.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { SERVER_OPTIONS } from "../../../config/given-form.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
-import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
+import { processContext } from "../../../etcdutl/process-context.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
@@ -28,7 +28,7 @@ export async function runConsole(invocation: Invocation): Promise<void> {
   await Inspection.run(invocation, async (inspection) => {
     const { url } = await startConsole({
       ...settings,
-      environment: { ...processSurroundings().environment, logger: SILENT_LOGGER },
+      environment: { ...processContext().environment, logger: SILENT_LOGGER },
       backup: await backupOf(invocation),
       target: await targetOf(invocation, inspection),
     });

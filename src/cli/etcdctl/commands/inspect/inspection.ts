@@ -15,7 +15,7 @@ import { historyOf } from "../../../backup/archive-flags.ts";
 import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
+import { processContext } from "../../../etcdutl/process-context.ts";
 import { wantsSalvage } from "../../../etcdutl/salvage-flags.ts";
 import { toolExit } from "../../../etcdutl/tool-exit.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
@@ -108,7 +108,7 @@ export class Inspection {
     }
     if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
     const { openSource } = await import("../../../../inspect/source/open-source.ts");
-    const environment = { ...processSurroundings().environment, logger: SILENT_LOGGER };
+    const environment = { ...processContext().environment, logger: SILENT_LOGGER };
     const url = flags.text(locationFlag);
     const options = {
       ...choice,

@@ -1,7 +1,7 @@
 /** Detects that the user gave a prefix to a command that takes a single key. */
 import { keyAfter } from "../../../../base/bytes.ts";
 import { prefixSpan } from "../../../../inspect/source/key-span.ts";
-import { unless } from "../../../../inspect/source/scan.ts";
+import { undefinedOnError } from "../../../../inspect/source/scan.ts";
 import type { Source } from "../../../../inspect/source/source.ts";
 
 export const ADD_PREFIX_HINT = "other keys start with this one: add --prefix to select them.";
@@ -9,9 +9,9 @@ export const ADD_PREFIX_HINT = "other keys start with this one: add --prefix to 
 /** True if `key` is a prefix of longer keys, either now or in the retained history. */
 export async function isKeyPrefix(source: Source, key: Uint8Array): Promise<boolean> {
   const span = { ...prefixSpan(key), from: keyAfter(key) };
-  let isFound = Boolean(await unless("PermissionDenied", source.count(span)));
+  let isFound = Boolean(await undefinedOnError("PermissionDenied", source.count(span)));
   if (!isFound)
-    await unless(
+    await undefinedOnError(
       "PermissionDenied",
       source.changes(span, {}, () => (isFound = true)),
     );

@@ -2,7 +2,7 @@
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
-import { unless } from "../../../../inspect/source/scan.ts";
+import { undefinedOnError } from "../../../../inspect/source/scan.ts";
 import type { Source } from "../../../../inspect/source/source.ts";
 import { applyUndelete } from "../../../../inspect/undelete/apply.ts";
 import { manifestsOf } from "../../../../inspect/undelete/manifests.ts";
@@ -90,7 +90,9 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
 }
 
 async function isReachable(cluster: Source): Promise<boolean> {
-  return (await unless("NotConnected", unless("CallTimeout", cluster.view(ALL_KEYS)))) !== undefined;
+  return (
+    (await undefinedOnError("NotConnected", undefinedOnError("CallTimeout", cluster.view(ALL_KEYS)))) !== undefined
+  );
 }
 
 function printManifests(inspection: Inspection, plan: UndeletePlan): void {

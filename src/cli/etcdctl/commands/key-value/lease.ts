@@ -1,8 +1,9 @@
 /**
  * `etcdctl lease grant|revoke|timetolive|list|keep-alive`. Source of behaviour: etcdctl/ctlv3/command/lease_command.go.
  */
+
+import { deferred } from "../../../../base/deferred.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
-import { settlement } from "../../../../base/settlement.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../../proto/generated/rpc.ts";
@@ -69,7 +70,7 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
       return;
     }
     const output = new BackgroundOutput();
-    const refused = settlement<void>();
+    const refused = deferred<void>();
     const onReply = (reply: LeaseKeepAliveResponse): void => {
       try {
         if (!output.isFull) printer.to(output.write).leaseKeepAlive(reply);
@@ -107,7 +108,7 @@ async function keepAliveOnce(connection: Connection, id: bigint): Promise<LeaseK
 }
 
 async function renewal(connection: Connection, id: bigint): Promise<LeaseKeepAliveResponse> {
-  const { promise, resolve, reject } = settlement<LeaseKeepAliveResponse>();
+  const { promise, resolve, reject } = deferred<LeaseKeepAliveResponse>();
   const call = await connection.open(
     LeaseService.leaseKeepAlive.path,
     {

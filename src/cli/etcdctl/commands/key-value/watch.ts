@@ -2,8 +2,9 @@
  * `etcdctl watch`: one watch, or several in interactive mode. It can run a program for every event.
  * Source of behaviour: etcdctl/ctlv3/command/watch_command.go.
  */
+
+import { deferred } from "../../../../base/deferred.ts";
 import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
-import { settlement } from "../../../../base/settlement.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
 import type { WatchCreateRequest } from "../../../../proto/generated/rpc.ts";
@@ -46,7 +47,7 @@ export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter
   }
   const { connection, printer } = await openSession(invocation);
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
-  const { promise, resolve, reject } = settlement<void>();
+  const { promise, resolve, reject } = deferred<void>();
   stream.watch(
     request,
     new PrintingListener(ownPrinter ?? printer, parsed.command, (error) =>

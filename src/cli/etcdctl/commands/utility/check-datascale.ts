@@ -4,7 +4,7 @@
  */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import { askIfRequestRefused, type DialTls } from "../../../../net/transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinionForRequest } from "../../../../net/transport/socket/second-opinion.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
@@ -93,7 +93,7 @@ function fetchText(url: string, tls: DialTls | undefined): Promise<string> {
       response.once("error", reject);
     };
     const request = url.startsWith("https:")
-      ? askIfRequestRefused(getHttps(url, { ...tls, agent: false }, onResponse), tls?.secondOpinion)
+      ? useSecondOpinionForRequest(getHttps(url, { ...tls, agent: false }, onResponse), tls?.secondOpinion)
       : getHttp(url, onResponse);
     request.once("error", reject);
   });

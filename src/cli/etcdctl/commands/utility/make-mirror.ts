@@ -5,8 +5,8 @@
  */
 
 import { concatBytes } from "../../../../base/bytes.ts";
+import { deferred } from "../../../../base/deferred.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
-import { settlement } from "../../../../base/settlement.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { type Event, EventType } from "../../../../proto/generated/kv.ts";
 import { KVService, type RequestOp } from "../../../../proto/generated/rpc.ts";
@@ -132,7 +132,7 @@ class Mirror {
 
   async #follow(startRevision: number): Promise<string | undefined> {
     const stream = new WatchStream(this.#from);
-    const { promise, resolve, reject } = settlement<string | undefined>();
+    const { promise, resolve, reject } = deferred<string | undefined>();
     let applied: Promise<void> = Promise.resolve();
     let waiting = 0;
     const apply = async (result: WatchResult): Promise<void> => {

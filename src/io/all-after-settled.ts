@@ -2,7 +2,7 @@
  * Like Promise.all, but rejects only after all promises have settled. Otherwise the cleanup after a failure could close
  * a file that another step still uses.
  */
-export async function allEnded<const T extends readonly unknown[]>(
+export async function allAfterSettled<const T extends readonly unknown[]>(
   promises: T,
 ): Promise<{ -readonly [K in keyof T]: Awaited<T[K]> }> {
   await Promise.allSettled(promises);

@@ -9,11 +9,11 @@ import { SortOrder, SortTarget, TxnRequest } from "../../proto/generated/rpc.ts"
 import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
 import type { Applied } from "./applied.ts";
-import { EncodedPieces, inOnePiece } from "./encoded-pieces.ts";
+import { EncodedChunks, inOneBuffer } from "./encoded-chunks.ts";
 import { LargeRange } from "./large-range.ts";
+import { LargeWriteResponse } from "./large-write-response.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
-import { WriteAnswer } from "./write-answer.ts";
 
 const KEYS = 100;
 const VALUE_BYTES = 10_000;
@@ -46,10 +46,10 @@ function staged(store: Store, success: Ops): Applied {
   return write.finish(header);
 }
 
-function responseOf(store: Store, success: Ops): WriteAnswer {
+function responseOf(store: Store, success: Ops): LargeWriteResponse {
   const { response } = staged(store, success);
-  assert.ok(response instanceof EncodedPieces && response.unreadLists.length > 0);
-  return new WriteAnswer(store, response);
+  assert.ok(response instanceof EncodedChunks && response.unreadLists.length > 0);
+  return new LargeWriteResponse(store, response);
 }
 
 const CASES: Record<string, Ops> = {
@@ -72,7 +72,7 @@ const CASES: Record<string, Ops> = {
 };
 
 for (const [name, success] of Object.entries(CASES)) {
-  const expected = inOnePiece(applyTxn(filled().store, txnOf(success), header).response!);
+  const expected = inOneBuffer(applyTxn(filled().store, txnOf(success), header).response!);
 
   test(`a large range in a write returns the state at its position in the transaction, despite later writes and compactions: ${name}`, async () => {
     const { store, backend } = filled();
@@ -85,12 +85,12 @@ for (const [name, success] of Object.entries(CASES)) {
     const reader = await backend.pin();
     assert.ok(large.prepare());
     while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
-    const pieces: Uint8Array[] = [];
-    while (!large.isWritten) pieces.push(large.nextPiece(reader, header, 30_000)!);
-    assert.equal(large.nextPiece(reader, header), undefined);
-    assert.ok(pieces.every(({ length }) => length < 30_000 + 2 * VALUE_BYTES));
+    const chunks: Uint8Array[] = [];
+    while (!large.isWritten) chunks.push(large.nextChunk(reader, header, 30_000)!);
+    assert.equal(large.nextChunk(reader, header), undefined);
+    assert.ok(chunks.every(({ length }) => length < 30_000 + 2 * VALUE_BYTES));
     assert.equal(large.messageBytes(), expected.length);
-    assert.ok(equalBytes(concatBytes(pieces), expected));
+    assert.ok(equalBytes(concatBytes(chunks), expected));
   });
 
   test(`a write's response can be read without a pinned reader until its atRevision is compacted away: ${name}`, () => {
@@ -98,9 +98,9 @@ for (const [name, success] of Object.entries(CASES)) {
     const large = responseOf(store, success);
     store.scheduleCompaction(large.atRevision);
     while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
-    const pieces: Uint8Array[] = [];
-    while (!large.isWritten) pieces.push(large.nextPiece(backend, header)!);
-    assert.ok(equalBytes(concatBytes(pieces), expected));
+    const chunks: Uint8Array[] = [];
+    while (!large.isWritten) chunks.push(large.nextChunk(backend, header)!);
+    assert.ok(equalBytes(concatBytes(chunks), expected));
   });
 }
 
@@ -114,7 +114,7 @@ test("a write neither reads nor buffers the values of a large range", () => {
 
 test("a range result that is smaller than its per-key metadata is encoded immediately", () => {
   const { response } = staged(filled().store, [put("x"), list({ keysOnly: true }), list({ limit: 10 })]);
-  assert.ok(response instanceof EncodedPieces);
+  assert.ok(response instanceof EncodedChunks);
   assert.deepEqual(response.unreadLists, []);
 });
 

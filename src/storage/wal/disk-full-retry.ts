@@ -6,7 +6,7 @@ import { Pauses } from "../../io/pauses.ts";
 
 const RETRY_MS = 1000;
 
-export class RoomWait {
+export class DiskFullRetry {
   readonly #pauses: Pauses;
   readonly #log: Logger;
   /** A description of the data being written, for log messages. */

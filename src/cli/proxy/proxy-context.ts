@@ -8,7 +8,7 @@ import type { LogLevel } from "../../server/config/config.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { notifySystemd } from "../systemd.ts";
 
-export interface ProxySurroundings {
+export interface ProxyContext {
   /** The whole command line with the program's name, for the log. */
   readonly commandLine: readonly string[];
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface ProxySurroundings {
 }
 
 /** DNS lookups through the machine's resolver. */
-export const MACHINE_NAMES: Pick<ProxySurroundings, "lookupHost" | "resolveSrv"> = {
+export const SYSTEM_DNS: Pick<ProxyContext, "lookupHost" | "resolveSrv"> = {
   lookupHost: async (host) => {
     if (host === "") throw new Error("no such host");
     return hostAddresses(host);

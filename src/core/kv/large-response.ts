@@ -1,6 +1,6 @@
 /**
  * The server's interface to a large response, which is prepared in slices and encoded in chunks from a pinned reader (a
- * backend snapshot). Implemented by `LargeRange`, `LargeTxn` and `WriteAnswer`.
+ * backend snapshot). Implemented by `LargeRange`, `LargeTxn` and `LargeWriteResponse`.
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 
@@ -14,7 +14,7 @@ export interface HeaderField {
 /** Writes no header. Used for an operation within a write, whose header is encoded with the transaction's response. */
 export const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 
-export interface LargeAnswer {
+export interface LargeResponse {
   /** The revision being read, or the oldest one if there are several. */
   readonly atRevision: number;
   /**
@@ -40,7 +40,7 @@ export interface LargeAnswer {
    * Returns the next chunk, in memory from `allocate`, or undefined after the last. A chunk has about `bytesMax` bytes,
    * and at least one KeyValue.
    */
-  nextPiece(
+  nextChunk(
     reader: BackendReader,
     header: HeaderField,
     bytesMax?: number,

@@ -9,24 +9,24 @@ import { UnreadList } from "./unread-list.ts";
  * An encoded response. If it is in chunks, the first has the header and all non-repeated fields. A response that will
  * not be sent must be passed to {@link dropResponse}.
  */
-export type EncodedResponse = Uint8Array | EncodedPieces;
+export type EncodedResponse = Uint8Array | EncodedChunks;
 
 export type ResponseChunk = Uint8Array | UnreadList;
 
-export class EncodedPieces {
+export class EncodedChunks {
   /** Total bytes added or skipped. */
   length: number;
-  readonly pieces: ResponseChunk[];
+  readonly chunks: ResponseChunk[];
 
   constructor() {
     this.length = 0;
-    this.pieces = [];
+    this.chunks = [];
   }
 
   /** Appends a chunk, which must not be modified afterwards. */
   add(chunk: ResponseChunk): void {
     this.length += chunk.length;
-    this.pieces.push(chunk);
+    this.chunks.push(chunk);
   }
 
   /** Counts bytes without encoding them, for a response that already exceeds its size limit. */
@@ -34,12 +34,12 @@ export class EncodedPieces {
     this.length += bytes;
   }
 
-  addAll({ pieces }: EncodedPieces): void {
-    for (const chunk of pieces) this.add(chunk);
+  addAll({ chunks }: EncodedChunks): void {
+    for (const chunk of chunks) this.add(chunk);
   }
 
   get unreadLists(): UnreadList[] {
-    return this.pieces.filter((chunk) => chunk instanceof UnreadList);
+    return this.chunks.filter((chunk) => chunk instanceof UnreadList);
   }
 
   /** Closes the range results in this response whose values have not been read yet. */
@@ -52,12 +52,12 @@ export class EncodedPieces {
  * Concatenates a chunked response into one buffer. Call at most once, in the event-loop iteration in which the write
  * finished.
  */
-export function inOnePiece(response: EncodedResponse): Uint8Array {
-  if (!(response instanceof EncodedPieces)) return response;
-  return concatBytes(response.pieces.flatMap((chunk) => (chunk instanceof UnreadList ? chunk.readAll() : [chunk])));
+export function inOneBuffer(response: EncodedResponse): Uint8Array {
+  if (!(response instanceof EncodedChunks)) return response;
+  return concatBytes(response.chunks.flatMap((chunk) => (chunk instanceof UnreadList ? chunk.readAll() : [chunk])));
 }
 
 /** Releases the resources of a response that will not be sent. */
 export function dropResponse(response: EncodedResponse | undefined): void {
-  if (response instanceof EncodedPieces) response.close();
+  if (response instanceof EncodedChunks) response.close();
 }

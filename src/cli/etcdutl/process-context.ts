@@ -2,13 +2,13 @@
 
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
-import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../offline/tool-environment.ts";
 import { MACHINE_RESOLVER } from "../../server/cluster/discovery/name-resolver.ts";
 import { restartWithLargerHeap } from "../larger-heap.ts";
 import { writeError, writeOut } from "../print/output.ts";
 import { ConsoleLogger } from "./console-logger.ts";
 
-export function processSurroundings(): CommandSurroundings {
+export function processContext(): CommandContext {
   const clock = new NodeClock();
   const logger = new ConsoleLogger(writeError, () => clock.wallNow());
   const fileSystem = new NodeFileSystem({ log: logger });
@@ -20,6 +20,6 @@ export function processSurroundings(): CommandSurroundings {
       return undefined;
     }
   };
-  const environment = { fileSystem, clock, logger, resolve, makeRoomForKeys: restartWithLargerHeap };
+  const environment = { fileSystem, clock, logger, resolve, ensureHeapForKeys: restartWithLargerHeap };
   return { environment, stdout: writeOut, stderr: writeError };
 }

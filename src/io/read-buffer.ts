@@ -7,6 +7,6 @@
  */
 const OFFSET_BYTES = 64;
 
-export function readMemory(length: number): Uint8Array {
+export function allocateReadBuffer(length: number): Uint8Array {
   return new Uint8Array(new ArrayBuffer(OFFSET_BYTES + length), OFFSET_BYTES);
 }

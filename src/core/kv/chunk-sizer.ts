@@ -8,7 +8,7 @@ const FIRST_BYTES = 4096;
 /** Limits the growth per chunk, because one fast chunk may have been luck. */
 const GROWTH_MAX = 8;
 
-export class PiecePace {
+export class ChunkSizer {
   #bytes: number;
   readonly #bytesMax: number;
   readonly #chunkMs: number;

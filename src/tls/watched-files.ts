@@ -6,7 +6,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { readErrorText } from "../io/node/file-error.ts";
 
-export class FollowedFiles {
+export class WatchedFiles {
   readonly #paths: readonly string[];
   #seen: string | undefined;
 

@@ -9,7 +9,7 @@ test("a snapshot is streamed in chunks of at most 128 KiB", async () => {
   const backup = await cluster.await(leader.running!.maintenance.snapshot(), 1000, "a backup");
   const lengths: number[] = [];
   const read = async (): Promise<void> => {
-    for await (const piece of backup.pieces) lengths.push(piece.length);
+    for await (const piece of backup.chunks) lengths.push(piece.length);
   };
   await cluster.await(read(), 1000, "its pieces");
   assert.equal(Math.max(...lengths), 128 * 1024);

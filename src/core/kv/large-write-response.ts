@@ -8,21 +8,21 @@
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { EncodedPieces, ResponseChunk } from "./encoded-pieces.ts";
-import type { HeaderField, LargeAnswer } from "./large-answer.ts";
+import type { EncodedChunks, ResponseChunk } from "./encoded-chunks.ts";
+import type { HeaderField, LargeResponse } from "./large-response.ts";
 import { UnreadList } from "./unread-list.ts";
 
-export class WriteAnswer implements LargeAnswer {
+export class LargeWriteResponse implements LargeResponse {
   readonly isFromIndex: boolean = false;
   readonly atRevision: number;
   readonly #store: Store;
-  readonly #response: EncodedPieces;
+  readonly #response: EncodedChunks;
   /** Index of the next chunk to send, or of the range result that is being sent. */
   #at: number;
   #isHeld: boolean;
 
   /** Call in the event-loop iteration in which the write finished, before the next write is applied. */
-  constructor(store: Store, response: EncodedPieces) {
+  constructor(store: Store, response: EncodedChunks) {
     this.atRevision = response.unreadLists.reduce((min, list) => Math.min(min, list.oldestRevision), store.revision);
     this.#store = store;
     this.#response = response;
@@ -32,7 +32,7 @@ export class WriteAnswer implements LargeAnswer {
   }
 
   get heldBytes(): number {
-    return this.#response.pieces.reduce((bytes, chunk) => bytes + heldBytesOf(chunk), 0);
+    return this.#response.chunks.reduce((bytes, chunk) => bytes + heldBytesOf(chunk), 0);
   }
 
   prepare(): boolean {
@@ -46,22 +46,22 @@ export class WriteAnswer implements LargeAnswer {
   }
 
   get isWritten(): boolean {
-    return this.#at === this.#response.pieces.length;
+    return this.#at === this.#response.chunks.length;
   }
 
   /** Returns the next chunk. Chunks that were encoded during the write are returned unchanged. */
-  nextPiece(
+  nextChunk(
     reader: BackendReader,
     _header: HeaderField,
     bytesMax?: number,
     allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined {
-    const chunk = this.#response.pieces[this.#at];
+    const chunk = this.#response.chunks[this.#at];
     if (!(chunk instanceof UnreadList)) {
       if (chunk !== undefined) this.#at++;
       return chunk;
     }
-    const read = chunk.nextPiece(reader, bytesMax, allocate);
+    const read = chunk.nextChunk(reader, bytesMax, allocate);
     if (chunk.isWritten) this.#at++;
     return read;
   }

@@ -13,7 +13,7 @@ export function isReadFailure(error: unknown): error is FileError | BoltDamagedE
   return error instanceof FileError || error instanceof BoltDamagedError;
 }
 
-export function readingTurns(clock: Clock, failed: (error: Error) => void): Clock {
+export function failOnDiskErrors(clock: Clock, failed: (error: Error) => void): Clock {
   const guarded = (turn: () => void) => (): void => {
     try {
       turn();
