@@ -119,8 +119,18 @@ test(`a damaged CRL yields serial numbers or is rejected, as DER and as PEM (SEE
   forMutants(Buffer.from(pemText("X509 CRL", list)), mutateBytes, 1000, check);
   forMutants(list, mutateDer, 2000, (mutant) => {
     check(mutant);
+    // A DER file may end in padding, which a PEM block may not contain.
+    if (readDer(mutant) === undefined && revokedSerials(mutant) !== undefined) return;
     assert.deepEqual(revokedSerials(Buffer.from(pemText("X509 CRL", mutant))), revokedSerials(mutant));
   });
+});
+
+test("a DER CRL may be followed by padding, but not by a list that was cut off", () => {
+  const list = revocationList();
+  for (const padding of ["\0", "\r\n"])
+    assert.deepEqual(revokedSerials(Buffer.concat([list, Buffer.from(padding)])), new Set(["1", "2", "c8"]));
+  for (let length = 1; length < list.length; length++)
+    assert.equal(revokedSerials(Buffer.concat([list, list.subarray(0, length)])), undefined, `${length} bytes`);
 });
 
 test("a CRL whose entries have a damaged tag is rejected, not treated as empty", () => {

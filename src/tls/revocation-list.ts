@@ -24,7 +24,10 @@ const EXTENSIONS_TAG = 0xa0;
  */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
   if (bytes[0] === DerTag.Sequence && readDer(bytes) !== undefined) return serialsIn(bytes);
-  const lists = pemBlocks(pemSource(bytes), "X509 CRL").map(serialsIn);
+  const text = pemSource(bytes);
+  // Anything but padding after a DER list may be another list that was cut off, whose certificates would be accepted.
+  if (bytes[0] === DerTag.Sequence && !text.trimEnd().endsWith("-----")) return undefined;
+  const lists = pemBlocks(text, "X509 CRL").map(serialsIn);
   if (lists.length === 0 || !lists.every((list) => list !== undefined)) return undefined;
   return new Set(lists.flatMap((list) => [...list]));
 }
