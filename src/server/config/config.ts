@@ -67,18 +67,17 @@ export interface ServerConfig extends Partial<OwnSettings> {
    */
   readonly clientMemoryBytes: number;
   readonly backendFreelistType: "array" | "map";
-  /**
-   * The longest time before the backend commits. 0 means the default: 100 ms here, and 10000 for `backendBatchLimit`.
-   */
+  /** The longest time before the backend commits. 0 means the default of 100 ms. */
   readonly backendBatchIntervalMs: number;
+  /** The number of buffered writes that triggers a backend commit. 0 means the default of 10000. */
   readonly backendBatchLimit: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   readonly grpcKeepaliveMinTimeMs: number;
   /**
-   * The time between pings to an idle client, raised to at least a second. 0 here or in `grpcKeepaliveTimeoutMs`
-   * disables pings.
+   * The time between pings to an idle client, raised to at least a second. Pings are disabled if this field or
+   * `grpcKeepaliveTimeoutMs` is 0.
    */
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
@@ -148,8 +147,9 @@ export interface ServerConfig extends Partial<OwnSettings> {
   /** The time between corruption checks. 0 disables them. */
   readonly corruptCheckTimeMs: number;
   readonly compactHashCheckTimeMs: number;
-  /** The size of a compaction batch. 0 means the default: 1000 here, and 10 ms for `compactionSleepIntervalMs`. */
+  /** The size of a compaction batch. 0 means the default of 1000. */
   readonly compactionBatchLimit: number;
+  /** The pause between compaction batches. 0 means the default of 10 ms. */
   readonly compactionSleepIntervalMs: number;
   /** The time between progress notifications of watches. 0 means the default of 10 minutes. */
   readonly watchProgressNotifyIntervalMs: number;

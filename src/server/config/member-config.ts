@@ -60,8 +60,8 @@ export interface MemberConfig
   /** How often snapshots and WAL segments beyond `maxSnapshots` and `maxWals` are removed. */
   readonly purgeMs: number;
   /**
-   * A clean stop saves the key index if the database has at least this many bytes in use. A start scans a smaller
-   * database in about a second.
+   * A clean stop saves the key index to a file if the database has at least this many bytes in use. For a smaller
+   * database, a start rebuilds the index in about a second.
    */
   readonly savedIndexDatabaseBytesMin: number;
   /**
@@ -117,7 +117,8 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     purgeMs: 30_000,
     savedIndexDatabaseBytesMin: 128 << 20,
     bulkRestoreKeysMin: 20_000,
-    // Keep the requests of --follow small enough for etcd 3.5, which cannot read WAL records above 10 MiB.
+    // A member with --follow copies another cluster's writes into its own log. Keep those requests small enough for
+    // etcd 3.5, which cannot read WAL records above 10 MiB.
     followLimits: { smallEventsMax: 128, requestBytesMax: Math.max(8 << 20, config.maxRequestBytes) },
   };
 }

@@ -47,13 +47,13 @@ export interface MemoryBudget {
    */
   readonly catchupBytes: number;
   /**
-   * The minimum size of a proposal window. Once this much of the member's own writes of one size class is proposed and
-   * unapplied, further writes may have to wait (ADR 0052).
+   * The minimum size of a proposal window: the bytes of its own writes that a member may have proposed and not yet
+   * applied. Medium and large writes each have a window. Once it is full, further writes wait (ADR 0052).
    */
   readonly proposalWindowBytes: number;
   /**
-   * The limit on writes that wait for a proposal window. Further writes are rejected. gRPC clients reach the limit on
-   * client memory first.
+   * The limit on writes that wait for space in a proposal window. Further writes are rejected. gRPC clients reach the
+   * limit on client memory first.
    */
   readonly waitingProposalBytes: number;
   /** The memory limit of the process. Whatever the data leaves free is available for responses (`memory-gauge.ts`). */
@@ -142,20 +142,20 @@ export function processBytes(memoryBytes: number): number {
 }
 
 /**
- * The process grows by this factor times the bytes of requests and responses in transit, because V8 and `malloc` free
+ * Each byte of a request or response in transit costs this many bytes of process memory, because V8 and `malloc` free
  * buffers late.
  */
 const TRANSIT_COST = 3;
 /**
- * The growth factor for requests that are still being received. Each has one buffer outside V8's heap, and has outgrown
- * two small ones.
+ * Each byte of a request that is still being received costs this many bytes of process memory. Such a request has one
+ * buffer outside V8's heap, and has left behind two small buffers as it grew.
  */
 const ARRIVING_COST = 1.5;
 /** The share of free memory for connections, streams and watches. The rest is left for requests and responses. */
 const LASTING_SHARE = 3 / 4;
 const PROGRAM_HEAP_BYTES = 32 << 20;
 /**
- * The usable share of the heap that the program itself leaves free. Above that share, V8 spends most of its time
+ * Of the heap that the program itself leaves free, only this share is usable. Above it, V8 spends most of its time
  * collecting garbage.
  */
 const HEAP_SHARE = 13 / 16;

@@ -1,6 +1,7 @@
 /**
- * Records what this process is doing besides serving (starting, joining, repairing) and what blocks it, for status
- * reports. The record survives restarts of the member within the process. No decision depends on it.
+ * Records the member's activity, for status reports: what it is doing besides serving (starting, joining, repairing),
+ * which step it is at, and the obstacle that blocks that step. The record survives restarts of the member within the
+ * process. No decision depends on it.
  */
 import type { Activity, ActivityKind, ActivityReport, DataState } from "../../base/member-activity.ts";
 import type { Clock } from "../../io/clock.ts";

@@ -18,8 +18,8 @@ export interface Following {
    */
   isLateAfter(revision: number): boolean;
   /**
-   * Returns the error for a request of this `RequestField`, or undefined if it is allowed. Field 0 is a membership
-   * change.
+   * Returns the error for a request of type `field` (a `RequestField`, or 0 for a membership change), or undefined if
+   * the request is allowed.
    */
   refuse(field: number): EtcdError | undefined;
   status(): FollowStatus;

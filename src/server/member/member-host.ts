@@ -75,7 +75,10 @@ export interface MemberHost {
   readonly hub: WatchHub;
   /** Tracks and limits the memory that is held for clients. */
   readonly clientMemory: ClientMemory;
-  /** With --follow, the replication from the source cluster. Undefined otherwise, and after a promotion. */
+  /**
+   * With --follow, the replication from the source cluster, of which this member is a read-only copy. Undefined
+   * otherwise, and once the member is promoted to accept writes.
+   */
   readonly follower: Following | undefined;
 
   // --- Raft ---
@@ -119,7 +122,10 @@ export interface MemberHost {
   readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
   /** True while the disk is too full for the WAL or the database. */
   readonly outOfSpace: boolean;
-  /** Set with --auto-maintenance. The member awaits `claim()` before it proposes a NOSPACE alarm. */
+  /**
+   * Set with --auto-maintenance. Before the member proposes a NOSPACE alarm it awaits `claim()`, which records on disk
+   * that the quota raised the alarm, and not an operator.
+   */
   readonly quotaAlarm: { claim(): Promise<void> } | undefined;
   /** The error for writes while the member's files are removed, moved or replaced. Undefined otherwise. */
   readonly misplacement: EtcdError | undefined;

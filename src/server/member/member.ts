@@ -87,10 +87,16 @@ export class Member implements MemberHost {
   onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
   /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
   isRemoved: boolean;
-  /** True if the member's owner starts it again after a {@link SnapshotRestart}. */
+  /**
+   * True if the member's owner starts it again after it stops with {@link SnapshotRestart}, which it does to install a
+   * snapshot with less memory.
+   */
   mayRestart: boolean;
   quotaAlarm: MemberHost["quotaAlarm"];
-  /** With --follow, the owner sets this before `start()`. A promotion clears it. */
+  /**
+   * With --follow, the replication from the source cluster. The owner sets this before `start()`, and promoting the
+   * member clears it.
+   */
   follower: Following | undefined;
   readonly #ready: Deferred<void>;
   readonly #parts: MemberParts;
@@ -188,8 +194,8 @@ export class Member implements MemberHost {
   }
 
   /**
-   * Builds the state on a database. For `seed`, see {@link BootstrappedRaft}. `auth` is the previous state's auth
-   * store, which is reused after a snapshot.
+   * Builds the state on a database. `seed` lists the members that are known before any entry is applied (see
+   * {@link BootstrappedRaft}). `auth` is the previous state's auth store, which is reused after a snapshot.
    */
   #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: MemberState["auth"]): MemberState {
     const { config, memberId, clusterId, header, clientMemory } = this;

@@ -140,8 +140,8 @@ export class MemoryGauge {
   }
 
   /**
-   * The memory limit for one read. A read deletes nothing, so it may also use the reserve for tombstones, which is
-   * always enough for a plain list of all keys.
+   * The memory limit for one read. A read deletes nothing, so it may also use the memory that `neededBytes` sets aside
+   * for tombstones. That much is always enough for a plain list of all keys.
    */
   get readBytesMax(): number {
     const tombstoneBytes = TOMBSTONE_BYTES * this.#store.index.liveKeys;
@@ -149,9 +149,9 @@ export class MemoryGauge {
   }
 
   /**
-   * Returns true if the key index of a second database can be built while the current one is in memory. An index takes
-   * less than twice the size of its database file. If the current index is small, any index that the member could hold
-   * alone also fits next to it.
+   * Returns true if the key index of a second database can be built while the current index is in memory. An index
+   * takes less than twice the size of its database file. Also true if the current index is small, because it then makes
+   * little difference to what fits.
    */
   hasSpaceBeside(databaseBytes: number): boolean {
     return this.dataBytes <= this.#config.memoryBytes / 16 || 2 * databaseBytes <= this.#freeBytes;

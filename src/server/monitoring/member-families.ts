@@ -175,7 +175,10 @@ function healthFamilies(f: MetricFamilies, health: HealthCounters): void {
 
 type DamageMetricsHost = Pick<MemberHost, "clock" | "damage" | "metrics" | "outOfSpace" | "state">;
 
-/** The metrics of checksums, scrubbing and damage. etcd has none of these families. */
+/**
+ * The metrics of checksums, of the scrubber (which verifies the files in the background) and of disk damage. etcd has
+ * none of these families.
+ */
 function damageFamilies(families: MetricFamilies, member: DamageMetricsHost): void {
   const { damage, metrics } = member;
   families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>

@@ -191,8 +191,8 @@ function namedResources(member: ResourceMetricsHost): Set<Resource> {
 }
 
 /**
- * Returns the quota guard if it can reject writes. A standby (--follow) copies every resource, and uses its guard only
- * for the extra space above the quota.
+ * Returns the quota guard if it can reject writes. The guard of a standby (--follow) cannot: a standby copies every
+ * resource, and uses its guard only for the reserve above the quota.
  */
 function refusingGuard({ follower, state }: ResourceMetricsHost): QuotaGuard | undefined {
   return follower === undefined ? state.admission?.guard : undefined;

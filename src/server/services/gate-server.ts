@@ -1,4 +1,7 @@
-/** Implements `CallGate` on a member: admits calls, identifies callers and checks administrator rights. */
+/**
+ * Implements `CallGate`, the checks that every client call passes, on a member: admits calls, identifies callers and
+ * checks administrator rights.
+ */
 import { CallAdmission, type CallGate, type UnaryTiming } from "../../api/grpc/call-gate.ts";
 import { type EtcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -13,7 +16,10 @@ import { refuseWithoutCopy } from "./standby-calls.ts";
 
 /** After this many election timeouts without a leader, streams that require a leader are failed. */
 const NO_LEADER_TIMEOUTS = 3;
-/** The only write that is not a Raft proposal, so a read-only standby must reject it here. */
+/**
+ * A lease renewal is the only write that is not a Raft proposal, so a read-only standby (a member with --follow) must
+ * reject it here.
+ */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 type GateHost = StandbyHost &

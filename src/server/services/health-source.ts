@@ -23,7 +23,7 @@ export function healthSource(member: HealthHost): HealthSource {
 }
 
 const PROBE = RangeRequest.create({ key: new Uint8Array(1), keysOnly: true, limit: 1 });
-/** The span attributes match etcd's probe, which requests the empty key. Its store treats that as the smallest key. */
+/** The tracing span shows the empty key, as for etcd's probe. etcd's store treats the empty key as the smallest key. */
 const PROBE_ATTRIBUTES = rangeAttributes({ ...PROBE, key: new Uint8Array(0) });
 
 /**
@@ -54,8 +54,8 @@ export function probeRead(member: ProbeHost, serializable: boolean): Promise<str
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // A standby with a problem is likewise live but not ready. A restart would only restart its initial copy, and would
-    // not help a standby that has stopped following.
+    // A standby (a member with --follow) that has a problem is likewise live but not ready. A restart would only make
+    // its initial copy of the source cluster start over, and would not help a standby that has stopped following.
     const problem = standbyProblem(member);
     if (problem !== undefined) {
       serve({ message: problem });

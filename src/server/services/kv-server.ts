@@ -1,4 +1,9 @@
-/** Implements `KvServer` on a member: proposes writes, schedules reads, checks the quota and streams large ranges. */
+/**
+ * Implements `KvServer` on a member: proposes writes, schedules reads, checks the quota and streams large ranges.
+ *
+ * Reads share a time budget in each event-loop iteration (`turn-budget.ts`). Once it is used up, further reads wait for
+ * a later iteration.
+ */
 
 import { wireError } from "../../api/grpc/call-gate.ts";
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
@@ -114,7 +119,7 @@ export class MemberKvServer implements KvServer {
       this.#propose(field, request, identity, waiting);
       return;
     }
-    // Copy the request, because the check may still run after the receive buffer is reused.
+    // Copy the request, because the check of its response size may still run after the receive buffer is reused.
     const bytes = new Uint8Array(request);
     const txn =
       field === RequestField.Txn
@@ -169,8 +174,8 @@ export class MemberKvServer implements KvServer {
   }
 
   /**
-   * The last wait of a read: a large read waits while its connection is congested. This check comes last, because only
-   * then is it known how much unsent data the earlier reads have left.
+   * The last wait of a read: a large read waits while its connection is congested with unsent responses, or memory is
+   * tight. This check comes last, because only then is it known how much unsent data the earlier reads have left.
    */
   #afterCongestion<E>(
     waiter: (error: E) => void,
@@ -213,7 +218,8 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
-    // Check this before permissions, because `etcdctl endpoint health` treats "permission denied" as healthy.
+    // Reject the health probe of an unhealthy standby (--follow) before checking permissions, because `etcdctl endpoint
+    // health` treats "permission denied" as healthy.
     const unhealthy = this.#member.follower && refuseHealthRead(this.#member, request);
     if (unhealthy !== undefined) throw unhealthy;
     if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));
@@ -337,11 +343,12 @@ export class MemberKvServer implements KvServer {
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
     const jobs = this.#jobsFor(request);
     const sendChunk = (): boolean => {
-      // The gate may have failed the call, if its client requires a leader and there is none.
+      // The call may have been failed in the meantime (`gate-server.ts`), if its client requires a leader and there is
+      // none.
       if (call.finished) return true;
       // A snapshot from the leader may have replaced the store.
       stream.store = this.store;
-      // Allow half the limit, because sending copies each chunk once.
+      // Allow a chunk half the memory limit for a response, because sending copies each chunk once.
       stream.heldBytesMax = this.#member.state.memory.responseBytesMax / 2;
       const chunk = stream.step(header, call);
       call.charge.set("list", stream.heldBytes);
@@ -364,7 +371,8 @@ export class MemberKvServer implements KvServer {
     const nowMs = clock.now();
     const tookMs = nowMs - read.startMs;
     const executionMs = read.executedMs < 0 ? 0 : nowMs - read.executedMs;
-    // Streamed responses have no `response` here. Their time was already accounted for chunk by chunk.
+    // Charge the read's time to the budget. A streamed read has no `response` here, and its time was already accounted
+    // for chunk by chunk.
     if (response !== undefined && executionMs > NOTED_MS) this.#reads.spend(executionMs);
     const success = error === undefined;
     metrics.requestSeconds.observe(read.type, success, tookMs / 1000);

@@ -20,7 +20,10 @@ import { requestFromLeader } from "./leader-request.ts";
 
 /** The number of leases that are listed per time slice, which takes a few milliseconds. */
 const LEASES_PER_SLICE = 5000;
-/** A response with more leases or keys than this must wait for one of the `LISTS_AT_ONCE` slots. */
+/**
+ * A response with more leases or keys than this counts as long. Only `LISTS_AT_ONCE` long responses are built at a
+ * time.
+ */
 const SHORT_LIST_MAX = 32;
 const LISTS_AT_ONCE = 2;
 /**
@@ -29,8 +32,8 @@ const LISTS_AT_ONCE = 2;
  */
 const KEY_LIST_COPIES = 6;
 /**
- * Multiplies `keysPerStep`, a write's limit per event-loop iteration, for permission checks. A check costs a tenth as
- * much as writing a key.
+ * The number of permission checks in one event-loop iteration, as a multiple of `keysPerStep` (the keys in one step of
+ * a large write). A check costs a tenth as much as writing a key.
  */
 const CHECKS_PER_KEY = 10;
 
@@ -130,7 +133,8 @@ export class LeaseReads {
    */
   async #timeToLiveHere(request: LeaseTimeToLiveRequest): Promise<LeaseTime | undefined> {
     const member = this.#member;
-    // DIVERGES: etcd looks up the lease before this check. A new leader may not know yet that the grant is committed.
+    // DIVERGES: etcd looks up the lease before checking that the lessor is the primary. A new leader may not know yet
+    // that the lease's grant is committed, and would report the lease as missing.
     if (!member.state.lessor.isPrimary) return undefined;
     const lease = member.state.lessor.lookup(request.id);
     if (lease === undefined) throw etcdError("LeaseNotFound");

@@ -143,8 +143,8 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   /**
-   * The fast path, which needs no promise: this member is the leader, its Raft ticks are on time, and it knows the
-   * lease. Returns false if the renewal needs the slow path.
+   * The fast path of a renewal, which needs no promise: this member is the leader, its Raft ticks are on time (so it
+   * was not paused and replaced), and it knows the lease. Returns false if the renewal needs the slow path.
    */
   #renewAtOnce(id: bigint, identity: AuthInfo | undefined, settle: RenewSettle): boolean {
     const member = this.#member;

@@ -32,8 +32,8 @@ export class WriteAdmission {
   }
 
   /**
-   * Returns true if {@link admit} will reject this write. It then need not raise the NOSPACE alarm for exceeding the
-   * quota.
+   * Returns true if {@link admit} will reject this write. The caller then need not raise the NOSPACE alarm for
+   * exceeding the quota.
    */
   willRefuse(txn: TxnRequest): boolean {
     const { clock, outOfSpace, state } = this.#member;

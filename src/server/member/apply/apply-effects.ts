@@ -41,8 +41,8 @@ export type EffectsHost = AlarmHost &
   >;
 
 /**
- * A new leader's lessor processes this many times `keysPerStep` leases in each event-loop iteration, because a lease
- * costs a tenth as much as a key.
+ * The number of leases that a new leader's lessor processes in one event-loop iteration, as a multiple of `keysPerStep`
+ * (the keys in one step of a large write). A lease costs a tenth as much as a key.
  */
 const LEASES_PER_KEY = 10;
 
@@ -54,10 +54,10 @@ export class MemberEffects implements ApplyEffects {
   readonly #versions: VersionKeeper;
   readonly #authChanges: AuthChanges;
   /**
-   * The auth store's count of revoked permissions, and below the cluster version, when each was last checked for a
-   * change.
+   * The auth store's count of changes that may have revoked a permission, as of the last notification of the listeners.
    */
   #authWithdrawals: number;
+  /** The cluster version when it was last checked for a change. */
   #clusterVersion: Version | undefined;
 
   constructor(

@@ -43,7 +43,8 @@ const CATCH_UP_MS = 10;
 /** The side effects of applying entries, outside the replicated state. */
 export interface ApplyEffects extends ConfChangeEffects {
   /**
-   * Announces events of a write that takes several steps. A later {@link notify} includes these events, in this order.
+   * Passes on some events of a write that takes several steps, so that they can be encoded in advance. A later
+   * {@link notify} includes these events, in this order.
    */
   prepare(events: Sequence<WatchEvent>): void;
   notify(events: Sequence<WatchEvent>, revision: number): void;
@@ -104,8 +105,9 @@ export class ApplyLoop {
   #appliedTerm: number;
   #consistentIndex: number;
   /**
-   * Verifies the entries that are skipped as already applied. Undefined after a snapshot, because the leader's database
-   * may legitimately contain requests that are still pending here.
+   * Checks that the database can really contain the entries that are skipped as already applied. The check fails if a
+   * request is still pending for such an entry. Undefined after a snapshot, because the leader's database may
+   * legitimately contain requests that are still pending here.
    */
   #claimed: ClaimedEntries | undefined;
   /**
@@ -223,8 +225,8 @@ export class ApplyLoop {
     this.#busy = true;
     let job = this.#jobs[0];
     while (job !== undefined && !this.#stopped) {
-      // A job without entries marks a snapshot's place in the queue. It must not wait for the database, because an
-      // earlier snapshot may be installing, which requires an empty queue.
+      // A job without entries marks a snapshot's place in the queue. It must not wait for the database's commits to
+      // catch up: an earlier snapshot may be installing, and that installation requires an empty queue.
       if (job.entries.length > 0 && this.#state.backend.isBehind) {
         this.#pause = this.#clock.setTimer(CATCH_UP_MS, this.#run);
         return;

@@ -64,8 +64,9 @@ export class ConfChanges {
   }
 
   #applyToRaft(change: ConfChange, index: number): void {
-    // If Raft's configuration is ahead, use the members in the database. A local snapshot must list exactly the members
-    // as of its index, because a restart drops all other members.
+    // If Raft already has a newer configuration from a snapshot, derive this index's configuration from the members in
+    // the database. A local snapshot must list exactly the members as of its index, because a restart drops all other
+    // members.
     this.#confState = this.#effects.applyConfChange(change, index) ?? this.#storedConfState();
   }
 

@@ -9,7 +9,10 @@ import type { MemberHost } from "../member-host.ts";
  * verified.
  */
 const STILL_SERVED = /^\/etcdserverpb\.(Maintenance\/|Cluster\/|Auth\/Authenticate$)/;
-/** Clients retry these methods after any Unavailable error, so the error message is free to describe the damage. */
+/**
+ * Clients retry these methods after any Unavailable error, so the error message is free to describe the damage. Other
+ * methods get the fixed message after which clients retry a write.
+ */
 const RETRIED = /^\/(etcdserverpb\.(KV\/Range|Watch\/|Lease\/Lease(KeepAlive|TimeToLive|Leases))|grpc\.health\.)/;
 
 const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";

@@ -23,7 +23,10 @@ export class MemberDamage {
   /** The past repairs of this data directory, including those by earlier processes. */
   repairs: readonly Repair[];
   readonly #member: DamagedMember;
-  /** The hash mismatch of each outvoted database, keyed by its backend object. */
+  /**
+   * The hash mismatch of each database that was outvoted (a majority of the voters has a different hash), keyed by its
+   * backend object.
+   */
   readonly #outvoted: WeakMap<object, DamageError>;
   #wal: DamageError | undefined;
   #announced: readonly DamageError[];

@@ -120,7 +120,8 @@ export class VoterDisks implements Job {
     this.#inFlight.add(id);
     const state = await this.#requests.diskState(peerURLs, { clusterId: this.#member.clusterId, memberId: id });
     this.#inFlight.delete(id);
-    // Keep a voter's "misplaced" state after a failed request, which does not prove that its files are back.
+    // Keep a voter's "misplaced" state (its files are missing) after a failed request, which does not prove that the
+    // files are back.
     if (state !== undefined || !this.#isMisplaced(id)) this.#states.set(id, state ?? "unknown");
     this.onResponse?.();
   }

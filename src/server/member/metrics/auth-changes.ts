@@ -81,10 +81,11 @@ function rangeFields(range: { readonly key: Uint8Array; readonly rangeEnd: Uint8
 export class AuthChanges {
   readonly #logger: Logger;
   /**
-   * The auth revision and, below, the enabled flag after the last logged request. A request that changes neither is not
+   * The auth revision after the last logged request. A request that changes neither this nor `#isEnabled` is not
    * logged.
    */
   #revision: number;
+  /** Whether authentication was enabled after the last logged request. */
   #isEnabled: boolean;
 
   constructor(logger: Logger, auth: AuthStore) {

@@ -1,4 +1,7 @@
-/** Measurements of members that are catching up with the leader: the inputs and the results of `catch-up-watch.ts`. */
+/**
+ * Measurements of members that are catching up with the leader. `catch-up-watch.ts` samples the counters here, and
+ * stores the progress that it computes from them.
+ */
 import type { CatchUp } from "../../../base/catch-up.ts";
 import type { DatabaseTransfer } from "../../../core/catch-up/catch-up-tracker.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";

@@ -42,8 +42,9 @@ export class MemberMetrics {
   readonly requestSeconds: OutcomeHistograms<string>;
   /** Apply durations by the request's field number in InternalRaftRequest. */
   readonly applySeconds: OutcomeHistograms<number>;
-  /** The time that successful range requests spent in the store. The next field is the same for failed ones. */
+  /** The time that successful range requests spent in the store. */
   readonly rangeSeconds: Histogram;
+  /** The time that failed range requests spent in the store. */
   readonly failedRangeSeconds: Histogram;
   readonly snapMarshalSeconds: Histogram;
   readonly snapDatabaseSaveSeconds: Histogram;

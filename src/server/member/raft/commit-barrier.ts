@@ -50,8 +50,8 @@ export class CommitBarrier {
     this.#isClosed = true;
     this.#clock.nextTurn(() => {
       this.#owner.sync().then(
-        // Opening applies entries, which reads the database. Read errors are only caught in callbacks of the member's
-        // clock (`reading-turns.ts`).
+        // Open in a callback of the member's clock, because only there are disk read errors caught
+        // (`disk-error-guard.ts`). Opening applies entries, which reads the database.
         () => this.#clock.nextTurn(() => this.#open()),
         (error: unknown) => this.#owner.failed(error),
       );

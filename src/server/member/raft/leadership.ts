@@ -44,7 +44,8 @@ export class Leadership {
    */
   #ticksMs: number[];
   /**
-   * True while this leader, after a pause as long as an election timeout, waits for a quorum to confirm its leadership.
+   * True while this leader waits for a quorum to confirm its leadership, after its process was paused for an election
+   * timeout.
    */
   #isConfirming: boolean;
   /** When the last leadership check after a pause finished. */
@@ -106,8 +107,9 @@ export class Leadership {
   }
 
   /**
-   * True if the leader has ticked on time for as long as Raft lets it continue without a quorum. In that case no other
-   * member can have led for longer than the extension that a new leader gives to all leases.
+   * True if this leader has ticked on time for two election timeouts, which is how long Raft lets it continue without a
+   * quorum. Another member can then have led only briefly: for less than the time by which a new leader extends all
+   * leases.
    * DIVERGES: if this is false, a quorum must confirm the leadership. etcd trusts the first tick after a pause (ADR
    * 0031).
    */
@@ -118,9 +120,9 @@ export class Leadership {
 
   /**
    * True while proposals should wait, because they would be lost and their callers would get no response:
-   * - This leader was paused for an election timeout, and may have a successor that would overwrite its entries. The
-   *   doubt lasts until a quorum has confirmed who leads.
-   * - This follower's leader was removed or killed. The doubt lasts until there is a new leader.
+   * - This leader was paused for an election timeout, and may have a successor that would overwrite its entries.
+   *   Proposals wait until a quorum has confirmed who leads.
+   * - This follower's leader was removed or killed. Proposals wait until there is a new leader.
    *
    * DIVERGES: etcd proposes at once (ADR 0033).
    */
@@ -134,7 +136,8 @@ export class Leadership {
   #confirmAfterPause(): void {
     const { clock, config, isLeader } = this.#member;
     if (this.#isConfirming || !isLeader) return;
-    // The followers' last heartbeat may be one interval older than the leader's last tick, hence one tick less below.
+    // The followers' last heartbeat may be one interval older than the leader's last tick. So a pause counts once it is
+    // one tick short of an election timeout.
     const knownMs = Math.max(this.#driver.lastTickMs, this.#confirmedMs);
     if (clock.now() - knownMs < (config.electionTicks - 1) * config.heartbeatIntervalMs) return;
     this.#isConfirming = true;

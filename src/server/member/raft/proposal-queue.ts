@@ -72,13 +72,15 @@ export class ProposalQueue {
   }
 
   /**
-   * True if a forwarded membership change must stay queued. Its sender may already have applied the previous change
-   * while this leader is still writing that change to disk. Raft would then ignore the new change, and its client would
-   * time out. The new change is not queued while the previous one is uncommitted: its --strict-reconfig-check ran
-   * against the old membership, and would no longer be valid. This member's own changes have already waited before that
-   * check.
+   * True if a forwarded membership change must stay queued:
+   * - The previous change is committed, but this leader has not applied it. The sender may have applied it while this
+   *   leader is still writing it to disk. Raft would ignore the new change, and its client would time out.
+   * - This leader has not applied the entries of earlier terms, or this member has just transferred its leadership.
+   * - The change removes the leader of two voters. It stays queued until the other voter leads.
    *
-   * The removal of the leader of two voters also stays queued, until the other voter leads.
+   * A change is not queued while the previous one is uncommitted: its --strict-reconfig-check ran against the old
+   * membership, and would no longer be valid after the wait. This member's own changes have already waited before that
+   * check.
    */
   mustWait({ entries }: Message): boolean {
     if (!entries.some(({ type }) => type !== EntryType.EntryNormal)) return false;

@@ -1,6 +1,10 @@
 /**
  * Turns requests into Raft proposals: checks the limits, assigns request IDs, and registers the waiting callers (etcd
  * server/etcdserver/v3_server.go, processInternalRaftRequestOnce).
+ *
+ * Puts and transactions, unless they are small, go through a proposal window (`proposal-window.ts`). A window limits
+ * the bytes that are proposed and not yet applied, and queues the excess. There is one window for medium writes and one
+ * for large writes.
  */
 
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
@@ -22,12 +26,13 @@ const APPLY_LAG_MAX = 5000;
 /** The higher limit on unapplied entries for lease revocations, with the feature gate PriorityRequest. */
 const PRIORITY_APPLY_LAG_MAX = 10_000;
 /**
- * Writes up to this share of the minimum proposal window (normally 8 KiB) bypass the windows and are proposed at once.
+ * The size limit of a small write, as a share of a window's minimum size. Normally that is 8 KiB of 2 MiB. Small writes
+ * bypass the windows and are proposed at once.
  */
 const SMALL_SHARE = 1 / 256;
 /**
- * Writes up to this share of the minimum proposal window (normally 64 KiB) have a window of their own, so that they do
- * not wait for the largest writes.
+ * The size limit of a medium write, as a share of a window's minimum size. Normally that is 64 KiB of 2 MiB. Medium
+ * writes have a window of their own, so that they do not wait for large writes.
  */
 const MEDIUM_SHARE = 1 / 32;
 
@@ -216,8 +221,8 @@ export class Proposer {
 }
 
 /**
- * Measures the base delay: the latency of a write with no large writes ahead of it, which is the round trip between
- * members plus their fsyncs. Only one write is timed at a time.
+ * Measures the base delay: the latency of a write with no medium or large write ahead of it. That is the round trip
+ * between members plus their fsyncs. Only one write is timed at a time.
  */
 class BaseDelay {
   #ms: number | undefined;
@@ -228,7 +233,10 @@ class BaseDelay {
     return this.#ms ?? 0;
   }
 
-  /** Starts timing this write, unless another write is being timed. Call only while no large write is in flight. */
+  /**
+   * Starts timing this write, unless another write is being timed. Call only while both windows are empty. `isLarge` is
+   * true for a medium or large write.
+   */
   proposed(suffix: number, nowMs: number, isLarge: boolean): void {
     this.#timed ??= { suffix, sinceMs: nowMs, isLarge };
   }
@@ -239,7 +247,7 @@ class BaseDelay {
     if (timed === undefined || pending.has(timed.suffix)) return;
     this.#timed = undefined;
     const tookMs = Math.max(1, nowMs - timed.sinceMs);
-    // A small write can at most double the estimate, since one stall means little. A large write can only lower the
+    // A small write can at most double the estimate, since one stall means little. Any larger write can only lower the
     // estimate, since its size may be why it was slow.
     this.#ms = Math.min(tookMs, (this.#ms ?? tookMs) * (timed.isLarge ? 1 : 2));
   }

@@ -43,11 +43,14 @@ export interface RaftTransport {
   send(messages: readonly Message[]): void;
 }
 
-/** The callbacks that receive Raft's output. */
+/** The consumer: the callbacks that receive Raft's output. */
 export interface RaftConsumer extends LogConsumer, ProposalOwner {
   /** Called each time the driver runs, before it processes Raft's Ready. This is when to send ReadIndex requests. */
   turn(): void;
-  /** True while the known leader may have been replaced, or was removed. Proposals stay queued during that time. */
+  /**
+   * True while the known leader cannot be trusted: it may have been replaced, or was removed or killed. Proposals stay
+   * queued during that time.
+   */
   isInDoubt(): boolean;
   /** Applies committed entries in order. Calls `done`, synchronously or later, when all of them are applied. */
   applyEntries(entries: readonly Entry[], done: () => void): void;
@@ -102,7 +105,8 @@ export class RaftDriver {
     });
     this.#backlog = new Backlog(options.backlogBytes, () => {
       const { applied, hardState } = this.#node.basicStatus();
-      // A leader can commit its whole log without further proposals, because its term starts with an entry of its own.
+      // Count a leader's uncommitted entries as work in progress too. They will commit without further proposals,
+      // because the leader's term starts with an entry of its own.
       const last = this.#node.leader === this.#id ? this.#node.lastIndex : hardState.commit;
       return this.#writes.isWriting || applied < last;
     });
@@ -150,8 +154,8 @@ export class RaftDriver {
 
   /**
    * Queues a proposal until the end of this event-loop iteration. The proposal stays queued while the leader is unknown
-   * or in doubt, during a leadership transfer, and while this leader has too many unapplied entries. `suffix` is the
-   * low 48 bits of the request ID (`request-id.ts`), and is passed to the consumer if the proposal is dropped.
+   * or may no longer lead, during a leadership transfer, and while this leader has too many unapplied entries. `suffix`
+   * is the low 48 bits of the request ID (`request-id.ts`), and is passed to the consumer if the proposal is dropped.
    */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);

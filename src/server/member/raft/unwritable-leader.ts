@@ -38,8 +38,8 @@ export type UnwritableLeaderHost = SuccessorHost &
   >;
 
 /**
- * The list of tried voters is reset after this long as a follower, and is kept until the database has kept up for this
- * long.
+ * The list of tried voters is reset once this member has been a follower for this long, or its slow database has kept
+ * up with the writes for this long.
  */
 const FORGET_TRIED_MS = 60_000;
 
@@ -137,7 +137,7 @@ export class UnwritableLeader {
     const { commit } = node.basicStatus().hardState;
     const excluded = new Set(this.#tried);
     node.withProgress(({ id, match, next, state }) => {
-      // If the follower's last entry is uncommitted, the disks of other members are stalled too.
+      // Require the follower's last entry to be committed. If it is not, the disks of other members are stalled too.
       const hasWrittenAll = state === ProgressState.StateReplicate && match === next - 1 && match === commit;
       const isWriting = match > (before.get(id) ?? match);
       const isSlowToo = writeStallMs < timeoutMs && this.#late.wasLate(id, timeoutMs);
@@ -148,10 +148,9 @@ export class UnwritableLeader {
 }
 
 interface Follower {
-  /**
-   * The index of the entry whose acknowledgement is being timed. `sentMs` is the first tick at which it had been sent.
-   */
+  /** The index of the entry whose acknowledgement is being timed. */
   index: number;
+  /** The time of the first tick at which that entry had been sent. */
   sentMs: number;
   lateMs: number;
 }

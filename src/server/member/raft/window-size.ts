@@ -1,11 +1,11 @@
 /**
- * Adapts the size of a proposal window (`proposal-window.ts`), which is the bytes in flight. It aims for the size at
- * which the latency is four times the latency at the minimum size. If writes wait for a slow fsync or a distant member,
- * more writes in flight add no latency, so the window grows. If a CPU, disk or link is saturated, the window stays near
- * four times the minimum.
+ * Adapts the size of a proposal window (`proposal-window.ts`): the limit on the bytes that are proposed and not yet
+ * applied. It aims for the size at which the latency is four times the latency at the minimum size. If writes wait for
+ * a slow fsync or a distant member, more writes in flight add no latency, so the window grows. If a CPU, disk or link
+ * is saturated, the window stays near four times the minimum.
  *
- * The minimum size scales with the latency of a single write (the base delay), so that even with distant members a
- * burst need not wait for the window to grow.
+ * The minimum size is at least the configured `bytesMin`. It scales with the latency of a single write (the base
+ * delay), so that even with distant members a burst need not wait for the window to grow.
  *
  * Source: delay-based congestion control (TCP Vegas), with BBR's periodic return to a small window to measure the delay
  * again.

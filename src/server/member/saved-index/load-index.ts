@@ -57,8 +57,8 @@ export class IndexLoader implements PageMapSource {
 
   async #load(path: string, { meta, damage, hasDoubtfulSeal }: FoundMeta): Promise<Loaded> {
     const { config, fileSystem } = this.#environment;
-    // --force-new-cluster drops the other members, whose databases would be needed to repair damage that is found
-    // later.
+    // Loading the saved index skips the scan that verifies the database. --force-new-cluster needs that scan, because
+    // it drops the other members, whose databases could repair damage that is found later.
     if (config.forceNewCluster) throw new UnusableIndexError("--force-new-cluster needs a verified database");
     if (config.scrubIntervalMs === 0) throw new UnusableIndexError("--scrub-interval is 0");
     if (meta.rootChecksum === undefined) throw new UnusableIndexError("the database has changed");

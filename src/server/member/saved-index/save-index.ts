@@ -28,8 +28,8 @@ type State = Pick<MemberState, "backend" | "store" | "lessor" | "hasOrphans">;
  */
 export async function saveIndex(environment: Environment, state: State): Promise<void> {
   const { clock, config, logger } = environment;
-  // Skip small databases. Also skip if the background scrubber is off, because then only a full read at startup
-  // verifies the database.
+  // Skip small databases. Also skip if the scrubber (the background verification of the files) is off, because then
+  // only a full read at startup verifies the database.
   if (state.backend.sizeInUseBytes < config.savedIndexDatabaseBytesMin || config.scrubIntervalMs === 0) return;
   const path = savedIndexPath(environment.dirs);
   const startMs = clock.now();
@@ -56,7 +56,8 @@ async function writeFile({ config, dirs, fileSystem }: Environment, state: State
   const { backend } = state;
   if (backend.fatalError !== undefined) throw backend.fatalError;
   if (!backend.hasChecksums) throw new UnusableIndexError("the database has no checksums yet");
-  // Only the database records the lease IDs of those keys, and a lease with such an ID may be granted again.
+  // If a key refers to a lease that does not exist, only the database records that lease ID, and the saved index would
+  // lack it. The ID matters because a lease with that ID may be granted again.
   if (state.hasOrphans) throw new UnusableIndexError("some keys have a lease that does not exist");
   const path = savedIndexPath(dirs);
   const freeBytes = (await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY;

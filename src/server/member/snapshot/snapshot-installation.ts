@@ -3,8 +3,9 @@
  * server/etcdserver/server.go, applySnapshot). By then the snapshot is saved and its database is received. No entries
  * are applied during the installation.
  *
- * The order matters. The old database is retired, so that it cannot touch the file's path again, before the new one is
- * opened there. Every component switches to the new state before any listener is notified of the new applied index.
+ * The order matters. First the old database is retired, which means that it never touches its file's path again. Only
+ * then is the new database opened at that path. Every component switches to the new state before any listener is
+ * notified of the new applied index.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -49,7 +50,10 @@ export interface InstallerParts {
   readonly snapshots: SnapshotKeeper;
   readonly events: StoreEvents;
   readonly environment: MemberEnvironment;
-  /** Whether the member's owner starts the member again after a {@link SnapshotRestart}. */
+  /**
+   * True if the member's owner starts it again after it stops with {@link SnapshotRestart}. The member stops that way
+   * if its memory may be too small for both the old and the new key index.
+   */
   mayRestart(): boolean;
   /** Builds a new state on the received database, and makes it the member's `state`. */
   replaceState(received: OpenDatabase): void;

@@ -33,12 +33,11 @@ export class SnapshotKeeper {
   /** The bytes of the entries applied since the last snapshot on disk. A restart has to read those entries again. */
   #bytesSinceSnapshot: number;
   #memoryIndex: number;
-  /**
-   * The memory size of each applied entry that is still in the log, oldest first. `#keptBytes` is their sum, and
-   * `#newBytes` is the data applied since the last log compaction.
-   */
+  /** The memory size of each applied entry that is still in the log, oldest first. */
   #lengths: number[];
+  /** The sum of `#lengths`. */
   #keptBytes: number;
+  /** The bytes of entry data applied since the last compaction of the in-memory log. */
   #newBytes: number;
   #force: boolean;
   #saving: Promise<void>;

@@ -28,8 +28,9 @@ const OUT_OF_SPACE_RETRY_MS = 1000;
 /** How long one pinned reader is kept. Freed pages cannot be reused while a reader may still need them. */
 const READER_MS_MAX = 1000;
 /**
- * For each concurrent put, this many deletions are left to the regular commits, and do not count towards a forced
- * commit. On a full disk, where only small commits may fit, there are no puts, so all deletions count.
+ * For each put that clients make during a compaction, this many deletions are left to the backend's regular commits,
+ * and do not count towards a forced commit. On a full disk, where only small commits may fit, there are no puts, so all
+ * deletions count.
  */
 const DELETIONS_PER_PUT = 8;
 
@@ -43,8 +44,9 @@ export class CompactionRunner {
   readonly #sleepMs: number;
   readonly #freeDiskSpace: () => Promise<boolean>;
   readonly #watchers: LaggingWatchers | undefined;
-  /** This field and the next are the histograms etcd_debugging_mvcc_db_compaction_*. */
+  /** The histogram etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds. */
   readonly pauseMs: Histogram;
+  /** The histogram etcd_debugging_mvcc_db_compaction_total_duration_milliseconds. */
   readonly totalMs: Histogram;
   /** The histogram etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds. */
   readonly indexPauseMs: Histogram;

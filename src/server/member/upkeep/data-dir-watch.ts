@@ -22,7 +22,10 @@ type Database = Pick<BoltBackend, "isAtPath">;
 export class DataDirWatch {
   /** The error for writes while a file is not at its path. Undefined otherwise. */
   refusal: EtcdError | undefined;
-  /** The file system through which the member must do all path operations. It is fenced off while a file is missing. */
+  /**
+   * The file system through which the member must do all path operations. While a file is missing it is fenced: every
+   * path behaves as if its directory had been removed.
+   */
   readonly fileSystem: FencedFileSystem;
   readonly #unfenced: FileSystem;
   readonly #logger: Logger;

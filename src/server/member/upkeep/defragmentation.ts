@@ -30,8 +30,8 @@ export class Defragmentation {
 
   /**
    * Defragments the database after earlier runs have finished, unless `caller` cancels first. `around` wraps the run
-   * itself, excluding the wait. With `restRatio` the run pauses between batches in favour of clients, unless another
-   * run is queued.
+   * itself, excluding the wait. `restRatio` makes the run pause after each batch, in favour of clients, for that
+   * multiple of the batch's duration. There are no pauses while another run is queued.
    */
   async run(
     options: {
