@@ -58,7 +58,10 @@ export interface ActivityReport {
   readonly isAuto?: boolean | undefined;
   /** True if the member has --backup-url. */
   readonly hasBackupUrl?: boolean | undefined;
-  /** The certificate of --join-cert. It is reported here because no port presents it in a handshake. */
+  /**
+   * The client certificate with which the member joins a cluster (--join-cert). It is reported here because no port
+   * presents it in a handshake.
+   */
   readonly joinCertificate?: JoinCertificate | undefined;
   /** How long the member has been serving clients. Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;

@@ -26,9 +26,9 @@ export function projectedMs(transfer: Transfer, spentMs: number = transfer.elaps
 }
 
 /**
- * Adapts a download's timeout after late attempts. The download can block the server until the deadline, so only a
- * lasting cause extends the timeout: a slow network immediately, a slow local disk or CPU if it persists, and a frozen
- * process never.
+ * Adapts a download's timeout after attempts that missed their deadline ("late" attempts). A stalled download can block
+ * the server until the deadline, so only a lasting cause extends the timeout. A slow network extends it immediately,
+ * and a slow local disk or CPU only if it persists. A frozen process never does.
  */
 export class LateAttempts {
   /** The estimated durations of the latest consecutive attempts that were late because this side was too slow. */

@@ -78,8 +78,8 @@ export interface EtcdClientOptions {
   /** Replaces the system clock, for tests. */
   readonly clock?: Clock | undefined;
   /**
-   * @internal Used by the gRPC proxy, whose clients, unlike the library's, honor HTTPS_PROXY and the machine's trusted
-   * CAs.
+   * @internal Settings from the process's environment, such as HTTPS_PROXY and the machine's trusted CAs. The gRPC
+   * proxy passes them to its internal clients. Other clients ignore the environment by default.
    */
   readonly machine?: MachineSettings | undefined;
   /** Called when the periodic endpoint sync fails. */

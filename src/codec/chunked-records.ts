@@ -12,7 +12,10 @@ import { EMPTY_BYTES, latin1Between, latin1Bytes } from "../base/bytes.ts";
 
 const NUMBER_BYTES_MAX = 8;
 
-/** A generator that yields whenever its writer has a full chunk to take, or its reader needs the next chunk. */
+/**
+ * A generator that encodes or decodes records. It yields whenever the writer has a full chunk for the caller to take,
+ * or the reader needs the next chunk.
+ */
 export type ChunkSteps<Result = void> = Generator<void, Result, void>;
 
 export class RecordWriter {

@@ -9,7 +9,10 @@
  */
 
 export const LEASE_BATCH_PATH = "/leases/batch";
-/** The maximum number of leases in one request. Their clients all get a response in one event-loop iteration. */
+/**
+ * The maximum number of leases in one request. It is limited because the responses to all their clients are sent in one
+ * event-loop iteration.
+ */
 export const BATCH_LEASES_MAX = 512;
 /**
  * Sent in place of a TTL for a lease that was not renewed. It does not mean that the lease has expired: the caller must

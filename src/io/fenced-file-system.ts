@@ -1,6 +1,7 @@
 /**
- * A file system wrapper that can block access by path. A member is fenced off when its paths no longer refer to its own
- * files. Files that are already open are not affected.
+ * A file system wrapper that can block all access by path ("fencing"). A member fences itself when its data files were
+ * removed, moved or replaced, so that it does not touch whatever is now at their paths. Files that are already open are
+ * not affected.
  */
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "./file-system.ts";
 

@@ -8,7 +8,10 @@
  * because Linux reports a writeback error only once and the next sync would succeed.
  */
 
-/** The bytes written between syncs. A slow disk syncs them in 0.1 s, and syncs of 20 ms still allow 400 MB/s. */
+/**
+ * The bytes written between syncs. Even a slow disk syncs this much in 0.1 s, and a disk that takes 20 ms per sync can
+ * still write 400 MB/s.
+ */
 export const SYNC_STEP_BYTES: number = 8 << 20;
 
 export class IncrementalSync {

@@ -23,8 +23,9 @@ export interface FollowStatus {
   readonly state: "copying" | "following" | "connecting" | "stopped";
   /** Why the member is not following its source. Empty if nothing has failed. */
   readonly problem: string;
-  /** `source` lists the URLs of --follow. `endpoint` is the URL in use, or an empty string. */
+  /** The URLs of --follow. */
   readonly source: readonly string[];
+  /** The URL of the source that is in use, or an empty string. */
   readonly endpoint: string;
   /** The URLs of --follow that reach no current member of the source cluster. Absent if there are none. */
   readonly staleUrls?: readonly string[];
@@ -35,8 +36,9 @@ export interface FollowStatus {
   readonly sourceRevision: number;
   /** The replication lag: the copy contains everything that the source had this many seconds ago. */
   readonly lagSeconds: number;
-  /** The numbers of revisions and snapshots copied since the member started. */
+  /** The number of revisions copied since the member started. */
   readonly revisionsCopied: number;
+  /** The number of snapshots copied since the member started. */
   readonly snapshotsCopied: number;
   /**
    * The progress of a snapshot transfer, present while one is being received and installed. `totalBytes` is the size
@@ -51,16 +53,20 @@ export interface FollowStatus {
 }
 
 export interface Promotion {
-  /** True if the copy was verified to equal the source. Its revision is then unchanged. */
+  /**
+   * True if the copy was verified to equal the source. The promotion to a writable cluster then leaves its revision
+   * unchanged.
+   */
   readonly isVerified: boolean;
-  /** The last revision copied from the source, and the revision after the promotion to a writable cluster. */
+  /** The last revision copied from the source. */
   readonly copiedRevision: number;
+  /** The revision after the promotion. */
   readonly revision: number;
   /** If the copy was not verified: the reason, and what data may be lost. */
   readonly loss: string;
 }
 
-/** The response to a refused promotion, which changed nothing. `force` overrides the refusal. */
+/** The response to a refused promotion, which changed nothing. The request's `force` overrides the refusal. */
 export interface PromotionRefusal {
   readonly refusal: string;
 }

@@ -20,8 +20,8 @@ import { signedWord, unsignedWord } from "./word.ts";
 /** The maximum nesting depth of messages. It protects the stack from hostile input. */
 export const NESTING_MAX = 1000;
 /**
- * The limits of Go's protowire inside an unknown group. Ours must match, because etcd preserves unknown fields in the
- * requests that it proposes.
+ * The limits on nesting depth and field numbers inside an unknown group, as in Go's protowire. Ours must match, because
+ * etcd preserves unknown fields in the requests that it proposes, and every member must decode them.
  */
 const GROUP_NESTING_MAX = 10_001;
 const GROUP_FIELD_NUMBER_MAX = 2 ** 31 - 1;

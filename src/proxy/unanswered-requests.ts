@@ -14,8 +14,8 @@ export class UnansweredRequests {
   readonly #call: Call;
   #count: number;
   /**
-   * The memory of the requests, plus that of one stream to the cluster, because a client with a unique token has its
-   * own.
+   * The memory charged for this client: that of its requests, plus that of one stream to the cluster. The stream is
+   * counted because a client with a unique auth token gets a stream of its own.
    */
   #bytes: number;
   #isPaused: boolean;

@@ -29,8 +29,9 @@ export interface UpstreamOptions {
   readonly tls: PoolOptions["tls"];
   readonly machine?: PoolOptions["machine"];
   readonly keepalive: PoolOptions["keepalive"];
-  /** The maximum request size in bytes. `receiveBytesMax` is the maximum response size. */
+  /** The maximum request size in bytes. */
   readonly sendBytesMax: number;
+  /** The maximum response size in bytes. */
   readonly receiveBytesMax: number;
   /** The interval at which the endpoints are replaced by the members' client URLs. 0 means never. */
   readonly syncIntervalMs: number;
@@ -105,7 +106,8 @@ export class Upstream {
   shouldRetry(path: string, error: GrpcError, attempt: number, scope: CallScope): boolean {
     const { length } = this.#pool.endpoints;
     if (attempt > length || scope.cancelled) return false;
-    // DIVERGES from etcd, where a member that is stopping or partitioned fails its share of the reads (ADR 0040).
+    // Retry a Range that failed with Unavailable. DIVERGES from etcd, where a member that is stopping or partitioned
+    // fails its share of the reads (ADR 0040).
     if (path === KVService.range.path && error.code === GrpcCode.Unavailable && attempt < length) return true;
     return error.unprocessed || this.hasOtherFor(errorOfText(error.details));
   }

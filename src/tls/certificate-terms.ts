@@ -14,7 +14,7 @@ import { type DerElement, DerTag, derObjectId, readDer } from "../codec/der.ts";
 export interface CertificateTerms {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
-  /** The public key info, the issuer and the subject, each as its DER contents in hex. */
+  /** The public key info, as its DER contents in hex. `issuer` and `subject` have the same form. */
   readonly keyInfo: string;
   readonly issuer: string;
   readonly subject: string;

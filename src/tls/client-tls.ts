@@ -50,7 +50,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
     checkServerIdentity: checkHostName,
     secondOpinion,
     ...(serverName === "" ? {} : { servername: serverName }),
-    // For callers that derive the user name from the certificate. Connections use `secureContext` below.
+    // `cert` is only for callers that derive the user name from the certificate. Connections use `secureContext` below.
     get cert() {
       const own: Pick<DialTls, "cert"> = pair.current();
       return own.cert;

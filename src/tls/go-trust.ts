@@ -48,7 +48,10 @@ export function goTrust(
   });
 }
 
-/** Returns {@link goTrust} wrapped by the policy, or undefined if the policy disables second opinions. */
+/**
+ * Returns the verifier of {@link goTrust}, wrapped by the policy, which counts and logs the chains that it accepts.
+ * Returns undefined if the policy disables second opinions.
+ */
 export function permittedGoTrust(
   policy: SecondOpinionPolicy | undefined,
   ...args: Parameters<typeof goTrust>

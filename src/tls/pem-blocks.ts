@@ -33,8 +33,8 @@ export function normalizePem(pem: string): string {
 }
 
 /**
- * A private key's PEM label by the DER tag of its second field, which is an algorithm (PKCS #8), the key itself (SEC 1)
- * or the modulus (PKCS #1).
+ * Maps the DER tag of a private key's second field to the key's PEM label. That field is an algorithm in PKCS #8, the
+ * key itself in SEC 1, and the modulus in PKCS #1.
  */
 const PRIVATE_KEY_LABELS: ReadonlyMap<number | undefined, string> = new Map([
   [DerTag.Sequence, "PRIVATE KEY"],

@@ -18,7 +18,10 @@ const CACHE_ENTRIES_MAX = 10_000;
  * because the client may have obtained a new chain.
  */
 const REJECTIONS_BEFORE_PAUSES = 3;
-/** Limits the leak from one rejected client to about 3 MB a day. */
+/**
+ * The interval between reads of a repeatedly rejected certificate's issuers. It limits the leak from one such client to
+ * about 3 MB a day.
+ */
 const PAUSE_MS = 300_000;
 
 interface Rejection {

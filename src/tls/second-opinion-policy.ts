@@ -56,6 +56,6 @@ export class SecondOpinionPolicy {
 }
 
 export interface WithSecondOpinionPolicy {
-  /** Without a policy, as in etcdctl, second opinions are on and not recorded. */
+  /** The policy that enables and records second opinions. Without one, as in etcdctl, they are on and not recorded. */
   readonly secondOpinions?: SecondOpinionPolicy | undefined;
 }

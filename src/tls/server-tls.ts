@@ -131,7 +131,8 @@ export function listenerTls(
     rejectUnauthorized: asks,
     verifyPeer(chain, remoteHost) {
       if (chain === undefined) return undefined;
-      // Read only as much of the chain as the enabled checks need.
+      // Read only as much of the chain as the enabled checks need, because Node leaks memory for each issuer that is
+      // read (revoked-issuers.ts).
       let refusal = checksNames ? checkAllowedNames(chain.leaf, files) : undefined;
       if (checksRevocation) refusal ??= revoked.check([chain.leaf]) ?? issuers.check(chain);
       if (refusal !== undefined || !checksAddress) return refusal;

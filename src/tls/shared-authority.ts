@@ -34,7 +34,8 @@ export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): st
   if (peerTls.allowedCNs.length > 0 || peerTls.allowedHostnames.length > 0) return undefined;
   if (clientTls.trustedCaFile === "" && peerTls.trustedCaFile === "") return "both ports trust the system's CAs";
   const read = (path: string): X509Certificate[] => readCertificates(path, readFile);
-  // Intermediate CA certificates are public, so a client can send any of them in its chain.
+  // Also consider the CAs that the peer port trusts through an intermediate CA. Intermediate certificates are public,
+  // so a client can send any of them in its chain.
   const intermediates = authorityFiles(config)
     .flatMap(read)
     .filter(({ ca }) => ca);

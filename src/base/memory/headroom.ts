@@ -9,8 +9,9 @@
 import { uninitializedBuffer } from "../platform.ts";
 
 /**
- * Space for the isWrapped byte, a protobuf tag and the longest length prefix. It is less than an HTTP/2 frame header,
- * which is how `isReassembled` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
+ * Space for the isWrapped byte, a protobuf tag and the longest length prefix. It must be smaller than an HTTP/2 frame
+ * header. `isReassembled` (codec/grpc) relies on that to tell this memory from a view of a socket buffer, where a frame
+ * header precedes the message.
  */
 const HEADROOM_BYTES = 8;
 /** Space for the outer message's fields that follow the inner message, enough for one or two name strings. */

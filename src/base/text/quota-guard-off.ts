@@ -1,6 +1,7 @@
 /**
- * Messages that explain why the quota guard (`--quota-guard`) is off, and how to enable it. Members log them, and
- * `etcdctl doctor` prints them.
+ * Messages that explain why the quota guard (`--quota-guard`) is off, and how to enable it. At the database quota, the
+ * guard rejects only the resources that filled it, instead of raising NOSPACE. Members log these messages, and `etcdctl
+ * doctor` prints them.
  */
 export const GUARD_OFF = {
   never: "--quota-guard is never; set it to kubernetes or always",

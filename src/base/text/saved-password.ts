@@ -30,8 +30,9 @@ export function visibleLine(line: string): string {
 }
 
 /**
- * Returns `first`, followed by each password that a password file, a prompt or `--interactive=false` would store for
- * `lines`, the possible decodings of one input line.
+ * Returns the passwords to try at a login, starting with `first`. `lines` are the possible decodings of one input line.
+ * For each of them, the result has the passwords that a password file, a prompt or `--interactive=false` would have
+ * stored.
  */
 export function possiblePasswords(first: string, lines: readonly string[]): Passwords {
   const stored = lines.flatMap((line) => [

@@ -73,8 +73,8 @@ export class MaintenanceClient {
   }
 
   /**
-   * Returns the status of a standby member, or null for an etcd-ts member without --follow. etcd and earlier etcd-ts
-   * releases reject with Unimplemented.
+   * Returns the status of a standby: a member that runs with --follow and keeps a read-only copy of another cluster.
+   * Returns null for any other etcd-ts member. etcd and earlier etcd-ts releases reject with Unimplemented.
    * @internal
    */
   async followStatus(options: MemberOptions = {}): Promise<FollowStatus | null> {
@@ -135,8 +135,9 @@ export class MaintenanceClient {
    * @internal
    */
   async channel(endpoint: string): Promise<GrpcChannel> {
-    // This read renews an expired token. A Status call would not, because etcd 3.5 does not check the token there.
-    // Errors are ignored, since the caller's own call will report them.
+    // Make a small read first, so that the client renews its auth token if that has expired. A Status call would not do
+    // that, because etcd 3.5 does not check the token there. Errors are ignored, since the caller's own call will
+    // report them.
     const request = { key: Uint8Array.of(0), countOnly: true, serializable: true };
     await this.#caller.unary(KVService.range, request, "read", {}, this.#pin({ endpoint })).catch(() => undefined);
     return await this.#caller.pool.channelTo(endpoint);
@@ -206,8 +207,8 @@ export class MaintenanceClient {
   }
 
   #pin(options: MemberOptions): Pin | undefined {
-    // clientv3 takes the endpoint as a string. Here a string would be ignored, and the call would go to an arbitrary
-    // member.
+    // Reject a string, which is how clientv3 takes the endpoint. Here it would be ignored, and the call would go to an
+    // arbitrary member.
     if (typeof options === "string") throw new TypeError("a member is named by { endpoint }, not by text alone");
     const { endpoint } = options;
     return endpoint === undefined ? undefined : () => this.#caller.pool.channelTo(endpoint);

@@ -47,7 +47,7 @@ export class Election {
     try {
       const key = await queueLease.join(value, signal);
       const leadership = new Leadership(this.#queue.space, key, queueLease);
-      // An earlier campaign with the same lease left its key, with a different value.
+      // If an earlier campaign with the same lease left its key with a different value, overwrite that value.
       if (!equalBytes(key.valueBytes, toBytes(value))) await leadership.proclaim(value, { signal });
       await queueLease.hold(key, false, signal);
       return leadership;
@@ -151,7 +151,8 @@ export class Leadership {
   async #write(value: Bytes, options: CallOptions): Promise<void> {
     const { keyBytes, lease, revision } = this;
     for (;;) {
-      // The key can outlive the leadership, if its lease is no longer renewed or another campaign shares the lease.
+      // Check the signal too, because the key can outlive the leadership: its lease may no longer be renewed, or
+      // another campaign may share the lease.
       this.signal.throwIfAborted();
       const transaction = this.#space
         .txn()

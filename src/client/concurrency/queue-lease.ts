@@ -23,7 +23,7 @@ export class QueueLease {
   readonly lease: Lease;
   readonly #queue: Queue;
   readonly #isOwn: boolean;
-  /** The name of this call's entry in `lease.places`. */
+  /** The map key of this call's place in `lease.places`: the queue key with its namespace prefix. */
   readonly #placeName: string;
   readonly #held: AbortController;
   /** The place in which this call is counted, or undefined if it is counted in none. */
@@ -116,7 +116,7 @@ export class QueueLease {
   async hold(key: QueueKey, isHead: boolean, signal: AbortSignal | undefined): Promise<void> {
     const { lease } = this;
     if (!isHead || !lease.isCertain) await this.#queue.waitForHead(key, lease, signal);
-    // The lease may have ended during the wait, and it notifies its holders only once.
+    // Check whether the lease ended during the wait, because a callback that is registered after its end never runs.
     if (lease.isEnded) this.#lose();
     else lease.holders.add(this.#lose);
   }
@@ -148,7 +148,8 @@ export class QueueLease {
     this.#endHolding(lostError("the place in the queue was given up"));
     const isGone = this.lease.isEnded && !this.lease.isReleased && !this.#isRevoking;
     if (this.#hasLeft || isGone) return;
-    // If an earlier leave() failed, other calls may have joined the place since, so enter it again.
+    // After a failed leave(), this call is no longer counted in the place. Count it again, so that the key is not
+    // deleted if other calls have joined the place since.
     (this.#place ?? this.#enter()).key ??= key;
     const last = this.#exit();
     this.#isRevoking = this.#isOwn;
@@ -208,8 +209,8 @@ export class QueueLease {
   }
 
   /**
-   * Records the key that this call found. Drops calls whose older key was deleted externally: they may never leave, and
-   * would keep the new key from being deleted.
+   * Records the key that this call found. Calls that recorded an older key, which another client must have deleted, are
+   * no longer counted in the place. They may never leave, and the new key would then never be deleted.
    */
   #recordKey(place: Place, key: QueueKey): void {
     for (const [call, revision = key.revision] of place.calls) if (revision < key.revision) place.calls.delete(call);
@@ -235,7 +236,8 @@ export class QueueLease {
     const { lease } = this;
     for (let attempt = 1; ; attempt++) {
       try {
-        // The signal of a released lease has aborted, but its keys still exist and must be deleted.
+        // Do not use the signal of a released lease (one that this client has stopped renewing). That signal has
+        // already aborted, but the lease's keys still exist and must be deleted.
         await this.#queue.leave(key, lease.isReleased ? undefined : lease.signal);
         return;
       } catch (error) {

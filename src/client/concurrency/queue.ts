@@ -104,8 +104,8 @@ export class Queue {
     try {
       const keyExists = await withAnyOf([signal, lease.signal], (stop) => this.#waitForPredecessors(key, stop));
       if (!keyExists) throw leaseLostError(lease);
-      // Holders are notified only when a lease becomes uncertain, so a lease that is already uncertain must be renewed
-      // first.
+      // A lease is "uncertain" once its TTL has passed without a renewal. A lock's holder is notified only at the
+      // moment when that happens, so a lease that is already uncertain must be renewed before the lock is handed out.
       while (!lease.isCertain) {
         if (lease.isEnded) throw leaseLostError(lease);
         await lease.keepAliveOnce({ signal });
@@ -186,7 +186,8 @@ async function withGrace<T>(
 }
 
 function leaseLostError(lease: Lease): EtcdError {
-  // Closing the client does not harm the lease, and the code that closed it expects ClientClosed.
+  // If the client was closed, report ClientClosed, which the code that closed it expects. The lease itself was not
+  // lost.
   if (lease.error?.kind === "ClientClosed") return lease.error;
   return new EtcdError(
     "LeaseLost",

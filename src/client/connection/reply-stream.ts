@@ -20,8 +20,8 @@ import { isStaleToken, RENEWALS_MAX, reopenAfterLogin } from "./token-keeper.ts"
 /** How many responses are buffered before receiving pauses. */
 const QUEUE_MAX = 4;
 /**
- * How long to wait for a precautionary login. A member without a leader would block the login for longer than many
- * leases last.
+ * How long to wait for a login that replaces a token that may still be valid. A member without a leader would block the
+ * login for longer than many leases last.
  */
 const REFRESH_WAIT_MS = 1000;
 
@@ -54,8 +54,8 @@ export function channelFor(
 }
 
 /**
- * Like {@link channelFor}, for long-lived streams that reconnect. Logs in first if the token is missing or in doubt
- * (see token-keeper.ts).
+ * Like {@link channelFor}, for long-lived streams that reconnect. Logs in first if there is no auth token, or if the
+ * connection that issued the token has broken (see token-keeper.ts).
  */
 export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | undefined): Promise<GrpcChannel> {
   const { tokens } = caller;

@@ -12,7 +12,10 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 interface Pacer {
   /** Waits before a retry. */
   pause(attempt: number): Promise<void>;
-  /** Set for steps that do not themselves retry on another endpoint when a learner rejects them. */
+  /**
+   * If set, a step that a learner rejects is retried, provided that the pool has another endpoint. Set it for steps
+   * that do not retry that way themselves.
+   */
   readonly pool?: { hasOtherFor(error: EtcdError): boolean };
 }
 

@@ -138,8 +138,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   }
 
   /**
-   * With `afterLogin`, the token is used even if it is in doubt again, because an intermediate proxy may close its
-   * connection after every call.
+   * Makes one attempt. With `afterLogin`, the token is used even if it is in doubt again. An intermediate proxy may
+   * close its connection after every call, so every new token would be in doubt at once.
    */
   #attempt(afterLogin = false): void {
     if (this.#done) return;
@@ -149,7 +149,8 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     if (tokens?.isInDoubt === true && !afterLogin && this.#policy === "write" && this.#deadlineMs === undefined) {
-      // A call pinned to one member, such as Defragment, must work even without the quorum that a login needs.
+      // A call pinned to one member, such as Defragment, must work even without the quorum that a login needs. So it
+      // goes ahead even if the login fails.
       if (this.#pinned === undefined) this.#renewToken(tokens);
       else void tokens.refresh(this.#pinned).then(this.#attempt.bind(this, true));
       return;

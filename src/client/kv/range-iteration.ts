@@ -87,7 +87,8 @@ export async function* rangeEntries(
       }
       // With `serializable`, a retry may reach a member that has not yet applied the scan's revision.
       const isBehind = error.kind === "FutureRev" && revision !== (options.revision ?? 0);
-      // A stream's token retries all go to one member, and a partitioned member knows no new token. Try another member.
+      // When a stream's token is rejected, the stream retries on the same member. If that member is partitioned, it
+      // knows no new token either, so try another member.
       const isTokenUnknown = streams && caller.tokens !== undefined && isStaleToken(error);
       const isTransient = isBehind || isTokenUnknown || isRetryable(error, caller.pool);
       const again = isTransient && !caller.isClosed && ++attempts < ATTEMPTS_MAX;
@@ -100,8 +101,8 @@ export async function* rangeEntries(
 }
 
 /**
- * Reads the range through RangeStream. `startDeadlineMs` is the deadline, on the monotonic clock, for all attempts to
- * determine the revision.
+ * Reads the range through RangeStream. If the request has no revision, a preliminary read determines it.
+ * `startDeadlineMs` is the deadline for that read across all retries, on the monotonic clock.
  */
 async function* streamed(
   caller: Caller,
@@ -119,7 +120,8 @@ async function* streamed(
       ...options,
       timeoutMs: startDeadlineMs === undefined ? undefined : startDeadlineMs - caller.clock.now(),
     };
-    // "probe" disables retries on this connection. The member may be partitioned, so the next attempt uses another one.
+    // The retry policy "probe" disables retries on this connection. The member may be partitioned, so the next attempt
+    // uses another one.
     const now = await caller.unary(KVService.range, { key, serializable, countOnly: true }, "probe", left, channel);
     yield now;
     revision = now.header?.revision;

@@ -209,8 +209,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
       onEnd: (status) => {
         this.#probe = undefined;
         if (tokens === undefined || !isStaleToken(errorOfStatus(status))) return;
-        // A simple token expires on every member that does not see it in use, so log in again. If the login fails, the
-        // next probe is rejected and tries again.
+        // The probed member rejected the token, so log in again. A simple token expires on every member that does not
+        // see it in use. If the login fails, the next probe is rejected too, and triggers another login.
         tokens.forget(token);
         tokens.renew(other).catch(() => undefined);
       },

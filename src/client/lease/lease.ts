@@ -1,6 +1,7 @@
 /**
- * The user's handle to a lease. The lease is kept alive until it is revoked or released, and reports its loss through
- * events and a signal.
+ * The user's handle to a lease. The "keeper" (lease-keeper.ts) renews the lease until it is revoked or released. The
+ * lease reports its loss through events and a signal. It is "uncertain" while its TTL has passed without a confirmed
+ * renewal.
  */
 import { EventEmitter, setMaxListeners } from "node:events";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -30,11 +31,14 @@ export interface LeaseRenewals {
   keepAliveOnce(id: bigint, options: CallOptions): Promise<number>;
 }
 
-/** @internal A lease's key in the queue of a lock or election. All calls that use the lease in that queue share it. */
+/**
+ * @internal A lease's key in the waiter queue of a lock or election (see queue-lease.ts). All calls that use the lease
+ * in that queue share it.
+ */
 export interface Place {
   /**
-   * The calls of this client that use the key, each with the create revision that it found, or undefined while it is
-   * still joining.
+   * The lock or campaign calls of this client that use the key. Each maps to the key's create revision as that call saw
+   * it, or to undefined while the call is still joining the queue.
    */
   readonly calls: Map<object, number | undefined>;
   /**
@@ -66,8 +70,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    */
   readonly places: Map<string, Place>;
   /**
-   * @internal Resolves when the pending deletions of this lease's queue keys have settled. A new join waits for it, or
-   * it would find such a key and then lose it.
+   * @internal Resolves when the pending deletions of this lease's queue keys have settled. A new lock or campaign call
+   * waits for it. Otherwise the call could reuse a key that is about to be deleted.
    */
   leaving: Promise<void> | undefined;
   /**
@@ -156,8 +160,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   }
 
   /**
-   * @internal Runs the callback after each renewal, up to and including the first renewal that is sent after
-   * `durationMs`.
+   * @internal Runs the callback after each renewal for the next `durationMs`, up to and including the first renewal
+   * that is sent after that time.
    */
   onRenewalsWithin(placeName: string, durationMs: number, callback: () => void): void {
     this.#renewalCallbacks.set(placeName, { callback, untilMs: this.#keeper.nowMs() + durationMs });

@@ -1,8 +1,9 @@
 /**
  * The streams that carry a client's watches. There is only one while the auth token is valid. A stream keeps its token
  * for its whole life, and a member checks the token only when a watch is created. So when the token expires, new
- * watches go to another stream, and running watches stay. Recreating them would fail for every watch whose keys have
- * not changed since before the last compaction.
+ * watches go to another stream, and running watches stay. They are not recreated, because a watch resumes after its
+ * last event. If its keys have not changed since before the last compaction, that revision is compacted and the watch
+ * would fail.
  */
 import type { Caller } from "../connection/caller.ts";
 import type { EtcdError } from "../errors.ts";
@@ -10,12 +11,13 @@ import { WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
 /**
- * A member may limit the number of streams per connection. At this limit, one stream recreates all its watches instead.
+ * The maximum number of streams, since a member may limit the streams per connection. If a token expires at this limit,
+ * the stream is reopened with a new token and recreates all its watches.
  */
 const STREAMS_MAX = 8;
 
 export class WatchStreams implements WatchCarrier {
-  /** A stream is open only while it has watches. At least one always accepts new watches. */
+  /** Each of these streams is open only while it has watches. At least one of them always accepts new watches. */
   readonly #streams: readonly WatchStream[];
 
   constructor(caller: Caller, options: WatchStreamOptions) {

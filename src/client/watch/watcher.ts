@@ -302,8 +302,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   }
 
   /**
-   * True if the user would not notice this failure, because only event listeners are attached. They would wait forever
-   * and treat stale data as current.
+   * True if the user would not notice this failure: there are listeners for the watch's events, but nothing reads the
+   * iterator. Those listeners would wait forever and treat stale data as current.
    */
   #wouldGoUnnoticed({ kind }: EtcdError): boolean {
     const isIntended = kind === "Aborted" || kind === "ClientClosed";
@@ -313,8 +313,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
 }
 
 /**
- * Builds the create request, without the start revision, which advances. Throws TypeError for options that cannot be
- * encoded, because failing later would also end the stream's other watches.
+ * Builds the create request. It omits the start revision, which changes each time the watch resumes. Throws TypeError
+ * for options that cannot be encoded, because failing later would also end the stream's other watches.
  */
 function watchRequest(prefix: KeyPrefix, selector: KeySelector, options: WatchOptions): Init<WatchCreateRequest> {
   // With NaN as the start revision, every event would be filtered out.

@@ -65,7 +65,9 @@ const GROWTH = 8;
 export class MessageReader {
   readonly #messageBytesMax: number;
   readonly #growth: number;
-  /** How many bytes of the 5-byte prefix have arrived. The next two fields hold the values parsed from them. */
+  /**
+   * How many bytes of the 5-byte prefix have arrived. `#format` and `#messageBytes` hold the values parsed from them.
+   */
   #prefixHave: number;
   #format: number;
   #messageBytes: number;

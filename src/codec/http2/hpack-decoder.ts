@@ -43,8 +43,9 @@ export class HpackDecoder {
   #newest: number;
   #count: number;
   #scratch: Uint8Array;
-  /** The read position and the last decoded string. They are fields so that decoding allocates no result objects. */
+  /** The read position. Like `#text`, it is a field so that decoding allocates no result objects. */
   #at: number;
+  /** The last decoded string. */
   #text: string;
 
   /** `tableBytesLimit`: the SETTINGS_HEADER_TABLE_SIZE that was announced to the encoder. */

@@ -62,10 +62,11 @@ export class HpackEncoder {
   #tableBytesMax: number;
   #tableBytes: number;
   /**
-   * The smallest and the latest table size since the last block, to be sent as size updates in the next block.
-   * `#announceMin` is -1 if no update is pending.
+   * The smallest table size since the last block, to be sent as a size update in the next block. It is -1 if no update
+   * is pending.
    */
   #announceMin: number;
+  /** The latest table size, to be sent as a size update after `#announceMin`. */
   #announceLast: number;
   /**
    * The dynamic table, oldest entry first, starting at `#head`. It is searched linearly, as it rarely has more than ten

@@ -8,8 +8,9 @@ import { uint64At } from "../../base/uint64.ts";
 
 export class ByteQueue {
   #chunks: Uint8Array[];
-  /** The index of the first chunk with unread bytes. `#offset` is the read position in that chunk. */
+  /** The index of the first chunk with unread bytes. */
   #first: number;
+  /** The read position in the first chunk with unread bytes. */
   #offset: number;
   #length: number;
 

@@ -135,15 +135,15 @@ export class MsgAppStreamDecoder implements StreamDecoder {
   #state: DecoderState;
   /** The size in bytes of the entry or message being read. */
   #size: number;
-  /** The state of the frame being read: its entries so far, the number still missing, and their size so far. */
+  /** The entries read so far from the current frame. */
   #entries: Entry[];
+  /** How many entries of the current frame are still to be read. */
   #missing: number;
+  /** The total size of the current frame's entries so far. */
   #frameBytes: number;
-  /**
-   * The commit index of the last "app entries" frame, and how many such frames in a row had no entries and the same
-   * commit index.
-   */
+  /** The commit index of the last "app entries" frame. */
   #commit: number;
+  /** How many "app entries" frames in a row had no entries and the same commit index. */
   #repeats: number;
 
   /**

@@ -106,7 +106,10 @@ export class RecordEncoder {
     this.#finish(RecordType.Crc, this.#reserve(0, 0), 0);
   }
 
-  /** Appends a sync mark (`sync-mark.ts`): a crc record with data, which the running CRC does not cover. */
+  /**
+   * Appends a sync mark, which states that all bytes before it are durable (`sync-mark.ts`). It is a crc record with
+   * data, and the running CRC does not cover that data.
+   */
   syncMark(data: Uint8Array): void {
     const at = this.#reserve(data.length, data.length);
     this.#buffer.set(data, at);

@@ -100,7 +100,10 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
   return held;
 }
 
-/** Runs flock(1). With `next`, one shell runs both programs, because every spawn from this process is expensive. */
+/**
+ * Runs flock(1). If a second program (`next`) is to run once the lock is taken, one shell runs both, because every
+ * spawn from this process is expensive.
+ */
 async function flock(program: string, { fd, shared, thread, next }: LockTarget): Promise<ProgramResult> {
   const flags = shared ? "-sn" : "-xn";
   if (next !== undefined) {

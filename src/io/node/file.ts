@@ -61,8 +61,9 @@ export class NodeFile implements File {
    * Resolves to the O_DSYNC descriptors, which the first durable write opens. Outside Linux it resolves to undefined.
    */
   #durableOpening: Promise<DurableWrites | undefined> | undefined;
-  /** Counts plain writes; `#syncedWrites` is its value at the start of the last datasync that succeeded. */
+  /** A counter that plain (non-durable) writes increment. */
   #writes: number;
+  /** The value of `#writes` at the start of the last datasync that succeeded. */
   #syncedWrites: number;
   #lock: HeldLock | undefined;
 

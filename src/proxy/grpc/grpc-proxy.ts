@@ -77,7 +77,10 @@ export interface GrpcProxyOptions {
   readonly hostName: string;
   /** The prefix added to all keys. Empty means no namespace. */
   readonly namespace: string;
-  /** The prefix of the leasing keys. Empty disables leasing. */
+  /**
+   * The key prefix under which the proxy records the keys that it owns and serves from memory ("leasing", see
+   * leasing-kv.ts). Empty disables leasing.
+   */
   readonly leasingPrefix: string;
   readonly keepsOrder: boolean;
   readonly logsMessages: boolean;
@@ -94,8 +97,9 @@ export interface ProxyPlatform extends WithSecondOpinionPolicy {
 /** grpc-go's default limit on the size of a request. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * With the default ping timeout, this interval makes writers wait at most a minute for a key's owner whose member is
- * unresponsive. That is as long as they wait for an owner that has crashed.
+ * The interval at which members are pinged when leasing is on. Writers of a key wait for the proxy that owns it. With
+ * the default ping timeout, they wait at most a minute if that proxy's member is unresponsive, which is as long as they
+ * wait for a proxy that has crashed.
  */
 const LEASING_PING_INTERVAL_MS = 30_000;
 
@@ -184,8 +188,8 @@ export class GrpcProxy {
 
 /**
  * DIVERGES: with leasing, members are pinged even if keepalive is not configured (ADR 0040). A paused member does not
- * close its streams, so the leasing session's watch would stay on it while the lease is renewed elsewhere. No other
- * client could then write the keys that this proxy owns.
+ * close its streams. The watch through which other proxies ask this one to give up a key would stay on that member,
+ * while this proxy's lease is renewed elsewhere. No other client could then write the keys that this proxy owns.
  */
 function clusterKeepalive({ clusterKeepalive: given, leasingPrefix }: GrpcProxyOptions): PoolOptions["keepalive"] {
   if (leasingPrefix === "" || (given?.intervalMs ?? 0) > 0) return given;
@@ -225,7 +229,7 @@ function proxyServices(
   const registered =
     resolverPrefix === "" ? undefined : new RegisteredProxies({ client, clock, logger, prefix: resolverPrefix });
   const { memoryBytes, heapBytes } = memoryLimits();
-  // The heap limit also applies, because the cache stores its requests as strings.
+  // Size the response cache by the heap limit too, because the cache stores its requests as strings on the heap.
   const cacheBytesMax = Math.min(memoryBytes, heapBytes) / 8;
   return {
     methods: new Map<string, GrpcMethod>([

@@ -58,7 +58,10 @@ const HEALTH_KEY = "a";
  */
 const METRICS_FETCHES_MAX = 8;
 
-/** Returns the HTTP handlers for the client listener and for --metrics-addr. Only the first serves profiles. */
+/**
+ * Returns the HTTP handlers for the client listener and for --metrics-addr. Only the client listener serves profiling
+ * data.
+ */
 export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHandler; readonly metrics: HttpHandler } {
   const { clock, logger, cluster, self } = options;
   const health = new HealthPages(logger.with({ caller: "etcdhttp/health.go" }));

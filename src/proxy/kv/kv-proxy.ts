@@ -194,7 +194,8 @@ class KvProxy {
       }
       const isCacheable = !read.isOld;
       const { header, succeeded, responses } = TxnResponse.decode(response);
-      // The result of a comparison may reveal that a cached key has changed.
+      // Invalidate the compared keys, because the result of a comparison may show the client that a cached key has
+      // changed.
       for (const { key, rangeEnd } of request.compare) this.#cache.invalidate(key, rangeEnd);
       const done = succeeded ? request.success : request.failure;
       this.#applyTxnResults(done, responses, isCacheable ? scope.token : undefined, header?.revision ?? 0);

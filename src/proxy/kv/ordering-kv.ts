@@ -84,8 +84,8 @@ export class OrderingKv implements KvLayer {
         GrpcCode.Unknown,
         "etcdclient: no cluster members have a revision higher than the previously received revision",
       );
-    // Reset the revision only once. Another read may have detected the restore first, and newer responses may have been
-    // returned since.
+    // Reset the revision only once per restore. Another read may have detected the restore first, and newer responses
+    // may have been returned since.
     if (this.#revision >= least) this.#revision = revision;
     return await this.#inOrder(read, key, scope);
   }

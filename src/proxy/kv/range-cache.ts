@@ -153,8 +153,8 @@ export class RangeCache {
     for (const read of this.#pending) {
       if (read.start >= end || start >= read.end) continue;
       read.isOld = true;
-      // Stop tracking the read. A transaction counts as reading all keys, and with 20,000 in flight, scanning them all
-      // for each one's write took 20 s.
+      // Stop tracking the read, so that later writes need not scan it. A transaction is tracked as a read of all keys.
+      // With 20,000 transactions in flight, scanning all of them for each transaction's write took 20 s.
       this.#pending.delete(read);
     }
     if (rangeEnd.length === 0) {
@@ -193,7 +193,7 @@ export class RangeCache {
 
 function entryId(request: RangeRequest, token: string): string {
   const bytes = RangeRequest.encode(request.serializable ? request : { ...request, serializable: true });
-  // Keep the separator within latin1, or V8 would store two bytes per character.
+  // The separator must be a latin1 character, or V8 would store the whole string with two bytes per character.
   return `${token.length} ${token}${latin1(bytes)}`;
 }
 

@@ -213,7 +213,7 @@ export class KeepAliveLink implements StreamOwner {
     const isOfOneLease = status.code === GrpcCode.PermissionDenied && oldest !== undefined;
     const refused = new Set(isOfOneLease ? this.#connected(oldest.renewers) : this.#renewers.keys());
     this.#stream = this.#newStream();
-    // If the last client leaves here, the new stream is closed without ever being opened.
+    // Remove the rejected clients before opening the new stream. If no client remains, the stream is then never opened.
     for (const renewer of refused) this.leave(renewer);
     this.#stream.wake();
     for (const renewer of refused) renewer.onRefused(status);

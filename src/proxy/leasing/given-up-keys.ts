@@ -1,6 +1,7 @@
 /**
- * Backoff for keys whose ownership the proxy gave up because of a write (see leasing-kv.ts). Such a key is not acquired
- * again for a while, and the delay doubles each time this repeats.
+ * Backoff for key ownership. The proxy serves the keys that it owns from memory, and may have to give a key up when it
+ * is written (see leasing-kv.ts). Such a key is not acquired again for a while, and the delay doubles each time this
+ * repeats.
  */
 import type { Clock } from "../../io/clock.ts";
 
@@ -40,8 +41,8 @@ export class GivenUpKeys {
     const last = this.#givenUp.get(key);
     const isRecent = last !== undefined && now - last.at <= longestMs;
     let backoffMs = isRecent ? last.backoffMs : this.#backoffMs;
-    // A range delete waits until no key in the range is owned. The growing backoff lets that happen, however many keys
-    // there are.
+    // Double the backoff, because a range delete waits until no key in the range is owned. However many keys there are,
+    // the backoff then grows until the first is not reacquired before the last is given up.
     if (isRecent && this.mayAcquire(key)) backoffMs = Math.min(2 * backoffMs, longestMs);
     this.#givenUp.set(key, { at: now, backoffMs });
   }

@@ -1,5 +1,6 @@
 /**
- * The keys that this proxy owns (see leasing-kv.ts), with their current values. While one of the proxy's writes to an
+ * The keys that this proxy owns, with their current values. The proxy owns a key, and may serve it from memory, while
+ * it holds the corresponding "leasing key" in the cluster (see leasing-kv.ts). While one of the proxy's writes to an
  * owned key is in flight, reads of that key go to the cluster.
  */
 import { passesFilters } from "../../core/kv/range-order.ts";

@@ -1,4 +1,7 @@
-/** Builds the key ranges and transaction comparisons of the leasing protocol (see leasing-kv.ts). */
+/**
+ * Builds the key ranges and transaction comparisons of the leasing protocol (see leasing-kv.ts). In that protocol, a
+ * proxy owns a key, and serves it from memory, while it holds the "leasing key" `<prefix><key>`.
+ */
 import { END_OF_KEYS, endOfRange, latin1, prefixRangeEnd } from "../../base/bytes.ts";
 import { Compare, CompareResult, CompareTarget, type RequestOp } from "../../proto/generated/rpc.ts";
 import type { KeyNamespace } from "../kv/key-namespace.ts";
@@ -21,8 +24,8 @@ export function rangeOf({ requestPut, requestDeleteRange }: RequestOp, leasing: 
   const [start, end] = [latin1(key), endOfRange(rangeEnd)];
   const { bytes: prefix } = leasing;
   const leasingEnd = prefixRangeEnd(prefix);
-  // DIVERGES: a delete that covers leasing keys removes them too, so all owners are revoked first, whichever keys they
-  // own. etcd's proxies keep serving stale values for a while.
+  // DIVERGES: a delete whose range overlaps the leasing prefix also removes leasing keys. So it counts as a write to
+  // all keys, and every owner must give its keys up first. etcd's proxies keep serving stale values for a while.
   if (end !== undefined && latin1(prefix) < end && start < endOfRange(leasingEnd)!)
     return { start: "", end: END_OF_KEYS, rangeEnd, leasing: { key: prefix, rangeEnd: leasingEnd } };
   return {

@@ -1,6 +1,8 @@
 /**
- * The session under which the proxy owns keys (see leasing-kv.ts): a lease that is kept alive, and a watch on all
- * leasing keys that reports revocations. If either is lost, the proxy drops all its keys and starts a new session.
+ * The session under which the proxy owns keys and serves them from memory (see leasing-kv.ts). Each owned key has a
+ * "leasing key" in the cluster. The session consists of a lease that is kept alive, and a watch on all leasing keys
+ * that reports revocations: other proxies' requests to give a key up. If either is lost, the proxy drops all its keys
+ * and starts a new session.
  *
  * As in etcd, the lease counts as lost after a whole TTL without a renewal. The session also ends whenever its watch is
  * resumed, because the cluster may have been restored from a snapshot. A restored cluster still has the lease but lacks
@@ -83,7 +85,8 @@ export class LeasingSession {
       this.#watching = false;
       this.#lease = undefined;
       this.#events.onLost();
-      // Revoke the old lease. A new leader would reset its TTL, and writes to its keys would wait that long.
+      // Revoke the old lease instead of letting it expire. A new leader would reset its TTL, and writes to the keys
+      // that this proxy owned would wait that long.
       if (lease !== undefined && !lease.isEnded) await this.retryUntilDone(() => lease.revoke());
       if (client.isClosed) return;
       await sleep(clock, SESSION_RETRY_MS);

@@ -1,6 +1,7 @@
 /**
- * The KV layer below leasing, which tracks the newest response header. An owned key keeps its cached value at every
- * later revision, so a read from memory can report the newest known revision.
+ * The KV layer below leasing, which tracks the newest response header. Leasing serves the keys that this proxy owns
+ * from memory (see leasing-kv.ts). An owned key cannot change without the proxy's knowledge, so a read from memory can
+ * report the newest known revision.
  *
  * DIVERGES from etcd, which reports the revision of the key's last read or write. Clients start watches and reads from
  * that revision, and after a compaction they would fail on every retry (ADR 0040).

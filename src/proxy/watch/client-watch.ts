@@ -94,8 +94,8 @@ export class ClientWatch {
   }
 
   /**
-   * True if the cancellation of the cluster watch does not affect this watch: either the compaction is at or below its
-   * next revision, or another client's token was rejected.
+   * True if this watch can continue although the shared cluster watch was canceled. That is so if the cause is a
+   * compaction at or below this watch's next revision, or the rejection of another client's token.
    */
   survives({ response, token }: SharedResponse): boolean {
     const { canceled, compactRevision } = response;

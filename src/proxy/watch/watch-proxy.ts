@@ -179,8 +179,8 @@ class WatchProxyStream implements ClientStream {
   }
 
   /**
-   * Waits until the memory budget admits a new watch. As on a member, a stream without watches is rejected instead, and
-   * a stream with watches keeps them while it waits.
+   * Waits until the proxy's memory budget for all clients admits a new watch. As on a member, a stream without watches
+   * is rejected instead, and a stream with watches keeps them while it waits.
    */
   async #awaitMemory(): Promise<void> {
     this.#awaitsMemory = true;

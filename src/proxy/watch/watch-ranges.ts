@@ -1,7 +1,7 @@
 /**
  * Groups the watches of all clients by key range (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go).
  * Client watches on one range share cluster watches (see watch-broadcast.ts), and cluster watches that have caught up
- * with each other are merged. One with many receivers is not merged, because moving them gains little.
+ * with each other are merged. A cluster watch with many client watches is not merged, because moving them gains little.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -12,8 +12,9 @@ import { type BroadcastEvents, type StartWatch, WatchBroadcast } from "./watch-b
 
 const MERGED_RECEIVERS_MAX = 5;
 /**
- * Closing the stream with this status makes a client open a new one with a new token, and resume its watches. Without
- * the proxy, the member's restart would have closed the stream.
+ * The status for a client whose established watch had its token rejected, as after a member restart. It makes the
+ * client open a new stream with a new token, and resume its watches. Without the proxy, the restart itself would have
+ * closed the client's stream.
  */
 const LOG_IN_AGAIN = { code: GrpcCode.Unavailable, message: ETCD_ERRORS.InvalidAuthToken.message };
 
@@ -48,7 +49,7 @@ export class WatchRanges {
     for (const broadcast of group) {
       if (!broadcast.join(watch)) continue;
       this.#broadcastOf.set(watch, broadcast);
-      // Announce last, because sending may close the client's stream, which removes the watch.
+      // Send the create response last, because sending may close the client's stream, which removes the watch.
       if (broadcast.hasStarted) watch.announce();
       return;
     }
@@ -97,7 +98,7 @@ export class WatchRanges {
     }
   }
 
-  /** Removes a broadcast that has ended, and returns its receivers. */
+  /** Removes a cluster watch (a "broadcast") that has ended, and returns the client watches that shared it. */
   #release(id: string, broadcast: WatchBroadcast): ClientWatch[] {
     const watches = [...broadcast.receivers];
     for (const watch of watches) this.#broadcastOf.delete(watch);
