@@ -77,7 +77,8 @@ export class CallAdmission {
     const refusal = this.#source.refusal?.(call.method);
     if (refusal !== undefined) return refusal;
     const version = call.metadata("client-api-version") ?? "unknown";
-    // A version that is already being counted was validated earlier. Header strings hold one character per byte.
+    // Skip the UTF-8 validation for a version that already has a counter, because it was validated earlier. Header
+    // strings hold one character per byte.
     if (
       !this.clientVersions.has(version) &&
       !/^[ -~]*$/.test(version) &&

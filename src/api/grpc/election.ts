@@ -251,7 +251,8 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
     }
   } catch (error) {
     if (call.cancelled) return;
-    // etcd's client library just closes the channel on any error. Report only errors other than ordinary rejections.
+    // etcd's client library just closes the channel on any error, so the stream ends with OK. Fail it only if the
+    // member is stopping or out of memory, or if the error is not an EtcdError.
     if (localError(error) === error) call.fail(wireError(error));
     else call.end();
   }

@@ -18,7 +18,10 @@ import { decoded } from "./received-message.ts";
 
 /** The stream pauses receiving when this many requests are queued. */
 const WAITING_MAX = 256;
-/** The memory charged for each queued request. A paused stream's flow-control window still admits 400,000 requests. */
+/**
+ * The bytes that each queued request counts against the clients' memory budget (client-memory.ts). They are counted
+ * because even a paused stream's flow-control window still admits 400,000 requests.
+ */
 const WAITING_BYTES = 32;
 /**
  * The maximum number of steps per event-loop iteration. A request takes two: starting the renewal and responding. A
@@ -35,7 +38,10 @@ const HELD_MS_MAX = 250;
 
 interface Renewal {
   readonly id: bigint;
-  /** Created before the renewal, so that its revision is not later than a revocation that the renewal did not see. */
+  /**
+   * The response header. It is created before the renewal, so that its revision is not later than a revocation that the
+   * renewal did not see.
+   */
   readonly header: ResponseHeader;
   /** The TTL in seconds, 0 if the lease is gone, or the error that fails the stream. Undefined while in progress. */
   outcome: number | EtcdError | undefined;
@@ -63,7 +69,10 @@ export class KeepAliveCall {
   #ended: boolean;
   #blocked: boolean;
   #receivingPaused: boolean;
-  /** True if memory is charged for queued requests. Most requests complete immediately and are never charged. */
+  /**
+   * True if queued requests are currently counted against the memory budget. Most requests complete immediately and are
+   * never counted.
+   */
   #isCounted: boolean;
 
   constructor(gate: CallGate, server: LeaseServer, call: ServerCall, streams: OpenStreams) {
@@ -155,8 +164,9 @@ export class KeepAliveCall {
     const { header, id, outcome } = first;
     if (typeof outcome !== "number") this.fail(outcome);
     else if (this.#isStale(first)) {
-      // Repeat the other stale renewals too, but only once each. Repeating them after every slow renewal would multiply
-      // the load on a leader that is already slow.
+      // This response was held back too long, so renew its lease again. Also repeat the other renewals that were held
+      // back too long, but only once each. Repeating them after every slow renewal would multiply the load on a leader
+      // that is already slow.
       for (const each of this.#inFlight)
         if (each === first || (each.attempts === 1 && this.#isStale(each))) this.#renew(each);
     } else {

@@ -24,8 +24,9 @@ import type { CallerKv } from "./caller-kv.ts";
 import type { LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
 /**
- * The memory charged for a waiting call: a fixed amount for its watch and promises, plus the copies of the lock name in
- * prefixes, keys and range ends (`test/memory/client-memory.test.ts`).
+ * What a waiting call counts against the clients' memory budget (client-memory.ts): `WAIT_BYTES` for its watch and
+ * promises, plus `NAME_COPIES` copies of the lock name in prefixes, keys and range ends
+ * (`test/memory/client-memory.test.ts`).
  */
 const WAIT_BYTES = 6144;
 const NAME_COPIES = 4;
@@ -46,7 +47,7 @@ export class WaitScope {
     setCallbacks(call, { onCancel: () => this.#watch?.close() });
   }
 
-  /** Charges the wait's memory. The watched key starts with the lock name, but can be much longer. */
+  /** Counts the wait's memory against the budget. The watched key starts with the lock name, but can be much longer. */
   #count(keyBytes: number): void {
     this.#call.charge.set("watches", WAIT_BYTES + NAME_COPIES * Math.max(this.#nameBytes, keyBytes));
   }

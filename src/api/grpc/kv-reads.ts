@@ -21,7 +21,10 @@ import type { KvServer, TimedRead } from "./kv-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
 
-/** The fixed memory charge of an open call covers a transaction of this many operations. Larger ones are charged. */
+/**
+ * A transaction of up to this many operations is covered by the fixed amount that each open call counts against the
+ * clients' memory budget (client-memory.ts). Larger ones are counted separately.
+ */
 const UNCOUNTED_OPERATIONS_MAX = 4;
 
 export class KvReads {

@@ -17,8 +17,9 @@ export interface KvServer {
   readonly header: ResponseHeaderEncoder;
   readonly txnOpsMax: number;
   /**
-   * Proposes an encoded request, which is copied or retained (see `Proposer`). `waiting` is settled exactly once.
-   * Throws if write admission rejects the request. If `mayBeLong` is set, the response size is estimated first.
+   * Proposes an encoded request, which is copied or retained (see `Proposer.propose`). `waiting` is settled exactly
+   * once. Throws if the member's checks before proposing reject the request. `mayBeLong` means that the response may be
+   * very large, so its size is estimated before the request is proposed.
    */
   propose(
     field: RequestField,
@@ -34,7 +35,8 @@ export interface KvServer {
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /**
    * Calls `waiter` immediately, or in a later event-loop iteration if reads have used up this iteration's time budget.
-   * Reads of a few keys go before large ranges. Large reads also wait while their connection is congested.
+   * Reads of a few keys go before large ranges. Large reads also wait while their connection has many unsent responses
+   * or memory is short (`ServerCall.isCongested`).
    */
   waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /**

@@ -60,7 +60,8 @@ class ProposedCall implements WaitingCall {
   }
 
   get abandoned(): boolean {
-    // A call observer (the audit log) needs the result even if the client has disconnected.
+    // A call with an observer (the audit log) never counts as abandoned, because the observer needs the result even if
+    // the client has disconnected.
     return this.call.cancelled && this.call.observation === undefined;
   }
 
@@ -82,8 +83,8 @@ export function kvMethods(gate: CallGate, server: KvServer): Map<string, GrpcMet
 }
 
 /**
- * Runs the gate's admission checks and then `check`, which validates the request. etcd reports errors in this order.
- * Returns false if the call was rejected, in which case it has already been failed.
+ * Runs the admission checks of call-gate.ts and then `check`, which validates the request. etcd reports errors in this
+ * order. Returns false if the call was rejected, in which case it has already been failed.
  */
 function isAdmitted(gate: CallGate, call: ServerCall, check?: () => void): boolean {
   const refusal = gate.admitUnary(call);

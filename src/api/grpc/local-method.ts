@@ -14,8 +14,8 @@ import { unaryMethod } from "./unary-method.ts";
 
 /**
  * Converts an error as etcd's in-process client library does, to code Unknown with the same message. Out-of-memory
- * errors and Stopped keep their codes. A stopping etcd closes the connection, which clients also see as Unavailable, so
- * they try another member.
+ * errors and Stopped keep their codes. Stopped stays Unavailable so that clients try another member. They also see
+ * Unavailable from a stopping etcd, which closes the connection.
  */
 export function localError<E>(error: E): E | EtcdError {
   if (!(error instanceof EtcdError) || isStopped(error) || error.message === NO_MEMORY.message) return error;

@@ -1,4 +1,7 @@
-/** An in-process watch on one range. It owns a `WatchHub` stream, which is read only when `next()` is called. */
+/**
+ * An in-process watch on one range. It owns a stream of the member's `WatchHub` (watch-hub.ts), which queues the
+ * events. That stream is read only when `next()` is called.
+ */
 
 import { concatBytes, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";

@@ -73,7 +73,8 @@ async function createWaiterKey(
     TxnRequest.create({
       compare: [Compare.create({ key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, createRevision: 0 })],
       success: [putOp(key, EMPTY_BYTES, lease), owner],
-      // The session already has a key, and keeps its position among the waiters.
+      // If the key exists, this lease is already waiting or holds the lock, and the key keeps its position among the
+      // waiters.
       failure: [rangeOp(RangeRequest.create({ key })), owner],
     }),
   );

@@ -8,8 +8,8 @@ import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
 /**
- * Returns the message in memory that outlives the handler. Copies come from a slab: most messages are small, and
- * allocating an ArrayBuffer for each would cost more than the copying.
+ * Returns the message in memory that outlives the handler. Copies share larger allocations (slabs): most messages are
+ * small, and allocating an ArrayBuffer for each would cost more than the copying.
  */
 export function copied(message: Uint8Array): Uint8Array {
   if (isReassembled(message)) return message;

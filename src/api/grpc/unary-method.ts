@@ -45,7 +45,8 @@ export function unaryMethod<Q extends object, R extends object>(
         call.fail(refusal);
         return;
       }
-      // Charge twice the size: once for the copy and once for the strings decoded from it.
+      // Count twice the size against the clients' memory budget (charge.ts): once for the copy and once for the strings
+      // decoded from it.
       if (bytes.length > SMALL_REQUEST_BYTES_MAX) call.charge.set("request", 2 * bytes.length);
       const serve = (identity: AuthInfo | undefined, error?: EtcdError): void => {
         if (error !== undefined) {

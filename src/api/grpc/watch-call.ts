@@ -1,4 +1,9 @@
-/** One client's Watch stream: handles its requests, and sends responses as fast as the client reads them. */
+/**
+ * One client's Watch stream: handles its requests, and sends responses as fast as the client reads them.
+ *
+ * The service (watch.ts) lets its calls send in turn. The *send budget* is how many messages a call may send in one
+ * turn. Memory that is *charged* to the call counts against the clients' memory budget (client-memory.ts).
+ */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -26,7 +31,7 @@ import type { WatchServer } from "./watch-server.ts";
 
 /** In the send budget, this many bytes cost as much as one more message. */
 const COST_BYTES = 2048;
-/** The maximum number of backlogged requests that are handled per event-loop iteration. */
+/** The maximum number of requests from `#backlog` that are handled per event-loop iteration. */
 const REQUESTS_PER_TURN = 256;
 /** The delay before retrying to create a watch that did not fit in the client memory budget. */
 const MEMORY_RETRY_MS = 250;
@@ -45,7 +50,9 @@ export interface WatchCalls {
   readonly sendSeconds: WatchSendSeconds;
   /** Returns the encoded header field (field 1) of a watch response. */
   headerField(revision: number): Uint8Array;
-  /** Schedules a call that has responses and can send them. `isBacklogged` is true if it just used up its budget. */
+  /**
+   * Schedules a call that has responses and can send them. `isBacklogged` is true if it just used up its send budget.
+   */
   callReady(call: WatchCall, isBacklogged: boolean): void;
   callEnded(call: WatchCall): void;
   scheduleCatchUp(): void;
@@ -120,9 +127,9 @@ export class WatchCall implements WatchSignals {
   }
 
   /**
-   * True if sending must wait for the send buffer to drain. Sending never pauses in the middle of a response: the
-   * response has left the bounded queue, can be a whole revision, and is charged only once the call buffers it (ADR
-   * 0053).
+   * True if sending must wait for the send buffer to drain. Sending never pauses between the messages of one response,
+   * because the unsent rest would escape all memory limits. The response has left the stream's bounded queue, can be as
+   * large as a whole revision, and is charged only once it is in the send buffer (ADR 0053).
    */
   get #awaitsDrain(): boolean {
     return this.#stream.blocked && this.#unsent.length === 0;

@@ -80,7 +80,8 @@ export class WatchCaller {
     const refusal = server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
     if (refusal === undefined) this.remember(identity);
     else if (needsLogin(refusal)) return false;
-    // A compacted watcher keeps its ID, but its client has already received a cancellation.
+    // Do not cancel a watcher whose revision was compacted. It keeps its ID, but its client has already received a
+    // cancellation.
     else if (watcher.state !== WatcherState.Compacted) server.hub.cancel(this.#stream, id, refusalText(refusal));
     return true;
   }

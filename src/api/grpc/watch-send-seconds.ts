@@ -15,7 +15,7 @@ export class WatchSendSeconds {
   readonly progress: Histogram = new Histogram(SEND_SECONDS);
 }
 
-/** Counts the responses that one `WatchCall.pump()` sent. */
+/** Counts the responses in one batch, which is what one call of `WatchCall.pump()` sends. */
 export class SentCounts {
   cost = 0;
   #eventResponses = 0;

@@ -2,9 +2,9 @@
  * The etcdserverpb.Watch service: each bidirectional stream carries many watches (etcd
  * server/etcdserver/api/v3rpc/watch.go).
  *
- * `WatchHub` queues events for each stream while entries are applied. {@link WatchService} sends them in the next
- * event-loop iteration, as fast as each client reads. It also catches up unsynced watchers, in slices of about a
- * millisecond. Both kinds of work are bounded per iteration. If only a few events are queued, they are sent in the
+ * `WatchHub` (watch-hub.ts) queues events for each stream while entries are applied. {@link WatchService} sends them in
+ * the next event-loop iteration, as fast as each client reads. It also catches up unsynced watchers, in slices of about
+ * a millisecond. Both kinds of work are bounded per iteration. If only a few events are queued, they are sent in the
  * iteration that applied them.
  *
  * A client that half-closes the stream keeps its watches until it cancels the stream.
@@ -28,17 +28,20 @@ export interface LocalStream extends OpenStream {
 }
 
 /**
- * The send budget per event-loop iteration, about a millisecond of work. A large message counts as several (see
- * WatchCall.pump).
+ * The send budget: how many messages all calls together may send per event-loop iteration, about a millisecond of work.
+ * A large message counts as several (see WatchCall.pump).
  */
 const MESSAGES_PER_TURN_MAX = 1000;
-/** The minimum budget that a call gets before it counts as backlogged, however many other calls are ready. */
+/**
+ * The minimum share of the send budget that a call gets, however many other calls are ready. A call that has more to
+ * send than its share counts as backlogged.
+ */
 const SHARE_MESSAGES_MIN = 100;
 /** The most events that are sent right after applying. More would noticeably delay the responses to the writes. */
 const FEW_EVENTS_MAX = 16;
 /**
- * The time limit for catch-up per event-loop iteration, while writes outpace the unsynced watchers. The writes have
- * then taken at least as much time.
+ * The time limit for catching up unsynced watchers in one event-loop iteration, while writes add events faster than
+ * those watchers catch up. In that case the writes themselves have taken at least this long.
  */
 const CATCH_UP_MS_MAX = 6;
 

@@ -1,6 +1,7 @@
 /**
  * An in-process gRPC call for the JSON gateway. It passes messages to a server method, and synchronously hands the
- * method's responses to a receiver.
+ * method's responses to a receiver. Memory that is *charged* to the call counts against the clients' memory budget
+ * (charge.ts).
  */
 import { totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -49,7 +50,10 @@ export class GatewayCall implements ServerCall {
   readonly connection: ConnectionInfo;
   readonly gatewayConnection: ConnectionInfo;
   readonly charge: Charge;
-  /** Always false: HTTP/1.1 has one response at a time, and HTTP/2 responses do not block each other. */
+  /**
+   * Always false, because a call never has to wait for other responses on its connection. HTTP/1.1 has one response at
+   * a time, and HTTP/2 responses do not block each other.
+   */
   readonly isCongested: boolean = false;
   deadlineMs: number | undefined;
   cancelled: boolean;

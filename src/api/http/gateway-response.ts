@@ -14,8 +14,8 @@ const JSON_TYPE = "application/json";
 /** The writer yields to the event loop after this many bytes. A fast client would otherwise never make it yield. */
 const WRITTEN_BYTES_PER_TURN = 512 * 1024;
 /**
- * A JSON chunk always contains whole values, however large, and is in memory three times: as protobuf, as a string and
- * as UTF-8 bytes.
+ * The factor by which a JSON chunk counts against the clients' memory budget. A chunk always contains whole values,
+ * however large, and is in memory three times: as protobuf, as a string and as UTF-8 bytes.
  */
 const CHUNK_COPIES = 3;
 /** The HTTP headers of a successful response, as grpc-gateway derives them from the gRPC metadata. */

@@ -136,7 +136,8 @@ class GatewayRequest {
 
   /**
    * Serves the first JSON value of the body as the request. Draining the rest of the body may take long, so the
-   * message, the call and its response are not retained afterwards: they are no longer charged to the client.
+   * message, the call and its response are not retained afterwards: they no longer count against the clients' memory
+   * budget.
    */
   async #serveFirst(method: GrpcMethod): Promise<void> {
     const timer = this.#options.clock.setTimer(BODY_TIMEOUT_MS, () => this.#exchange.abort());

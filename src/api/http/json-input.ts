@@ -19,7 +19,10 @@ import { JsonScanner, type ScanResult } from "./json-scanner.ts";
 const SLICE_BYTES = 65_536;
 /** The fixed cost of each chunk and each JSON value, which counts towards `SLICE_BYTES` in addition to its bytes. */
 const OVERHEAD_BYTES = 512;
-/** Values larger than this are scanned and converted through the shared `LongJobs` scheduler. */
+/**
+ * Values larger than this are scanned and converted in steps, through the shared scheduler for long work
+ * (long-jobs.ts).
+ */
 const SHORT_BYTES = 16_384;
 
 export interface JsonSource {
@@ -27,8 +30,8 @@ export interface JsonSource {
   /** The body's declared total length, or 0 if it is unknown. */
   readonly announcedBytes: number;
   /**
-   * The memory charge for the value being received. Between values it covers the previous one, because the consumer may
-   * still retain that message.
+   * Counts the value being received against the clients' memory budget (charge.ts). Between values it counts the
+   * previous value, because the consumer may still retain that message.
    */
   readonly charge: Charge;
   /** The requesting client. If it disconnects, a large value that is queued for conversion is dropped. */

@@ -15,7 +15,10 @@ export interface ObservedMethod {
   readonly info: MethodInfo;
   /** The service and method name, such as `KV.Put`. */
   readonly name: string;
-  /** The subject without keys that a call has until its request is decoded. */
+  /**
+   * The subject of a call is the keys and names that it refers to (call-subject.ts). A call has this empty subject
+   * until its request is decoded.
+   */
   readonly blankSubject: CallSubject;
   readonly clock: Clock;
   readonly txnOpsMax: number;

@@ -1,7 +1,7 @@
 /**
  * Serves `GET /raft/database`: the whole database and its SHA-256, for a member that is repairing its own database.
- * etcd has no such endpoint. Each receiver has at most one transfer, so no more read transactions are pinned than the
- * cluster has members.
+ * etcd has no such endpoint. Each transfer keeps a read transaction open. A receiver may have only one transfer, so
+ * there are never more such transactions than members.
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";

@@ -22,8 +22,9 @@ export interface DialRequest {
   /** True if the response is a stream that lasts while both members run. Only for requests without a body. */
   readonly isStream?: boolean;
   /**
-   * Called after the name lookup, the TCP connection and the TLS handshake. The caller should restart a timeout that is
-   * meant for one round trip, since with TLS the response takes three.
+   * Called after each step of connecting: the name lookup, the TCP connection and the TLS handshake. A caller whose
+   * timeout is meant for one round trip should restart it here, because on a new TLS connection the response takes
+   * three round trips.
    */
   readonly onStep?: () => void;
 }

@@ -1,7 +1,8 @@
 /**
  * Detects a network path to a peer that drops full-size packets, as a wrong MTU does. Heartbeats get through but
- * entries do not, so the peer looks connected and falls behind. The evidence is that a padded probe times out twice in
- * a row while small probes succeed. Any response counts as success, and etcd ignores the padding.
+ * entries do not, so the peer looks connected and falls behind. The evidence is that a large probe, which has a padding
+ * header, times out twice in a row while the small health probes (prober.ts) succeed. Any response counts as success,
+ * and etcd ignores the padding.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -10,7 +11,7 @@ import type { Dialed, PeerDialer } from "./dialer.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
-/** The padding is larger than a jumbo frame, and below Node's limit on header size. */
+/** The size of the padding. It exceeds a jumbo frame, but stays within Node's limit on header size. */
 const PADDING_BYTES = 10_000;
 const PADDING = { "X-Etcd-Ts-Padding": "0".repeat(PADDING_BYTES) };
 const INTERVAL_MS = 30_000;

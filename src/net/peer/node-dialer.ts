@@ -158,8 +158,8 @@ export class NodeDialer implements PeerDialer {
     if (this.#secure === undefined || material !== this.#material) {
       const before = this.#secure;
       this.#material = material;
-      // As in etcd, TLS sessions are not resumed. A resumed session would have no certificates for second-opinion.ts to
-      // verify.
+      // As in etcd, TLS sessions are not resumed. A resumed session would have no certificates for our own chain
+      // verification (second-opinion.ts).
       const pooling = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxCachedSessions: 0 };
       // Node 26 reuses a connection only if its identity check belongs to the agent, not to the request.
       const { checkServerIdentity } = material;

@@ -1,4 +1,7 @@
-/** The dependencies that one peer's streams, pipeline and snapshot sender share. */
+/**
+ * The dependencies shared by everything that talks to one peer: its Raft streams, its pipeline of POST requests and its
+ * snapshot sender.
+ */
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { PeerDialer } from "./dialer.ts";

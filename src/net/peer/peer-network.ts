@@ -45,7 +45,9 @@ const REMOTES_MAX = 64;
 const FORMER_URLS_MAX = 8;
 const FORMER_MS = 3600_000;
 
-/** Implements the member's `PeerTransport`, and provides the HTTP handler for its peer listeners. */
+/**
+ * Implements the member's `PeerTransport` (peer-transport.ts), and provides the HTTP handler for its peer listeners.
+ */
 export class PeerNetwork {
   readonly metrics: PeerMetrics;
   readonly #options: PeerNetworkOptions;

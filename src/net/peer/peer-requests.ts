@@ -109,8 +109,8 @@ export class PeerRequests {
   }
 
   /**
-   * Fetches a member's disk state. Undefined unless that exact member reports it, which etcd and earlier etcd-ts
-   * releases do not.
+   * Fetches the state of a member's data on disk (`DISK_STATES` in peer-server.ts). Undefined unless the response comes
+   * from the expected member and has a state. etcd and earlier etcd-ts releases report none.
    */
   async diskState(
     urls: readonly string[],
@@ -188,8 +188,8 @@ export class PeerRequests {
   }
 
   /**
-   * Calls `PeerServer.renewLeases` on the leader. Resolves to undefined if the leader, or a proxy in front of it, does
-   * not support the request. Rejects if the request failed.
+   * Renews many leases on the leader, and resolves to their TTLs (see `PeerServer.renewLeases`). Resolves to undefined
+   * if the leader, or a proxy in front of it, does not support the request. Rejects if the request failed.
    */
   async renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
     try {

@@ -10,7 +10,7 @@ import { Pauses } from "../../io/pauses.ts";
 const FOLLOWER_TRY_MS = 1000;
 
 export class PeerSearch {
-  /** The waits of the streams that are not the searcher. */
+  /** The pending waits of streams that are not the searcher, until they may redial. */
   readonly #pauses: Pauses;
   #searcher: object | undefined;
   #refusal: string | undefined;

@@ -41,8 +41,9 @@ export interface PeerServer {
   /** Returns a lease's remaining TTL, with the same conditions and errors as {@link renewLease}. */
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
   /**
-   * Renews the leases that can be renewed without waiting, and resolves to the new TTL for each ID, or NOT_RENEWED.
-   * Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor.
+   * Renews the leases that can be renewed without waiting, and resolves to the new TTL for each ID, or NOT_RENEWED
+   * (lease-batch.ts) for a lease that the caller must retry separately. Rejects with EtcdError:
+   * TimeoutWaitAppliedIndex, NotPrimaryLessor.
    */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
@@ -60,7 +61,7 @@ export interface DatabaseCopy {
   readonly sizeBytes: number;
   /** The database, with its SHA-256 as the last chunk. If a page is damaged, iteration fails before the checksum. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Releases the pinned transaction. May be called more than once. */
+  /** Releases the read transaction that keeps the copy consistent. May be called more than once. */
   close(): void;
 }
 
@@ -78,6 +79,9 @@ export interface HashKv {
   readonly hashRevision: number;
   /** Revision of the store when it was hashed. */
   readonly revision: number;
-  /** True if this revision has two valid hashes, so a mismatch is no corruption (`KeyValueHash`). Never sent. */
+  /**
+   * True if this revision has two valid hashes, so that a mismatch does not prove corruption (see `KeyValueHash` in
+   * mvcc/hash.ts). It is never sent to a peer.
+   */
   readonly isAmbiguous?: boolean;
 }

@@ -21,13 +21,17 @@ const PIPELINE_QUEUE_MAX = 64;
  */
 const POST_TIMEOUT_MS = 10_000;
 /**
- * The timeout is extended so that the body may be sent at this rate, a quarter of 256 kbit/s. A member that does not
- * know its leader yet opens no streams to it, and receives entries only through the pipeline, a megabyte at a time.
+ * The timeout is extended by the time that the body takes at this rate. The rate is a quarter of 256 kbit/s, since four
+ * requests share the link. Bodies can be large: a member that does not know its leader yet opens no streams to it, and
+ * so receives entries only through the pipeline, a megabyte at a time.
  */
 const BYTES_PER_MS_MIN = 8;
 
 export interface PipelineLink extends PeerLink {
-  /** The redial state of the peer's streams. Absent for a member that is not in the membership yet. */
+  /**
+   * Knows from the peer's streams whether the peer is unreachable (peer-search.ts). Absent for a member that is not in
+   * the membership yet.
+   */
   readonly search?: PeerSearch | undefined;
 }
 

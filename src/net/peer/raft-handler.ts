@@ -153,8 +153,9 @@ export class RaftHandler {
       httpError(exchange, 410, "removed member", headers);
       return undefined;
     }
-    // DIVERGES: etcd logs a request for the wrong member ID only if it knows the sender. A member that was replaced
-    // before its first entry knows no peers, so it would never get a hint of its removal.
+    // DIVERGES: always log a request that is addressed to another member ID. etcd logs it only if it knows the sender.
+    // A member that was replaced before it received its first entry knows no peers, so its log would have no hint of
+    // its removal.
     const to = exchange.header("x-raft-to") ?? "";
     const isForOther = to !== idHex(local.memberId);
     if (isForOther) logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to });

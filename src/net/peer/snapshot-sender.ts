@@ -58,8 +58,8 @@ export class SnapshotSender {
     let isSent = false;
     const onStall = (): void => {
       // Once everything is sent, keep waiting while the receiver is active, however slowly it writes to disk. TCP
-      // keepalive detects a lost connection. A stream from another of its URLs proves nothing about the server at this
-      // URL.
+      // keepalive detects a lost connection. But do not wait if the receiver's Raft stream is connected at another of
+      // its URLs, because that proves nothing about the server at this URL.
       const isThere = status.isActive && (picker.streaming ?? base) === base;
       if (isSent && isThere) watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
       else dialed.abort("the receiver stalled");
@@ -136,7 +136,7 @@ const RESERVE_BYTES = 64;
 /**
  * Keeps a request body from pausing while its source is slow, so that the receiver can tell a slow disk from lost
  * bytes. The last bytes of each chunk are held back, and are sent one per second until the next chunk is ready. The
- * byte sequence is unchanged. As in the source, a chunk is valid until the next is requested.
+ * byte sequence is unchanged. Like the chunks of `chunks`, a yielded chunk is valid only until the next is requested.
  */
 async function* steadyBody(chunks: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void, void> {
   const source = chunks[Symbol.asyncIterator]();

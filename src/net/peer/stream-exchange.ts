@@ -1,7 +1,7 @@
 /**
  * The client side of a Raft stream: a GET request on a dedicated connection, whose response lasts while both members
  * run. Thousands of messages per second arrive this way, so reads bypass both the socket's stream and node:http, and go
- * directly to `ResponseReader` (ADR 0007).
+ * directly to our HTTP/1.1 parser, `ResponseReader` (ADR 0007).
  */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";

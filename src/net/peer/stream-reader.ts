@@ -28,7 +28,7 @@ const BYTES_PER_MS_MIN = 2;
 
 export interface StreamReaderLink extends PeerLink {
   readonly kind: StreamKind;
-  /** The redial state, shared with the peer's other stream. */
+  /** Coordinates redialing with the peer's other stream (peer-search.ts). */
   readonly search: PeerSearch;
   /** Called for each message except link heartbeats. */
   readonly onMessage: (message: Message) => void;

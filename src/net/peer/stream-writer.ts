@@ -1,6 +1,6 @@
 /**
  * The sending end of a Raft stream. Messages are written to the response of a GET request that the peer keeps open.
- * Without such a request, `isWorking` is false and messages use another stream or the pipeline.
+ * Without such a request, `isWorking` is false and messages use another stream or single POST requests (pipeline.ts).
  *
  * - `queue` and `flush` never block. One write is in progress at a time, and messages queued meanwhile form the next
  *   write. So a busy stream batches automatically, and an idle one sends immediately.

@@ -31,7 +31,10 @@ const VARINT = 0;
 const FIXED64 = 1;
 const DELIMITED = 2;
 const FIXED32 = 5;
-/** Upper bounds for the fixed encoded size of a span, and of an attribute or event. */
+/**
+ * Upper bounds for the encoded size without texts: `SPAN_OVERHEAD_BYTES` for a span, and `ITEM_OVERHEAD_BYTES` for an
+ * attribute or event.
+ */
 const SPAN_OVERHEAD_BYTES = 160;
 const ITEM_OVERHEAD_BYTES = 40;
 

@@ -31,7 +31,7 @@ const FAILURES: ReadonlySet<GrpcCode> = new Set([
 export interface TracerOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** The sampling rate for traces that start in this process, from 0 to 1,000,000. */
+  /** How many of every million traces that start in this process are sampled, from 0 to 1,000,000. */
   readonly samplingRatePerMillion: number;
   /** Receives each finished span. It must not block. */
   readonly onEnd: (span: Span) => void;

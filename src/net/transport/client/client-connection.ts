@@ -42,7 +42,7 @@ const PING: Uint8Array = new Uint8Array(8);
 export class ClientConnection extends Http2Connection implements KeepaliveTarget {
   readonly account: undefined = undefined;
   readonly deadlines: Deadlines;
-  /** A slab for copies of received messages that fit in one frame. */
+  /** Memory for copies of received messages that fit in one frame. It is a slab: many copies share one allocation. */
   readonly messageMemory: ByteSlab;
   /** The reason why the connection closed. Undefined while it is open. */
   failure: string | undefined;
@@ -227,8 +227,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   }
 
   /**
-   * DATA for a closed stream never counts as a flood, because thousands of calls may be cancelled while their responses
-   * are in flight.
+   * Treats every closed stream as recently reset, so that its DATA frames never count as a flood. Thousands of calls
+   * may be cancelled while their responses are in flight.
    */
   protected override wasReset(): boolean {
     return true;

@@ -44,7 +44,8 @@ export const CLIENT_HOP: Hop = {
 };
 
 /**
- * The flags of a member that dials a client port. `address` names the endpoint flag, and `prefix` starts its TLS flags.
+ * The flags of a member that dials a client port. `address` is the name of the endpoint flag, and `prefix` is the
+ * common prefix of the TLS flags' names.
  */
 export function memberAsClient({ address, prefix }: { readonly address: string; readonly prefix: string }): Hop {
   const [ca, keyPair] = [`${prefix}cacert`, `${prefix}cert and ${prefix}key`];

@@ -34,8 +34,8 @@ export interface CallListener {
   /** Receives the response headers, as alternating names and values, before the first message. */
   onHeaders?(fields: readonly string[]): void;
   /**
-   * Receives one message. Its bytes are never overwritten, but a small message retains a shared slab of up to 64 KiB.
-   * Throwing a ProtoError fails the call with Internal.
+   * Receives one message. Its bytes are never overwritten, but a small message is a view that keeps a shared buffer of
+   * up to 64 KiB alive. Throwing a ProtoError fails the call with Internal.
    */
   onMessage(message: Uint8Array): void;
   /**
@@ -266,7 +266,8 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       const gathering = reader ?? new MessageReader(this.messageBytesMax, REPLY_GROWTH);
       this.#reader = gathering;
       gathering.push(bytes, start, end, this);
-      // Drop the reader to return to the fast path, since the next frame probably holds one whole message.
+      // Drop the reassembly state between messages. The next frame probably holds one whole message, and then needs no
+      // reassembly.
       if (!gathering.incomplete) this.#reader = undefined;
     }
     this.credit(length);
@@ -335,8 +336,9 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
 }
 
 /**
- * The reassembly buffer may grow 256-fold per step, because a response's announced size is trusted more than a
- * request's. One full frame then justifies 4 MiB, and one reallocation reaches 1 GiB.
+ * The buffer in which a response is reassembled may be 256 times as large as the bytes received so far, because a
+ * response's announced size is trusted more than a request's. So one full frame (16 KiB) allows a buffer of 4 MiB, and
+ * the next reallocation one of 1 GiB.
  */
 const REPLY_GROWTH = { growth: 256 };
 const NO_FIELDS: readonly string[] = [];

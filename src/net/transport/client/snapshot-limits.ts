@@ -42,8 +42,8 @@ export interface SnapshotLimits {
   /** Reports whether the receiver is busy, and so is not consuming data. */
   setBusy?(isBusy: boolean): void;
   /**
-   * Ends the attempt. Returns true if these limits cancelled the call or its deadline expired. A call that failed this
-   * way must be retried on a new connection, because on a slow link the bytes still in flight would delay it for
+   * Ends the attempt. Returns true if this policy cancelled the call or its deadline expired. Such a call must be
+   * retried on a new connection, because on a slow link its bytes that are still in flight would delay the retry for
    * minutes.
    */
   end(): boolean;
@@ -99,7 +99,8 @@ export class SnapshotAttempts implements SnapshotLimits {
     const hasStalled = silentMs >= this.#stallMs;
     const hasSample = transfer.elapsedMs - transfer.pauseMsMax >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);
     if (!hasStalled && !(hasSample && projectedMs(transfer) > this.#timeoutMs)) return;
-    // Double the stall limit, because a slow disk may need that long for each fsync.
+    // Double the stall limit for the next attempt, because the stall may have been a slow disk's fsync, which would
+    // recur.
     if (hasStalled) this.#stallMs *= 2;
     this.#timer?.cancel();
     this.#isGivenUp = true;

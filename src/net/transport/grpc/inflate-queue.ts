@@ -1,6 +1,6 @@
 /**
  * Keeps one call's request messages in order while some of them are being decompressed (inline or in the thread pool)
- * or wait to be scheduled (request-turns.ts).
+ * or wait for the scheduler of expensive requests (request-turns.ts).
  */
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -10,8 +10,8 @@ import type { InflateResult, Inflater } from "./inflater.ts";
 export interface InflateOwner {
   readonly finished: boolean;
   /**
-   * While true, nothing is decompressed until {@link InflateQueue.resume}. The data that the stream's window still
-   * admits could inflate to a gigabyte.
+   * While true, nothing is decompressed until {@link InflateQueue.resume}. The reason is that the data that the
+   * stream's window still admits could inflate to a gigabyte.
    */
   readonly receivingPaused: boolean;
   /** Schedules `handOver` for a message of this size. It runs immediately, or later unless the call finishes first. */
@@ -139,7 +139,8 @@ export class InflateQueue {
       this.#awaitsTurn = false;
       this.#work();
     });
-    // Check the local flag, because by now `#awaitsTurn` may refer to the next message.
+    // The callback may already have run. Check `isTaken` rather than `#awaitsTurn`, which by now may refer to the next
+    // message.
     if (isTaken) return;
     heldBytes = message.length;
     owner.onInflating();

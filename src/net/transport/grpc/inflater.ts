@@ -12,8 +12,9 @@ const SYNC_BYTES_MAX = 8192;
 /** A small message may still inflate a thousandfold. If its output exceeds this size, it goes to the thread pool. */
 const SYNC_OUTPUT_BYTES_MAX = 65536;
 /**
- * Synchronous output is also limited to this multiple of the input, or to `SYNC_OUTPUT_BYTES_MIN` if that is more. One
- * read holds hundreds of messages, and decoding 64 KiB may take milliseconds.
+ * Synchronous output is also limited to this multiple of the input, or to `SYNC_OUTPUT_BYTES_MIN` if that is more.
+ * Otherwise one socket read could block the event loop for long: it holds hundreds of messages, and decoding 64 KiB of
+ * output may take milliseconds.
  */
 const SYNC_GROWTH_MAX = 16;
 const SYNC_OUTPUT_BYTES_MIN = 1024;
@@ -87,8 +88,8 @@ export class Inflater {
 }
 
 /**
- * Copies a short output. It is a view that would retain zlib's 16 KiB buffer, while only its own length is accounted
- * for.
+ * Copies a short output. The output is a view that keeps zlib's 16 KiB buffer alive, while the memory accounting would
+ * count only the view's length.
  */
 function inflated(message: Uint8Array): InflateResult {
   return { ok: true, message: message.length < message.buffer.byteLength ? new Uint8Array(message) : message };

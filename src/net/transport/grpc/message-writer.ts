@@ -42,9 +42,9 @@ export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
 }
 
 /**
- * Queues a message with its length prefix. A server copies a small first part, which may be a view of a shared slab: a
- * slow client would make it retain 64 KiB, while only its own length is accounted for. Later parts are not copied,
- * because they may be queued for many clients.
+ * Queues a message with its length prefix. A server copies a small first part, because it may be a view of a shared 64
+ * KiB buffer. A slow client would keep that whole buffer alive, while the memory accounting counts only the view's
+ * length. Later parts are not copied, because they may be queued for many clients.
  */
 export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number): void {
   const first = parts[0];

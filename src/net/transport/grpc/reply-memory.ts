@@ -1,7 +1,8 @@
 /**
- * A buffer pool for the parts of responses, shared by all calls of a transport. Only a part's own length is accounted
- * for while it waits for its client (ADR 0053), so the pool has size classes, and a short part never gets a large
- * buffer. All parts of a range response are short if it has only keys, or if its values are not cached.
+ * A buffer pool for the parts in which large responses are built, shared by all calls of a transport. While a part
+ * waits for its client, the memory accounting counts only the part's length, not its buffer's (ADR 0053). So the pool
+ * has size classes, and a short part never gets a large buffer. Short parts are common: a range response has no others
+ * if it has only keys, or if its values are not cached.
  */
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 

@@ -39,7 +39,10 @@ export interface StreamMethod {
 /** The largest batch for {@link ServerCall.sendRun}: the DATA frame size that every peer accepts. */
 export const RUN_BYTES_MAX = 16_384;
 
-/** A request up to this size is covered by the fixed memory charge of each open call (ADR 0053). */
+/**
+ * A request up to this size is not counted separately against the clients' memory budget. The fixed amount that is
+ * counted for each open call covers it (ADR 0053).
+ */
 export const SMALL_REQUEST_BYTES_MAX = 512;
 
 /** Facts about a call that only its handler knows, and reports to the call's observer (`api/observer`). */
@@ -85,7 +88,8 @@ export interface ServerCall {
    */
   onCancel: (() => void) | undefined;
   /**
-   * Called once, when `finished` becomes true. Reserved for the admission control of streams; handlers must not set it.
+   * Called once, when `finished` becomes true. Reserved for call-gate.ts, which tracks open streams; handlers must not
+   * set it.
    */
   onFinish?: (() => void) | undefined;
   /** Called when `bufferedBytes` falls below the low-water mark after `send` has returned false. */
@@ -95,13 +99,13 @@ export interface ServerCall {
   /** Roughly how many more bytes can be sent before `send` returns false. */
   readonly freeSendBytes: number;
   /**
-   * Accounts for memory that the handler holds in proportion to the client's requests. The transport already accounts
-   * for the call itself, a single request, and sent messages.
+   * Counts the memory that the handler holds in proportion to the client's requests against the clients' memory budget
+   * (charge.ts). The transport already counts the call itself, a single request, and sent messages.
    */
   readonly charge: Charge;
   /**
-   * True if the connection has megabytes of unsent unary responses, or memory is tight. Build a large response only in
-   * {@link afterCongestion} then.
+   * True if the connection has megabytes of unsent unary responses, or the clients' memory budget is nearly used up.
+   * The handler should then postpone building a large response with {@link afterCongestion}.
    */
   readonly isCongested: boolean;
   /**

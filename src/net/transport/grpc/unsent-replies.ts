@@ -16,13 +16,14 @@ import type { SharedMemory } from "../socket/memory-account.ts";
 /** The interval between checks for stalled responses. */
 const STALL_MS = 1000;
 
-/** The smallest fraction of its size with which a response is counted. */
+/** The minimum weight of a response (see {@link replyWeight}). */
 const WEIGHT_MIN = 1 / 16;
 
 /**
- * The fraction of its size with which a response is counted. With small stream windows and a large connection window,
- * as in HAProxy, each response advances by one window per round trip. It takes many concurrent responses to fill the
- * link, so each counts for less. Go's two windows are equal.
+ * Returns the weight of a response: the fraction of its size that counts towards the limit on unsent bytes. With small
+ * stream windows and a large connection window, as in HAProxy, each response advances by only one stream window per
+ * round trip. It then takes many concurrent responses to fill the link, so each must count for less. A Go client's two
+ * windows are equal, which gives a weight of 1.
  */
 export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedBytes" | "http2">): number {
   const streamWindow = Math.max(http2.peer.initialWindowBytes, DEFAULT_WINDOW_BYTES);
@@ -33,7 +34,10 @@ export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedByt
 export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
 
 interface UnsentReply {
-  /** The weighted size that was queued. All of it stays in memory until the last byte is sent. */
+  /**
+   * The response's queued size times its weight. It counts in full until the last byte is sent, because the whole
+   * response stays in memory until then.
+   */
   readonly bytes: number;
   /** The response's queued bytes at the last stall check. */
   seenBytes: number | undefined;
@@ -53,8 +57,8 @@ export class UnsentReplies {
   #stallChecks: Timer | undefined;
 
   /**
-   * `turns` is the time budget for resuming waiting calls. Calls also wait while `memory`, the budget of all clients,
-   * is tight.
+   * `turns` is the time budget per event-loop iteration for resuming waiting calls. Calls also wait while `memory`, the
+   * memory budget of all clients (client-memory.ts), is nearly used up.
    */
   constructor(bytesMax: number, clock: Clock, turns: TurnBudget, memory?: SharedMemory) {
     this.#bytesMax = bytesMax;

@@ -1,6 +1,6 @@
 /**
- * A node:http request that charges its received but unread body chunks to a memory account. A chunk may be as small as
- * one byte, so each has an overhead.
+ * A node:http request that counts its received but unread body chunks in its connection's memory account
+ * (memory-account.ts). A chunk may be as small as one byte, so a fixed overhead is added for each.
  */
 import { IncomingMessage } from "node:http";
 import type { MemoryAccount } from "../socket/memory-account.ts";

@@ -25,10 +25,14 @@ export interface HttpExchange {
   /** Headers that are added to whichever response is sent. */
   commonHeaders: Readonly<Record<string, string>>;
   /**
-   * The request body as it arrives. On the transport's `uploadPath`, a chunk is valid only until the next is requested.
+   * The request body as it arrives. For a large upload that bypasses node:http (upload.ts), a chunk is valid only until
+   * the next is requested.
    */
   bodyStream(): AsyncIterable<Uint8Array>;
-  /** Accounts for the memory that the handler holds for the request body and the response. */
+  /**
+   * Counts the memory that the handler holds for the request body and the response against the clients' memory budget
+   * (charge.ts).
+   */
   readonly charge: Charge;
   /** True once the client has disconnected or cancelled the request. */
   readonly cancelled: boolean;

@@ -1,7 +1,7 @@
 /**
- * Accounts for the large request headers that node:http holds for one connection: those that are still arriving, those
- * of requests whose response was not sent yet, and those of the last request. Headers of ordinary size are not counted,
- * nor is the first read of a request's headers.
+ * Counts the large request headers that node:http holds for one connection in its memory account (memory-account.ts).
+ * These are headers that are still arriving, those of requests whose response was not sent yet, and those of the last
+ * request. Headers of ordinary size are not counted, nor are the bytes of the socket read in which a request starts.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -26,8 +26,8 @@ export class LongHeads {
   /** True if the read being parsed started inside request headers and has not completed them. */
   #isInHead: boolean;
   /**
-   * Bytes that are released when the next request's headers are complete: their partial reads, and the previous
-   * request's headers once its response was sent.
+   * The counted bytes to release when the next request's headers are complete. They are the part of those headers read
+   * so far, plus the previous request's headers if its response was sent.
    */
   #transientBytes: number;
 

@@ -10,7 +10,7 @@ export interface UpgradeRequest {
   /** The query string without the question mark. */
   readonly query: string;
   readonly connection: ConnectionInfo;
-  /** Accounts for the handler's memory. It is released when the socket closes. */
+  /** Counts the handler's memory against the clients' memory budget (charge.ts), until the socket closes. */
   readonly charge: Charge;
   header(name: string): string | undefined;
   /**

@@ -26,8 +26,8 @@ const CLOSE_TIMEOUT_MS = 5000;
 /** The size of each of the two body buffers. Reading pauses when the buffer being filled is half full. */
 const MEMORY_BYTES = 1 << 20;
 /**
- * After its first line, a request has the same syntax as a response. This line replaces the request line, so that
- * `ResponseReader` can parse it.
+ * After its first line, a request has the same syntax as a response. This line replaces the request line, so that our
+ * response parser (`ResponseReader`) can parse the request.
  */
 const STATUS_LINE = latin1Bytes("HTTP/1.1 200 OK");
 

@@ -17,7 +17,10 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 /** The number of repeated events between two PINGs. A Go client needs a few milliseconds to process them. */
 export const REPEATS_PER_PING = 4096;
 export const HOLD_MS_MAX = 1000;
-/** Added to the lateness threshold, because a short round-trip time varies by more than its own length. */
+/**
+ * Added to the time after which a PING counts as late, because a short round-trip time can more than double through
+ * jitter alone.
+ */
 const SLACK_MS = 2;
 
 interface OpenPing {

@@ -4,8 +4,8 @@
  * response causes a PING, which costs both sides more than the response's DATA. While the acknowledgement is delayed,
  * the client sends no further probe. Nothing in the client waits for it, and small responses need no larger windows.
  *
- * After one to two timer periods, the acknowledgement may be sent with the next response. After as long again, it is
- * sent alone. ADR 0007 has the measurements.
+ * All connections share one timer. After one to two of its periods, the acknowledgement may be sent with the next
+ * response. If there is no response for as long again, it is sent alone. ADR 0007 has the measurements.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -23,7 +23,7 @@ export function isBdpProbe(opaque: Uint8Array): boolean {
 }
 
 export interface PingHolder {
-  /** Called one to two timer periods after the holder was added. */
+  /** Called one to two timer periods after this object was passed to `HeldPings.add`. */
   release(): void;
 }
 

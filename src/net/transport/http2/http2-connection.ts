@@ -22,7 +22,10 @@ const LONG_READ_MS = 2;
  * After a smaller read, the socket usually has no more data.
  */
 const FULL_READ_BYTES = 16384;
-/** An expensive read is processed in chunks of this size. */
+/**
+ * A socket read that is expensive to process is split into chunks of this size, so that other connections can run in
+ * between.
+ */
 const CHUNK_BYTES = 4096;
 /**
  * The time slice in which one connection processes its chunks. It suffices for a whole read that is part of one large
@@ -259,9 +262,10 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Sends a WINDOW_UPDATE as a sign of life. A peer that uploads over a slow link and receives nothing considers us
-   * dead, because its keepalive PING is queued after its own DATA. A grpc-go server has small windows, so it sends
-   * updates constantly. Our windows are large, so an extra update is needed.
+   * Sends a WINDOW_UPDATE as a sign of life. A peer that uploads over a slow link and receives nothing would consider
+   * us dead, because its keepalive PING is queued after its own DATA and gets no timely acknowledgement. A grpc-go
+   * server avoids this because its windows are small, so it sends updates constantly. Our windows are large, so an
+   * extra update is needed.
    */
   #sendSignOfLife(): void {
     const isOneWay = this.receivedBytes > this.#sweptReceivedBytes && this.output.sentBytes === this.#sweptSentBytes;

@@ -323,7 +323,8 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   #onPing(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (streamId !== 0) return this.connectionError(Http2ErrorCode.ProtocolError, "PING on a stream");
     if (end - start !== 8) return this.connectionError(Http2ErrorCode.FrameSizeError, "PING size");
-    // Go clients send a bandwidth-delay probe for every burst of DATA, so a PING that follows our DATA is cheap.
+    // A PING that follows our DATA costs few flood-budget tokens, because Go clients send a PING after every burst of
+    // DATA to estimate the bandwidth.
     if (!this.spend(this.wroteFrames ? 1 : PING_TOKENS_MAX)) return false;
     const opaque = bytes.subarray(start, end);
     if ((flags & FrameFlag.Ack) !== 0) {

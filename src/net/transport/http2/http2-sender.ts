@@ -69,11 +69,11 @@ export abstract class Http2Sender {
   protected readPaused: boolean;
   protected readonly round: SendRound;
   /**
-   * Limits the peer's control frames and empty frames. Each message that we send earns tokens, because it may provoke
-   * such frames.
+   * A token bucket that limits the peer's control frames and empty frames (flood-budget.ts). Each message that we send
+   * adds tokens, because it may provoke such frames.
    */
   protected readonly budget: FloodBudget;
-  /** Accounts for Node's TLS write buffers. Set only on a server's TLS connections. */
+  /** Counts the memory of Node's TLS write buffers (tls-write-buffer.ts). Set only on a server's TLS connections. */
   protected tlsBuffer: TlsWriteBuffer | undefined;
   /**
    * True while a size-limited chunk of DATA is being written to TLS. The next chunk must wait, or both would be merged

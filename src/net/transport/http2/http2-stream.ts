@@ -15,7 +15,10 @@ export interface StreamCarrier {
   readonly peer: { readonly initialWindowBytes: number };
   readonly limits: TransportLimits;
   readonly output: SocketOutput;
-  /** The memory account that queued bytes are charged to. Undefined on the client side. */
+  /**
+   * The connection's memory account (memory-account.ts), in which queued bytes are counted. Undefined on the client
+   * side.
+   */
   readonly account: MemoryAccount | undefined;
   /** The connection-level send window. */
   sendWindow: number;

@@ -27,8 +27,8 @@ export const DEFAULT_KEEPALIVE: KeepaliveOptions = {
 };
 
 /**
- * A client's effective keepalive interval. grpc-go raises shorter intervals to ten seconds, and etcd allows a ping
- * every five.
+ * A client's effective keepalive interval. As in grpc-go, a shorter interval is raised to ten seconds. That is safe,
+ * because etcd allows a ping every five seconds.
  */
 export function clientIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(10_000, givenMs) : 0;
@@ -50,9 +50,9 @@ export interface KeepaliveTarget {
 }
 
 /**
- * Checks per keepalive interval. Reads only set a flag, which costs nothing, so the start of a silence is known only to
- * a quarter of the interval (grpc-go timestamps each read). A ping is never sent early, because servers close
- * connections that ping too often.
+ * The number of checks per keepalive interval. grpc-go timestamps each read. Here a read only sets a flag, which costs
+ * nothing, so the start of a silence is known only to within a quarter of the interval. A ping may therefore be late,
+ * but it is never early, because servers close connections that ping too often.
  */
 const CHECKS_PER_INTERVAL = 4;
 

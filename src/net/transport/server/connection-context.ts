@@ -39,7 +39,8 @@ export interface ServerConnectionContext {
   /** Time budget per event-loop iteration for resuming calls that waited for their client to read earlier responses. */
   readonly replyTurns: TurnBudget;
   /**
-   * Schedulers for expensive requests. Messages larger than one frame have their own, so they do not delay the rest.
+   * Schedulers for expensive requests (request-turns.ts). `largeTurns` takes the messages larger than one frame, so
+   * that they do not delay those in `smallTurns`.
    */
   readonly largeTurns: RequestTurns;
   readonly smallTurns: RequestTurns;

@@ -18,7 +18,8 @@ import type { ServerConnection } from "./server-connection.ts";
 
 const CARDINALITY = "cardinality violation";
 /**
- * A request with fewer bytes buffered counts as just started. Such requests are rejected first when memory is tight.
+ * A request with fewer bytes buffered counts as just started. Such requests are rejected first when the clients' memory
+ * budget (client-memory.ts) is nearly used up.
  */
 const BEGINNING_BYTES = 16 << 10;
 
@@ -179,7 +180,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       return;
     }
     const cancel = this.server.takeTurn(bytes, handOver);
-    // If `handOver` ran immediately, it may have queued the next message, whose cancel function must be kept.
+    // Do not overwrite `#cancelTurn` with undefined. If `handOver` ran immediately, it may have queued the next message
+    // and stored that message's cancel function.
     if (cancel !== undefined) this.#cancelTurn = cancel;
   }
 
@@ -242,7 +244,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (this.finished) return;
     const isBeginning = this.#gathered < BEGINNING_BYTES;
     this.#gathered += bytes;
-    // The order of these updates keeps the count of bytes that no handler has seen from ever exceeding the total count.
+    // The bytes that no handler has seen are a part of all buffered bytes. Decrease their count before the total and
+    // increase it after the total, so that it never exceeds the total.
     if (isArriving && bytes < 0) this.#markArriving(bytes);
     this.server.held.gather(bytes);
     if (isArriving && bytes > 0) this.#markArriving(bytes);
@@ -325,7 +328,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   /**
-   * Counts the end of a client stream as one received message, once: at the half-close, or else when the call finishes.
+   * Counts the end of a client stream as one received message in the metrics, as go-grpc-middleware does. This happens
+   * once: at the half-close, or else when the call finishes.
    */
   #countEndReceived(): void {
     const { route, stats } = this.head;

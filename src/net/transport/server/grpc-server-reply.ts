@@ -131,8 +131,9 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.finished) return true;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(run.length - messages * ENVELOPE_BYTES, messages);
-    // The first batch is a watch's creation response. Accessing `pace` then creates the connection's `FanOutPace`,
-    // which sends a PING to measure the round-trip time.
+    // Access `pace` even without repeated events. The first access creates the connection's pacer (fan-out-pace.ts),
+    // which sends a PING to measure the round-trip time. This happens before any events, because the first batch is a
+    // watch's creation response.
     const { pace } = this.server;
     if (repeatedEvents > 0 && !this.#isHeld) this.#isHeld = !pace.count(repeatedEvents, () => this.#resume());
     writeRun(this, run, messages);

@@ -6,8 +6,9 @@
 import type { Clock } from "../../../io/clock.ts";
 
 /**
- * The guests' share of the limit on long-lived memory; `client-memory.ts` keeps it free. gRPC guests may use only half
- * of this reserve, which leaves the rest for HTTP probes.
+ * The size of the guests' reserve, as a fraction of the memory limit for connections, streams and watches.
+ * `client-memory.ts` keeps it free. gRPC guests may use only half of the reserve, which leaves the rest for HTTP
+ * probes.
  */
 const RESERVE_SHARE = 1 / 32;
 const RESERVE_BYTES_MIN = 1 << 20;
@@ -56,8 +57,9 @@ export class Guests {
   }
 
   /**
-   * Whether a guest that turns out to speak gRPC may stay. A gRPC client backs off only when a dial fails, so its first
-   * reconnect after {@link disconnect} must fail. Otherwise waiting clients would keep the server busy with handshakes.
+   * Whether a guest that turns out to speak gRPC may stay. A disconnected gRPC client reconnects immediately, and backs
+   * off only when a dial fails. So its first reconnect after {@link disconnect} must fail. Otherwise waiting clients
+   * would keep the server busy with handshakes.
    */
   takesGrpc({ host }: Guest): boolean {
     this.#forgetOldRedials();

@@ -1,6 +1,7 @@
 /**
  * Accounts for the memory that a server holds for one HTTP/2 connection (see `client-memory.ts`). For a call that is
- * served immediately, the accounting costs two additions.
+ * served immediately, the accounting costs two additions. Memory is *tight* when the clients' memory budget is nearly
+ * used up.
  */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -92,7 +93,10 @@ export class HeldMemory {
     return false;
   }
 
-  /** The bytes held for an open stream because of work on the server, not because of a slow client. */
+  /**
+   * The bytes held for an open stream that are waiting for the server rather than for the client. They do not count
+   * when deciding whether the client has stalled.
+   */
   waitingBytes(stream: Http2Stream, head: RequestHead, gatheredBytes: number): number {
     const requestBytes = stream.remoteEnded && !isLasting(head) ? callBytes(head) + gatheredBytes : 0;
     return requestBytes + (this.#charges?.get(stream)?.waitingBytes ?? 0);
@@ -134,7 +138,8 @@ export class HeldMemory {
     const { memory } = this.#account;
     if (this.#gatheredBytes > gatheredBytesMax) return false;
     if (!memory.isTight || this.#gatheredBytes <= BYTES_ALWAYS_TAKEN) return true;
-    // One message alone can count twice while it is being passed to its handler.
+    // Compare with twice the message limit, because a single message can be counted twice while it is being passed to
+    // its handler.
     const hasOthers = this.#gatheredBytes > 2 * messageBytesMax;
     return !(memory.isFull || (isBeginning && hasOthers)) || this.#refuse("large requests");
   }

@@ -1,6 +1,9 @@
 /**
  * A transport's listeners and the sockets that they accept, from the TCP connection through the TLS handshake to the
  * first bytes, which identify the protocol.
+ *
+ * A *guest* is a connection that arrives after clients have used up the memory budget. It may make only unary calls
+ * (guests.ts).
  */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
@@ -219,8 +222,8 @@ export class IncomingSockets {
   }
 
   /**
-   * Closes the socket and returns true if it is a guest (guests.ts) whose first bytes show a gRPC client that must back
-   * off.
+   * Closes the socket and returns true if it is a guest whose first bytes show a gRPC client, and `Guests.takesGrpc`
+   * turns it away. The failed dial makes the client back off.
    */
   #refusesGuest(socket: Socket, first: Uint8Array): boolean {
     const guest = this.#guestsBySocket.get(socket);
@@ -230,8 +233,9 @@ export class IncomingSockets {
   }
 
   /**
-   * Returns the `MemoryAccount.admitGuest` callback if the socket is a guest (guests.ts). `end` must close the
-   * connection gracefully.
+   * If the socket is a guest, returns the callback for `MemoryAccount.admitGuest`. The callback makes the guest a
+   * regular connection if there is memory by then. Otherwise it calls `end`, which must close the connection
+   * gracefully, and returns false.
    */
   guestAdmission(socket: Socket, end: () => void): (() => boolean) | undefined {
     const guest = this.#guestsBySocket.get(socketBelow(socket) ?? socket);
@@ -286,7 +290,8 @@ export class IncomingSockets {
         };
       });
     }
-    // Meanwhile a slow certificate check may have completed and passed another socket to the sniffer.
+    // During the wait, a slow certificate check may have completed. Its socket then waits for its first bytes in the
+    // protocol sniffer, which must be stopped again.
     this.#sniffer.destroy();
   }
 

@@ -13,8 +13,9 @@ import { type KeepaliveOptions, PingEnforcer } from "../http2/keepalive.ts";
  */
 const IMMEDIATE_ACK_BYTES = 16384;
 /**
- * While the client's stream window is below this size, an acknowledgement is sent after the queued DATA. With larger
- * windows, that would make them grow beyond what a slow link can carry.
+ * While the client's stream window is below this size, the acknowledgement of a BDP probe is sent after the queued
+ * DATA, which makes the client grow its windows. Doing so with larger windows would make them grow beyond what a slow
+ * link can carry.
  */
 const SMALL_WINDOW_BYTES = 256 * 1024;
 
@@ -57,8 +58,9 @@ export class PingReplies {
   }
 
   /**
-   * Sends a delayed acknowledgement after all DATA that could be flushed, because a client that needs larger windows
-   * sizes them by the bytes that arrive before it. Returns true if an acknowledgement was written.
+   * Sends a delayed acknowledgement after all DATA that could be flushed. A client sizes its windows by the bytes that
+   * arrive before the acknowledgement, so this order lets the windows grow. Returns true if an acknowledgement was
+   * written.
    */
   afterFlush(): boolean {
     if (!this.#held.isHolding || !this.#sentMuch) return false;

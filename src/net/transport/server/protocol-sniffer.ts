@@ -11,8 +11,8 @@ export class ProtocolSniffer {
   /** The deadline of each waiting socket, earliest first. */
   readonly #sockets: Map<Socket, number>;
   /**
-   * One timer for the earliest deadline. Its socket may have been identified since: most are within a millisecond, so a
-   * timer per socket would cost more than the sniffing itself.
+   * One timer for the earliest deadline, even if that socket's protocol has been identified since. Most sockets are
+   * identified within a millisecond, so a timer per socket would cost more than the sniffing itself.
    */
   #timer: Timer | undefined;
 

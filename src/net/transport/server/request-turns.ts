@@ -13,7 +13,7 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 const TURN_MS_MAX = 4;
 /**
  * After requests have blocked the event loop for this long, pause for an equal time to let other work run. One
- * iteration would not be enough, because a write takes several.
+ * iteration would not be enough, because an etcd write needs several iterations to complete.
  */
 const LONG_HOLD_MS = 50;
 /** Caps the pause, because the measured time may include a suspension of the process. */
@@ -60,8 +60,8 @@ export class RequestTurns {
   }
 
   /**
-   * Stops handling requests. This is needed because calls cancel their waiting requests only when the socket has
-   * closed, which happens after the next event-loop iteration.
+   * Stops handling requests. Without this, waiting requests would still run in the next event-loop iteration: calls
+   * cancel them only when their socket has closed, which happens later.
    */
   stop(): void {
     this.#isStopped = true;

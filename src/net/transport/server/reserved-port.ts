@@ -10,8 +10,8 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 const BUFFERED_BYTES_MAX = 16 * 1024;
 
 /**
- * After the wait limit has expired, a new connection has this long to send first bytes that match the diversion (see
- * `divert`). Otherwise it is closed.
+ * Once connections may no longer wait, a new connection has this long to send first bytes that satisfy the `matches`
+ * function passed to `divert`. Otherwise it is closed.
  */
 const FIRST_BYTES_MS = 150;
 

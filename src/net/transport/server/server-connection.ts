@@ -241,8 +241,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   // ---- memory -------------------------------------------------------------------------------------------------------
 
   #countBuffered(): void {
-    // TLS reports a completed write only in the next event-loop iteration. The first unsent record is in the TLS write
-    // buffer, which is accounted for separately.
+    // Do not count the first unsent TLS record. TLS reports a completed write only in the next event-loop iteration, so
+    // that record appears as unsent, but its memory is already counted in tls-write-buffer.ts.
     const countedBytes = this.tlsBuffer === undefined ? 0 : TLS_RECORD_BYTES;
     this.held.setBuffered(Math.max(0, this.output.unsentBytes - countedBytes) + this.blockBytes);
   }
@@ -310,8 +310,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   onKeepaliveTimeout(): void {
-    // On a closing connection the PING may be queued after the last responses, which the client may read as slowly as
-    // it likes.
+    // Ignore the timeout on a closing connection. There the PING may be queued after the last responses, which the
+    // client may read as slowly as it likes.
     if (this.ended) return;
     this.context.logger.debug("closing a connection whose peer does not answer", {
       "remote-addr": this.info.remoteAddress,

@@ -58,7 +58,7 @@ export class TransportMetrics {
    */
   grpcReceivedBytes: number;
   grpcSentBytes: number;
-  /** The number of open connections, and of all connections accepted since startup. */
+  /** `connections` counts the open connections, and `connectionsTotal` all connections accepted since startup. */
   connections: number;
   connectionsTotal: number;
   /** Connections closed with an HTTP/2 connection error. */

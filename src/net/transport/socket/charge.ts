@@ -32,7 +32,10 @@ export class Charge {
     return this.#account?.admits() ?? true;
   }
 
-  /** The bytes held because of work on the server, not because of a slow client. */
+  /**
+   * The bytes that are waiting for the server rather than for the client. They do not count when deciding whether the
+   * client has stalled.
+   */
   get waitingBytes(): number {
     return this.#bytes.request + this.#bytes.list;
   }

@@ -13,7 +13,8 @@
  *
  * Invariants:
  * - The bytes in transit are the sum over the open accounts, except that bytes queued for several clients count once.
- * - Requests that no handler has seen yet (*arriving* bytes) count at a discount, because they leave no garbage.
+ * - Requests that no handler has seen yet (*arriving* bytes) count only in part. Other bytes in transit leave
+ *   copies for the garbage collector, but these leave few.
  * - The largest response does not count against the limit for bytes in transit, up to a limit of its own.
  * - Eviction is never synchronous with the operation that exceeds the limit.
  */
@@ -30,9 +31,9 @@ const TIGHT_SHARE = 5 / 8;
 /** Above this fraction, even a large request that is partly received is rejected. */
 const FULL_SHARE = 7 / 8;
 /**
- * The fraction of the limit for long-lived bytes up to which each kind of request is admitted. A client with very many
- * watches ("any") must leave a reserve for the watches and streams of other clients ("modest"). Those in turn leave a
- * reserve for the connections in `guests.ts`.
+ * The fraction of the limit for long-lived bytes up to which each kind of newcomer is admitted. "any" is a new watch or
+ * stream of a client that already has very many. It must leave memory free for the watches and streams of other clients
+ * ("modest") and for new connections. Those in turn leave memory free for health probes and operators (`guests.ts`).
  */
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 31 / 32 };
 /** The fraction of the limit for long-lived bytes that large TLS write buffers may use (`tls-write-buffer.ts`). */
@@ -79,18 +80,25 @@ export class ClientMemory {
   /** Callbacks of the reads that resume when memory is no longer tight. */
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
-  /** The unused part of the memory that is reserved for each admitted connection (`FIRST_BYTES`). */
+  /**
+   * The unused part of the memory that is reserved for each admitted connection's first streams and watches
+   * (`FIRST_BYTES` in memory-account.ts).
+   */
   #reservedBytes: number;
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
-  /** The bytes in transit that no handler has seen yet, and the fraction of them that is exempt from the limit. */
+  /**
+   * `#arrivingBytes` are the bytes in transit that no handler has seen yet. `#arrivingDiscount` is the fraction of them
+   * that does not count against the limit.
+   */
   #arrivingBytes: number;
   #arrivingDiscount: number;
   #largeTlsBytes: number;
   /**
-   * The bytes exempt from the limit: at least the largest response held, up to `exemptResponseBytesMax`, and at most
-   * all bytes in transit except unhandled requests.
+   * The bytes that do not count against the limit because they may belong to the largest response. The value rises to
+   * the size of each larger response, up to `exemptResponseBytesMax`. It falls only when fewer bytes than that are in
+   * transit, not counting arriving bytes.
    */
   #responseBytes: number;
   #isEvictionDue: boolean;
@@ -174,7 +182,8 @@ export class ClientMemory {
   /** The size to which a TLS connection's write buffer may currently grow. */
   get tlsWriteBytesMax(): number {
     if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax) return Number.POSITIVE_INFINITY;
-    // The factor of 2 below is for garbage: a write leaves about as much as its buffer retains.
+    // The factor of 2 below allows for garbage: besides the retained buffer, a write leaves about as many bytes again
+    // for the garbage collector.
     const freeBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
     return 2 * TLS_RECORD_BYTES * this.#accounts.size <= freeBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
@@ -210,7 +219,7 @@ export class ClientMemory {
 
   /**
    * Calls `resume` in a later event-loop iteration, when memory is no longer tight. One waiter also resumes at each
-   * stall check, even if memory is still tight.
+   * periodic check for stalled clients, even if memory is still tight.
    */
   whenNotTight(resume: () => void): void {
     this.#waiting.push(resume);

@@ -49,8 +49,9 @@ export interface TransportLimits {
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
   /**
-   * The timeouts for receiving the headers of an HTTP/1.1 request, and the whole request (0: no limit, for streaming
-   * bodies). The first also applies to an HTTP/2 header block, and to a frame that makes no progress.
+   * `http1HeaderTimeoutMs` limits the time to receive the headers of an HTTP/1.1 request. It also applies to an HTTP/2
+   * header block, and to a frame that makes no progress. `http1RequestTimeoutMs` limits the time to receive a whole
+   * HTTP/1.1 request (0: no limit, for streaming bodies).
    */
   readonly http1HeaderTimeoutMs: number;
   readonly http1RequestTimeoutMs: number;

@@ -1,6 +1,7 @@
 /**
- * Tracks the memory that a server holds for one connection, as part of the total for all clients. `client-memory.ts`
- * defines the terms *lasting*, *in transit* and *tight*.
+ * Tracks the memory that a server holds for one connection, as part of the total for all clients (`client-memory.ts`).
+ * *Lasting* (long-lived) bytes belong to connections, streams and watches. Bytes *in transit* belong to requests and
+ * responses. Memory is *tight* when the bytes in transit of all clients are near their limit.
  */
 
 /**
@@ -12,13 +13,16 @@ const PART_OVERHEAD_BYTES = 256;
  * up the memory before this one opens its streams.
  */
 export const FIRST_BYTES: number = 8 << 10;
-/** A connection with fewer long-lived bytes than this may use the reserve that heavy users must leave free. */
+/**
+ * A connection with fewer long-lived bytes than this is still admitted to the last part of the limit, which connections
+ * with more must leave free (`ADMITTED_SHARES` in client-memory.ts).
+ */
 const MODEST_BYTES = 64 << 10;
 /** A stalled connection with fewer bytes in transit is not worth closing. */
 const STALLED_BYTES_MIN = 4096;
 /**
  * A client is stalled if, within this time, it transfers less than `PROGRESS_SHARE_MIN` of the bytes that are waiting
- * on it. etcd's Go client retries for 2.5 s.
+ * on it. The time is shorter than the 2.5 s for which etcd's Go client retries a rejected request.
  */
 const STALL_MS = 1400;
 const PROGRESS_SHARE_MIN = 1 / 64;
@@ -38,7 +42,7 @@ export interface Evictable {
   readonly remoteAddress: string;
   /** Closes the connection. It must release all its retained buffers before returning. */
   evict(): void;
-  /** Called only while memory is tight. */
+  /** Reports the connection's progress, from which a stalled client is detected. Called only while memory is tight. */
   progress(): Progress;
 }
 
@@ -73,8 +77,9 @@ export class MemoryAccount {
   readonly memory: SharedMemory;
   readonly connection: Evictable;
   /**
-   * Set while the connection is a guest (`guests.ts`). Admits it as a regular connection if memory has become
-   * available, and otherwise closes it and returns false.
+   * Set while the connection is a guest: it arrived after the memory budget was used up, and may make only unary calls
+   * (`guests.ts`). The function admits it as a regular connection if memory has become available, and otherwise closes
+   * it and returns false.
    */
   admitGuest: (() => boolean) | undefined;
   #lastingBytes: number;
@@ -144,8 +149,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Returns the connection's eviction priority. Bytes that it also held at the previous eviction count twice, because a
-   * client that reads holds a response only briefly.
+   * Returns the connection's eviction priority. Bytes that it also held at the previous eviction count twice. They
+   * suggest a stalled client, because a client that keeps reading holds a response only briefly.
    */
   weigh(): number {
     const { bytes } = this;

@@ -41,8 +41,9 @@ const REFUSED_ISSUER_BYTES_MAX = 1 << 20;
 
 /**
  * Builds a {@link SecondOpinion} from `isTrusted`, which verifies a chain that starts with the peer's certificate.
- * Reading the issuers may leak them, so they are read only if the certificate alone is not trusted. Once untrusted
- * peers have sent too many, issuers are read only for certificates that were trusted before.
+ * Reading the issuers from Node may leak their memory (peer-chain.ts), so they are read only if the certificate alone
+ * is not trusted. Once untrusted peers have sent too many, issuers are read only for certificates that were trusted
+ * before.
  */
 export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boolean): SecondOpinion {
   const trustedBefore = new Set<string>();
@@ -74,8 +75,9 @@ export function useSecondOpinion(socket: Socket, opinion: SecondOpinion | undefi
     if (Object.hasOwn(handle, "verifyError")) delete handle.verifyError;
     const chain = newPeerChain(socket as TLSSocket);
     if (chain === undefined) return;
-    // Node calls `getPeerCertificate` to check a trusted server's name. Its own implementation walks the issuers, and
-    // returns nothing once they were read.
+    // Replace `getPeerCertificate`, which Node calls to check a trusted server's name. Node's own implementation walks
+    // the issuers, and returns nothing once peer-chain.ts has read them, because reading removes them from the
+    // connection.
     Object.assign(socket, { getPeerCertificate: () => namesOf(chain) });
     const rejection = handle.verifyError?.();
     if (rejection && opinion(chain, rejection.message)) handle.verifyError = () => null;

@@ -1,8 +1,8 @@
 /**
  * Reads from sockets without the cost of Node's streams, which allocate 64 KiB for each read, trim it, and pass it
  * through a queue. Here all connections of a transport read into one shared buffer. A consumer that is done with the
- * bytes when its callback returns gets that buffer itself. For other consumers the bytes are copied into a slab, where
- * they stay valid for as long as they are referenced.
+ * bytes when its callback returns gets that buffer itself. For other consumers the bytes are copied into a slab (a
+ * larger buffer that many chunks share), where they stay valid for as long as they are referenced.
  *
  * Node offers this only for outgoing sockets (the `onread` option of net.connect). For accepted sockets the same
  * private fields are set (node-internals.ts). If those fields are missing, chunks arrive as "data" events.

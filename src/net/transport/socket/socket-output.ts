@@ -18,7 +18,10 @@ export const BY_REFERENCE_BYTES = 4096;
  * several writes through the socket's stream.
  */
 const DIRECT_BYTES_MAX = 16384;
-/** The largest chunk that is copied when memory is tight. Several such chunks fit the small buffer. */
+/**
+ * The largest chunk that is copied when the clients' memory budget (client-memory.ts) is nearly used up. Several such
+ * chunks fit in the small first buffer.
+ */
 const LOW_MEMORY_COPY_BYTES_MAX = 512;
 /** With more unsent bytes than this in the socket, DATA frames wait for the "drain" event. */
 const BLOCKED_BYTES = 262144;
@@ -72,7 +75,10 @@ export class SocketOutput {
   sentBytes: number;
   /** True if the socket buffers so much that DATA frames should wait for its "drain" event. */
   blocked: boolean;
-  /** True while memory is tight and output is sent in small chunks, none of which justifies a large buffer. */
+  /**
+   * True while the clients' memory budget is nearly used up and output is sent in small chunks, none of which justifies
+   * a large buffer.
+   */
   isLowOnMemory: boolean;
   #chunkStart: number;
   #hasBuffer: boolean;

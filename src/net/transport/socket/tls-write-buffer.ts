@@ -1,8 +1,8 @@
 /**
  * Accounts for Node's TLS write buffers. Node encrypts each write into a buffer of the write's size, and keeps the last
  * two buffers until the socket closes. So one large watch event would stay in memory once per watcher. These buffers
- * count as long-lived client memory. Once large buffers have used up their share of it, a connection sends in chunks
- * that fit its existing buffer.
+ * count against the limit for long-lived client memory (client-memory.ts). Once large buffers have used up their share
+ * of that limit, a connection sends in chunks that fit its existing buffer.
  */
 import type { MemoryAccount } from "./memory-account.ts";
 
@@ -50,8 +50,8 @@ export class TlsWriteBuffer {
   #keep(bytes: number): void {
     const large = (keptBytes: number): number => Math.max(0, keptBytes - TLS_RECORD_BYTES);
     this.#account.memory.addLargeTlsBuffers(large(bytes) - large(this.#keptBytes));
-    // Bypass the connection's account, so that a large response does not use up the memory reserved for its first
-    // watches.
+    // Add to the total of all clients, not to the connection's own account. Otherwise a large response would use up the
+    // memory that the account reserves for the connection's first watches.
     this.#account.memory.addLasting("streams", bytes - this.#keptBytes);
     this.#keptBytes = bytes;
   }
