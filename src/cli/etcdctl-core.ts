@@ -1,7 +1,7 @@
 /**
- * The bundle `etcdctl.cjs`. It has only etcd's own commands, so that extensions do not slow down the startup of
- * `etcdctl get`. Any other command line (an extension, help, a usage error) is passed to the full program,
- * `etcdctl-full.cjs`.
+ * The bundle `etcdctl.cjs`. It has only etcd's own commands, so that the commands and flags that etcd-ts adds
+ * (extensions) do not slow down the startup of `etcdctl get`. Any other command line (an extension, help, a usage
+ * error) is passed to the full program, `etcdctl-full.cjs`.
  */
 import { loadBundle } from "../io/node/compiled-code.ts";
 import { runInvocation, validInvocation } from "./cobra/program.ts";

@@ -46,8 +46,8 @@ function setGrowthFactor(factor: number): void {
 }
 
 /**
- * Resets the flags to V8's defaults, for the build. V8 accepts cached code only if it was stored under the flags that a
- * starting process has (ADR 0041).
+ * Resets the flags to V8's defaults, before the build stores V8's code cache. V8 accepts cached code only if it was
+ * stored under the same flags that a starting process has (ADR 0041).
  */
 export function restoreFlags(): void {
   if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET}`);

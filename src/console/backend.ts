@@ -1,4 +1,7 @@
-/** The console's data sources: a live cluster or an offline source, and optionally a backup archive. */
+/**
+ * The console's data sources: a live cluster or an offline source (a snapshot, data directory or backup), and
+ * optionally a backup archive. "The page" is the console's web page.
+ */
 
 import { type History, listArchive } from "../backup/archive/catalog.ts";
 import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
@@ -145,8 +148,9 @@ export class Backend {
     const restoreCommand = changing`etcdutl backup restore ${url} ${identities}`;
     const described = histories.map(({ outages = [], ...history }) => ({
       ...history,
-      // The page selects backups by time, so it shows an outage as a gap. An outage is an interval in which a standby
-      // was not copying, so the times of its revisions are unknown.
+      // The page selects backups by time, so it shows an outage as a gap. An outage is an interval in which the member
+      // that wrote the backup, a standby (--follow), was not copying its source cluster. The times of the revisions in
+      // that interval are unknown.
       gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
       origin: originTexts(lineage, history.id).join("; "),
@@ -180,8 +184,8 @@ export class Backend {
 }
 
 /**
- * The timeline needs increasing times. If a period started while the clock was ahead, only its part after the clock
- * correction is shown.
+ * Returns the part of a restorable period that the page's timeline shows. The timeline needs increasing times, so if
+ * the period started while the clock was ahead, only its part after the clock correction is shown.
  */
 function shownPeriod(period: Period, { clockSteps }: History): Period {
   return period.from.timeMs <= period.to.timeMs ? period : monotonicSpans(period, clockSteps).at(-1)!;

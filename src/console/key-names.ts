@@ -34,9 +34,10 @@ export function sharedFolder(names: readonly string[]): string {
 }
 
 /**
- * Returns how many keys to request in the next read, given the children listed so far. Stock etcd counts the rest of
- * the range on every read, so fixed-size reads would take quadratic time. A large folder counts for less than its
- * number of keys, because skipping it is cheaper than reading it.
+ * Returns the weight of the folder entries listed so far, from which the server derives how many keys to request in the
+ * next read. Reads must grow with the listing: stock etcd counts the rest of the range on every read, so fixed-size
+ * reads would take quadratic time. A large folder weighs less than its number of keys, because skipping it is cheaper
+ * than reading it.
  */
 export function listWeight(children: readonly Child[]): number {
   return children.reduce((sum, { count = 1 }) => sum + Math.max(Math.min(count, 500), count >> 6), 0);

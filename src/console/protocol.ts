@@ -19,12 +19,18 @@ export interface Params {
   revision: number;
   /** A comma-separated list of revisions. */
   revisions: string;
-  /** Reads the backup archive's state at this time instead of the main source. */
+  /**
+   * Reads the backup archive's state at this time instead of the main source (the cluster or file that the console was
+   * started on).
+   */
   timeMs: number;
   history: string;
   /** The number of keys that the user confirmed. The write fails if the actual number differs. */
   count: number;
-  /** The `listWeight()` of the pages loaded so far. It determines the size of the next page. */
+  /**
+   * How much of the listing is loaded so far, as computed by `listWeight()` in key-names.ts. It determines the size of
+   * the next page of results.
+   */
   loaded: number;
   ttlSeconds: number;
   user: string;
@@ -32,8 +38,8 @@ export interface Params {
   password: string;
   access: string;
   /**
-   * `from` and `to` are the old and new name in a copy or import, or the key range of a permission. In a permission,
-   * `to` is empty for a single key, and a zero byte for no upper bound.
+   * In a copy or import, `from` is the old name and `to` the new one. In a permission, they are the key range: `to` is
+   * empty for a single key, and a zero byte for no upper bound.
    */
   from: string;
   to: string;
@@ -396,8 +402,8 @@ export type Period = Record<"from" | "to", { timeMs: number; revision: number }>
 export interface BackupHistory {
   id: string;
   /**
-   * `log` is a continuous backup. `snapshots` are scheduled snapshots without a log, so each period is a single point
-   * in time.
+   * The kind of a backup history (the part of the archive that one cluster wrote). `log` is a continuous backup.
+   * `snapshots` are scheduled snapshots without a Raft log, so each restorable period is a single point in time.
    */
   kind: "log" | "snapshots";
   bytes: number;
@@ -412,7 +418,7 @@ export interface BackupHistory {
 export interface Backups {
   histories: readonly BackupHistory[];
   /**
-   * The IDs of the backup histories at the ends of the archive's lineages. If there are several, the user has to pick
+   * The IDs of the backup histories that no other one continues or replaces. If there are several, the user has to pick
    * one.
    */
   heads: readonly string[];
@@ -445,7 +451,7 @@ export interface UndeletePreview extends Capped<{ key: string; action: string; r
 
 export type PlanAction = "add" | "change" | "delete" | "skip" | "refuse";
 
-/** The plan of a revert, an import or a copy. */
+/** The plan of a revert, an import or a copy: the writes that it would make. */
 export interface Preview extends Capped<{ key: string; action: PlanAction; reason: string | undefined }> {
   id: string;
   counts: Record<PlanAction, number>;

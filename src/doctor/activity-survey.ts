@@ -1,7 +1,7 @@
 /**
- * Collects the activity reports of members that are starting or repairing themselves. The client port of such a member
- * may be closed, so the serving members relay its report. Stock etcd relays nothing; in that case doctor queries the
- * peer ports directly.
+ * Collects activity reports: what an etcd-ts member says it is doing while it starts or repairs itself
+ * (member-activity.ts). The client port of such a member may be closed, so the serving members relay its report. Stock
+ * etcd relays nothing; in that case doctor queries the peer ports directly.
  */
 import { ACTIVITY_PATH, type ActivityReport, parseActivityPage } from "../base/member-activity.ts";
 import type { Page } from "./socket-probes.ts";
@@ -43,7 +43,10 @@ export function unreportedPeerUrls(members: readonly MemberSurvey[], mayUseTls: 
 }
 
 export interface Activities extends Pick<Survey, "members" | "unlisted" | "busyEndpoints"> {
-  /** The shortest serving time among the members that did not respond but have an activity report. */
+  /**
+   * How long the member that most recently started serving has been serving. Only members that did not respond but have
+   * an activity report count. A short time means that the member may have started serving after doctor probed it.
+   */
   readonly servingSeconds: number;
 }
 
@@ -72,7 +75,8 @@ export function withActivities(
     members: members.map((member) => {
       const report = reportOf(member);
       if (report === undefined) return member;
-      // A serving member's report may date from just before it finished starting. Ignore that stale activity.
+      // The member responded, but its report says that it is not serving yet. The report then dates from just before
+      // the start finished, so ignore its activity.
       const activity = isResponding(member) && report.servingSeconds === undefined ? undefined : report.activity;
       const name = member.name || (isResponding(member) ? "" : report.name);
       return { ...member, name, release: report.release, activity };

@@ -1,4 +1,7 @@
-/** Facts derived from a survey, and remedy steps, that several checks share. */
+/**
+ * Facts derived from a survey, and remedy steps, that several checks share. A survey is everything that doctor observed
+ * about a cluster (survey.ts).
+ */
 
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { changing, reading } from "../base/text/printed-command.ts";
@@ -126,7 +129,8 @@ export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   // A lagging member is unavailable even if connected: it cannot acknowledge a new entry until it has the older ones.
   if (member.isBehind === true || member.catchUp !== undefined) return false;
   const serving = responding(survey).filter(isServing);
-  // A stock etcd follower stays connected to a frozen member after the leader has lost contact with that member.
+  // A stock etcd follower stays connected to a frozen member even after the leader has lost contact with that member.
+  // In that case, do not count such a follower's connection.
   const isLost = serving.some((peer) => peer.state.isLeader && isConnected(peer, member) === false);
   return serving.some(
     (peer) => !(isLost && isStockEtcd(peer)) && (isConnected(peer, member) ?? peer.state.leaderId === member.id),
@@ -176,7 +180,7 @@ export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
   return ((intact.find(isServing) ?? voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
 }
 
-/** Returns the flags for a one-step restore into the member's own data directory. */
+/** Returns the etcdutl flags that restore a member in place, into its own data directory. */
 export function restoreFlags({ name }: Pick<MemberSurvey, "name">): string[] {
   return [`--member=${name || "NAME"}`, "--data-dir=DATA_DIR"];
 }
@@ -306,7 +310,8 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
   if (!(reported.length > 0 ? reported.includes(1) : hasLogin || isDenied)) return tls;
   const method = members.map((member) => rootLoginOf(member).method).find(Boolean);
   if (method === "other-user") return [...tls, "--join-user=USER", "--join-password-file=PASSWORD_FILE"];
-  // If doctor got access over TLS without a login, its client certificate identifies a user.
+  // If doctor got access over TLS without a login, its client certificate identifies a user. So assume that a join also
+  // needs a certificate instead of a password.
   if (method?.startsWith("certificate") || (isTls && !hasLogin && !isDenied))
     return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
   return [...tls, "--join-user=root", "--join-password-file=PASSWORD_FILE"];

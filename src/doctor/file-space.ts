@@ -1,4 +1,7 @@
-/** Splits a live member's database file into live data, history and free pages, for `du` and the console. */
+/**
+ * Splits a live member's database file into live data, history and free pages, for `du` and the console. A resource is
+ * a key prefix whose size the member tracks.
+ */
 import { EtcdError } from "../client/errors.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import { type ResourceSpace, resourceSpaces } from "./resource-metrics.ts";

@@ -1,6 +1,6 @@
 /**
- * Groups the keys of a resource by folder (for Kubernetes, the namespace), name prefix and Secret type. Counts come
- * from the keys, sizes and types from a sample of the values.
+ * Groups the keys of a resource (a key prefix, such as that of all Pods) by folder (for Kubernetes, the namespace),
+ * name prefix and Secret type. Counts come from the keys, sizes and types from a sample of the values.
  */
 import type { ConfirmedObject } from "../kubernetes/confirmed-object.ts";
 
@@ -56,7 +56,8 @@ export function keyGroups(prefix: string, keys: readonly string[], samples: read
   const folderOf = (key: string): string => key.slice(0, key.indexOf("/", prefix.length) + 1) || prefix;
   const stemOf = (key: string): string => folderOf(key) + namePrefix(key.slice(folderOf(key).length).split("/")[0]!);
   const stems = grouped(keys, stemOf);
-  // Keys with a unique name prefix are counted together in one group for their folder.
+  // A key whose name prefix no other key shares would be a group of one. Such keys are counted together in one group
+  // for their folder.
   const groupOf = (key: string): string => (stems.get(stemOf(key))!.length > 1 ? stemOf(key) : folderOf(key));
   const members = grouped(keys, groupOf);
   return [...grouped(samples, ({ key }) => groupOf(key))]

@@ -1,6 +1,6 @@
 /**
- * Rewrites the options in a finding to match how the member is configured: by flags, environment variables or a
- * configuration file. Members report this "form" in their metrics.
+ * Rewrites the server options that one of doctor's findings mentions, to match how the member is configured: by flags,
+ * environment variables or a configuration file. Members report this "form" in their metrics.
  */
 import { changing } from "../base/text/printed-command.ts";
 import {

@@ -1,4 +1,7 @@
-/** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
+/**
+ * Runs all checks on a survey (doctor's observations of a cluster, survey.ts). The report is plain data that
+ * `JSON.stringify` accepts.
+ */
 
 import type { CatchUp } from "../base/catch-up.ts";
 import type { Activity } from "../base/member-activity.ts";
@@ -173,8 +176,8 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
 }
 
 /**
- * Returns the reason to skip a check while a standby has no copy yet or is installing a snapshot. A standby has no
- * leader during the installation.
+ * Returns the reason to skip a check while a standby has not yet copied its source cluster's data, or is installing a
+ * snapshot of it. A standby has no leader during the installation.
  */
 function standbyReason(survey: Survey, check: string): string | undefined {
   const members = responding(survey);

@@ -1,6 +1,6 @@
 /**
- * Samples the contents of a resource whose writes the quota guard rejects. The cluster is already in trouble, so this
- * lists the keys and reads only a few values.
+ * Samples the contents of a resource (key prefix) that filled the database, and whose writes the members therefore
+ * reject (quota-guard.ts). The cluster is already in trouble, so this lists the keys and reads only a few values.
  */
 import { rawBytes, rawText } from "../base/text/raw-text.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";

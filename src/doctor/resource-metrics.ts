@@ -10,7 +10,7 @@ export interface ResourceSpace {
   readonly liveBytes: number;
   readonly historyBytes: number;
   readonly growthBytesPerSecond: number;
-  /** True if the quota guard rejects writes to this resource. */
+  /** True if the member rejects writes to this resource because it filled the database (quota-guard.ts). */
   readonly isRefused: boolean;
 }
 

@@ -87,7 +87,10 @@ export interface EndpointSurvey {
   readonly port: PortSurvey;
   /** The replication status. Present only for a standby (a member started with --follow). */
   readonly follow?: Probe<FollowStatus> | undefined;
-  /** Activity reports: first the member's own, then those that it relays from its peers. Only etcd-ts provides them. */
+  /**
+   * Reports of what members are doing while they start or repair themselves (member-activity.ts): first the member's
+   * own, then those that it relays from its peers. Only etcd-ts provides them.
+   */
   readonly activities?: readonly ActivityReport[] | undefined;
 }
 
@@ -156,7 +159,10 @@ export interface Survey {
   readonly ownCertificates?: readonly Certificate[];
   /** How doctor connected. Suggested commands may need the same login and TLS options. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
-  /** The sampled contents of the resources whose writes the quota guard rejects, by resource name. */
+  /**
+   * The sampled contents of the resources (key prefixes) whose writes are rejected because they filled the database
+   * (quota-guard.ts), by resource name.
+   */
   readonly contents?: ReadonlyMap<string, Probe<ResourceContents>> | undefined;
   /** Added by a caller that has listed a backup archive. If set, it is used instead of the members' backup metrics. */
   readonly archive?: ArchiveSurvey | undefined;
@@ -167,8 +173,9 @@ export interface ArchiveSurvey {
   /** The newest time that can be restored, or 0 if there is none. */
   readonly newestMs: Probe<number>;
   /**
-   * The IDs of the backup histories at the ends of the archive's lineages. More than one means that the archive has
-   * diverged.
+   * The IDs of the backup histories that no other one continues or replaces. More than one means that the archive has
+   * diverged. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
+   * (docs/guide/backup.md).
    */
   readonly heads?: readonly string[] | undefined;
   readonly isPartlyPlaintext?: boolean | undefined;

@@ -1,6 +1,6 @@
 /**
- * Collects surveys of a cluster. All members are probed concurrently, so unreachable members cost one dial timeout in
- * total. No probe writes to the cluster.
+ * Collects surveys: everything that doctor observes about a cluster (survey.ts). All members are probed concurrently,
+ * so unreachable members cost one dial timeout in total. No probe writes to the cluster.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -49,7 +49,8 @@ export interface SurveyOptions {
   /** Skips the peer port probes. A member logs a warning when its peer port rejects doctor's client certificate. */
   readonly skipPeerPorts?: boolean;
   /**
-   * Skips sampling the resources that the quota guard rejects, which lists their keys and reads some of their values.
+   * Skips sampling the resources (key prefixes) whose writes are rejected because they filled the database. Sampling
+   * lists their keys and reads some of their values.
    */
   readonly skipContents?: boolean;
 }
@@ -192,8 +193,8 @@ export class Surveyor {
     const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
     const statusProbe = this.#status(url, sockets);
     const listed = statusProbe.then((status) => (status.ok ? this.#call(url, listMembers) : status));
-    // Fetch the activity reports after the member list, so that they cover a member that was just added. The wait is
-    // short, so that a hanging port does not cost two timeouts in a row.
+    // Fetch the reports of starting members (activity-survey.ts) after the member list, so that they cover a member
+    // that was just added. The wait is short, so that a hanging port does not cost two timeouts in a row.
     const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
     const [status, list] = [await statusProbe, await listed];
     for (const member of list.ok ? list.value : []) this.#visitMember(member, probes);
@@ -205,7 +206,8 @@ export class Surveyor {
     const [scraped, port] = await sockets;
     const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
-    // Request the follow status only from standbys: stock etcd would count the unknown RPC as an error.
+    // Request the replication status only from standbys (members started with --follow): stock etcd would count the
+    // unknown RPC as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
     const isStandby = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     return {
@@ -255,7 +257,10 @@ export class Surveyor {
     return !certificates.ok && certificates.kind === "timeout" ? { ...failure, behaviour: "unconnected" } : failure;
   }
 
-  /** Adds the resource names that `/metrics` hides. They are available through an RPC that requires root. */
+  /**
+   * Adds the per-resource metrics with their key prefixes if the public `/metrics` page hides those names. They are
+   * available through an RPC that requires root.
+   */
   async #withHiddenNames(url: string, metrics: Probe<Metrics>): Promise<Probe<Metrics>> {
     if (!metrics.ok || metricValue(metrics.value, "etcd_ts_resource_names_hidden") !== 1) return metrics;
     const page = await this.#call(url, (client) => client.maintenance.resourceMetrics());

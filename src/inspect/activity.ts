@@ -98,7 +98,7 @@ export interface ChangeListener {
 }
 
 /**
- * Reports every change after the view's revision until the signal aborts, and then resolves. Rejects if a watch fails
+ * Reports every change after `view.revision` until the signal aborts, and then resolves. Rejects if a watch fails
  * permanently.
  */
 export async function followChanges(source: ClusterSource, view: SourceView, listener: ChangeListener): Promise<void> {

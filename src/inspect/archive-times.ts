@@ -1,6 +1,7 @@
 /**
  * Looks up the timestamps of a live cluster's revisions in its continuous backup. This needs no log replay and no
- * private key.
+ * private key. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
+ * (docs/guide/backup.md).
  */
 import { lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
 import { type Outline, readOutlines } from "../backup/lineage/outline.ts";

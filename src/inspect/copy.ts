@@ -1,5 +1,6 @@
 /**
- * Copies or renames a key or a prefix. Nothing is overwritten, keys keep their leases, and each key moves atomically.
+ * Copies or renames a key or a prefix. Nothing is overwritten, keys keep their leases, and each key moves atomically. A
+ * plan lists the keys to write, and is made before anything is written.
  */
 
 import { concatBytes, equalBytes, latin1 } from "../base/bytes.ts";

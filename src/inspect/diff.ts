@@ -1,6 +1,6 @@
 /**
  * Compares two states of a key range: two revisions of one source, or two sources. Memory use does not grow with the
- * range.
+ * range. A source (source.ts) is a live cluster, a snapshot file, a stopped data directory or a backup archive.
  */
 import { compareBytes, equalBytes } from "../base/bytes.ts";
 import { coveredParts, type KeySpan } from "./source/key-span.ts";

@@ -1,6 +1,6 @@
 /**
  * Writes keys in as few transactions as the cluster accepts. Each key is written only if it has not changed since it
- * was read.
+ * was read. A plan is the caller's list of writes, made from an earlier read.
  */
 
 import { ExitCode } from "../base/errors/exit-code.ts";
@@ -37,8 +37,8 @@ export const TXN_BYTES_MAX: number = 1.5 * (1 << 20) - 4096;
 const OPERATION_OVERHEAD_BYTES = 48;
 
 /**
- * Estimates the bytes that a write adds to a transaction. The key may appear three times: in the condition and in both
- * branches.
+ * Estimates the bytes that a write adds to a transaction. The key may appear three times: in the transaction's
+ * condition, and in its success and failure branches.
  */
 export function txnBytes({ key, value }: Sized): number {
   return 3 * key.length + (value?.length ?? 0) + OPERATION_OVERHEAD_BYTES;

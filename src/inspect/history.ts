@@ -1,4 +1,7 @@
-/** Lists the versions and deletions of one key, and the deleted keys in a key range. */
+/**
+ * Lists the versions and deletions of one key, and the deleted keys in a key range. The data comes from a source
+ * (source.ts): a live cluster, a snapshot file, a stopped data directory or a backup archive.
+ */
 import { compareBytes, latin1, latin1Bytes } from "../base/bytes.ts";
 import { type KeySpan, keySpan } from "./source/key-span.ts";
 import { progressCounter, readKey, type ScanOptions, undefinedOnError } from "./source/scan.ts";

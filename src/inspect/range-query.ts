@@ -1,4 +1,7 @@
-/** Evaluates a Range request, including its filters, sort order and limit, on any source. */
+/**
+ * Evaluates a Range request, including its filters, sort order and limit, on any source. A source (source.ts) is a live
+ * cluster, a snapshot file, a stopped data directory or a backup archive.
+ */
 import { compareBytes, EMPTY_BYTES } from "../base/bytes.ts";
 import { passesFilters } from "../core/kv/range-order.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../proto/generated/rpc.ts";

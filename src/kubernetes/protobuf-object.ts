@@ -47,8 +47,8 @@ export class ProtobufDecoder {
   }
 
   /**
-   * Guesses the message type when the envelope names no kind. WatchEvent is the only such built-in kind, and its first
-   * field is a word (the event type).
+   * Guesses the message type when the envelope names no kind. WatchEvent is the only built-in type that is stored that
+   * way, and it is recognized by its first field, a word (the event type).
    */
   #untyped(body: Uint8Array): string | undefined {
     const [first] = take(wireFields(body, this.#budget, 0), 1);
@@ -78,7 +78,8 @@ export class ProtobufDecoder {
       else if (!isOmitted(field, value, values.length > 0)) object[field.name] = value;
     }
     dropRemovedFields(wire, fields);
-    // Special JSON forms, such as a time as a string, cannot hold unknown fields, so keep the object form.
+    // The message has unknown fields. Keep it as an object, because a special JSON form, such as a time as a string,
+    // could not hold them.
     if (wire.size > 0) return Object.assign(object, this.#unknown(wire, depth));
     if (fields.get(1)?.isWrapped) return object["items"] ?? [];
     return this.#jsonForm(type, object, bytes, depth);

@@ -1,4 +1,7 @@
-/** Output and progress of the backup commands. */
+/**
+ * Output and progress of the backup commands. A backup history is the part of the archive that one cluster wrote, from
+ * its creation or restore on (docs/guide/backup.md).
+ */
 
 import type { Lineage } from "../../backup/lineage/lineage.ts";
 import { SEVERAL_LINEAGES } from "../../backup/restore/history-choice.ts";
@@ -13,8 +16,8 @@ import { ExitCode } from "../cobra/program.ts";
 import { Progress } from "../etcdctl/terminal/progress.ts";
 
 /**
- * Returns a function that renders a result as JSON or as lines, according to --write-out. Throws for other formats, so
- * call it before the command does any work.
+ * Returns a function that renders a result as JSON or as lines of text, according to --write-out. Throws for other
+ * formats, so call it before the command does any work.
  */
 export function resultFormat(flags: FlagSet): (json: unknown, lines: readonly string[]) => string {
   const format = flags.text("write-out");
@@ -33,7 +36,10 @@ export async function withProgress<T>(clock: Clock, work: (show: (text: string) 
   }
 }
 
-/** Labels the first 20 lines and counts the rest. For lists that can have one line per archive object. */
+/**
+ * Prefixes the first 20 lines with a label, and replaces the rest with their count. For lists that can have one line
+ * per archive object.
+ */
 export function firstLines(label: string, lines: readonly string[]): string[] {
   const shown = lines.slice(0, 20).map((line) => `${label}: ${line}`);
   return lines.length > shown.length

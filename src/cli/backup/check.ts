@@ -1,4 +1,7 @@
-/** `etcdutl backup check`: tests whether a store has the permissions and behaviour that backups need. */
+/**
+ * `etcdutl backup check`: tests whether a backup store (a directory, bucket or container) has the permissions and
+ * behaviour that backups need.
+ */
 import { checkStore } from "../../backup/check/store-check.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";

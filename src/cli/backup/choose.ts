@@ -1,4 +1,7 @@
-/** `etcdutl backup choose`: records in the archive which backup history holds the newest state. */
+/**
+ * `etcdutl backup choose`: records in the archive which backup history holds the newest state. A backup history is the
+ * part of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
+ */
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { choiceNote } from "../../backup/lineage/new-notes.ts";
 import { newNoteName } from "../../backup/lineage/note.ts";
@@ -26,8 +29,8 @@ export async function choose({ environment, stdout }: CommandContext, invocation
         const candidates = heads.length > 1 ? heads : selectHistories(catalog, undefined);
         throw new HistoryChoiceError("nothing was chosen yet", catalog, candidates);
       }
-      // Planning a restore fails if the end of this backup history cannot be restored. Such a history must not be
-      // chosen over the others.
+      // Plan a restore as a check: planning fails if the end of this backup history cannot be restored. Such a history
+      // must not be chosen over the others.
       const { history, point } = await planRestore(archive, { history: name }, catalog);
       const note = choiceNote(catalog.lineage, history.id);
       await new StoreWriter(archive.store).putNote(history.id, newNoteName(note, new NodeRandom()), note);

@@ -1,4 +1,7 @@
-/** `etcdutl backup restore`: restores an archive to a data directory, a snapshot file or stdout. */
+/**
+ * `etcdutl backup restore`: restores an archive to a data directory, a snapshot file or stdout. A backup history is the
+ * part of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
+ */
 
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
@@ -97,8 +100,9 @@ export async function restore({ environment, stdout, stderr }: CommandContext, i
 }
 
 /**
- * Returns path flags with which a second restore does not collide with the first one's output. None are needed with
- * --member, which sets old data aside, or for stdout.
+ * Returns other output paths, as flag values, for the suggested command that restores another backup history. They keep
+ * that restore from colliding with this one's output. None are needed for stdout, or with --member, which moves the old
+ * data aside.
  */
 function alternativePaths(flags: FlagSet, written: string, history: string): Record<string, string> {
   if (isOneStep(flags) || flags.text("output") === "-") return {};
@@ -213,8 +217,8 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     walDir,
     peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
     initialCluster: members.join(","),
-    // A single member need not share its token with peers, so it gets a random one. Each restore then has its own
-    // cluster ID and rejects members of an earlier restore.
+    // The cluster token must be the same on all members. A single member has no peers, so it gets a random token unless
+    // the user gave one. Each restore then has its own cluster ID and rejects members of an earlier restore.
     initialClusterToken: hasPeers || hasToken ? flags.text("initial-cluster-token") : randomUUID(),
     revisionBump,
     onProgress,

@@ -79,8 +79,8 @@ function downloadError(error: unknown, endpoint: string): unknown {
 }
 
 /**
- * False only if the endpoint serves an RPC that only etcd-ts has. Any error counts as stock etcd, because downloading
- * through the HTTP gateway is safe with both.
+ * Returns false if the endpoint serves an RPC that only etcd-ts has, and true on any error. A wrong "true" is harmless:
+ * it only selects the download through the HTTP gateway (snapshot-route.ts), which is safe with both servers.
  */
 function mayBeStockEtcd(client: EtcdClient, endpoint: string): Promise<boolean> {
   return client.maintenance.followStatus({ endpoint }).then(

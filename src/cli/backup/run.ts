@@ -109,7 +109,7 @@ async function saveOnce(schedule: Schedule): Promise<void> {
           throw new ToolError(
             `a snapshot of ${humanBytes(member.dbSize)} does not fit into ${tmpdir()}: no space left on device`,
           ).withHint("set TMPDIR to a directory with more free space.");
-        // Probe the store first, so that an unreachable store fails the run before the cluster sends a snapshot.
+        // Probe the backup store first, so that an unreachable store fails the run before the cluster sends a snapshot.
         await archive.store.folders(ROOT);
         begin();
         const snapshot = await download(schedule, member, `${directory}/db`, step("downloading"));
@@ -127,8 +127,8 @@ async function saveOnce(schedule: Schedule): Promise<void> {
       "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
         `Compare them with: ${shellCommand(reading`etcdutl backup list ${schedule.url}`)}\n`,
     );
-  // The snapshot is already stored. A retention failure is only a warning, so that it does not trigger a retry with
-  // another snapshot a minute later.
+  // The snapshot is already stored. A failure to delete expired snapshots is only a warning, because an error would
+  // trigger a retry with another snapshot a minute later.
   const { problems } = await expireSnapshots({ archive, writer, history }, policy, base.timeMs).catch(
     (error: unknown) => ({ problems: [reasonOf(error)] }),
   );

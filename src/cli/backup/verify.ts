@@ -1,4 +1,7 @@
-/** `etcdutl backup verify`: checks every object of a backup archive. */
+/**
+ * `etcdutl backup verify`: checks every object of a backup archive. A backup history is the part of the archive that
+ * one cluster wrote, from its creation or restore on (docs/guide/backup.md).
+ */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { listNamed } from "../../backup/archive/catalog.ts";
 import { selectHistories } from "../../backup/restore/restore-plan.ts";
@@ -18,7 +21,10 @@ interface Report {
   readonly gaps: number;
   readonly problems: readonly string[];
   readonly foreign: readonly string[];
-  /** IDs of the backup histories at the end of each lineage. More than one means that the newest state is ambiguous. */
+  /**
+   * IDs of the backup histories that no other one continues or replaces. More than one means that the newest state is
+   * ambiguous.
+   */
   readonly heads: readonly string[];
   /** IDs of the backup histories that have both encrypted and plaintext objects. */
   readonly partlyPlaintext: readonly string[];

@@ -11,7 +11,7 @@ export interface Extension {
   readonly under?: string;
   readonly commands?: readonly CommandSpec[];
   readonly flags?: readonly FlagSpec[];
-  /** `long` and `example` replace the description and the examples in the extended command's help. */
+  /** Replaces the description in the extended command's help. `example` likewise replaces the examples. */
   readonly long?: string;
   readonly example?: string;
   readonly formats?: NonNullable<CommandSpec["formats"]>;

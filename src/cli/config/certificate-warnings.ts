@@ -37,7 +37,8 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
     for (const fault of chain.length === 0 ? [] : faultsOf(chain))
       if (fault !== undefined) warnings.push({ setting, message: `${setting} ${fault}` });
   };
-  // Skip the host name check with DNS discovery, where callers may expect the domain instead of the host.
+  // Skip the host name check with DNS discovery, where the connecting side may expect the certificate to name the
+  // discovery domain instead of the host.
   const names = (chain: Chain, option: string, urls: readonly GoUrl[]): string | undefined =>
     config.discoverySrv === "" ? nameFault(chain[0]!, urls, nameOf(option)) : undefined;
   // Warn only if no CA in the bundle is currently valid: a bundle may keep expired CAs that nothing uses.
@@ -79,8 +80,8 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
 
 /**
  * Warns if the peer port would accept client certificates, which bypasses authentication. `hasUsers` is true if other
- * settings imply that authentication is enabled. With --follow, the join certificate logs in to the source cluster, so
- * it does not count.
+ * settings imply that authentication is enabled. --join-cert normally implies that, but not with --follow, where it
+ * logs in to the other cluster that this member copies.
  */
 export function peerPortWarning(
   config: ServerConfig,

@@ -15,7 +15,10 @@ import { splitUrls } from "../flags/natural-values.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** The `ServerConfig` fields that a draft omits, because no flag sets them, or declares with another type. */
+/**
+ * The `ServerConfig` fields that a draft does not inherit: either no flag sets them, or the draft declares them with
+ * another type.
+ */
 type ConvertedFields =
   | "advertiseClientUrls"
   | "autoCompaction"

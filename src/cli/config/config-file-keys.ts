@@ -1,4 +1,7 @@
-/** The keys of the configuration file, derived from the option table. Keys match in any case, as in etcd. */
+/**
+ * The keys of the configuration file, derived from the table of server options (option-table.ts). Keys match in any
+ * case, as in etcd.
+ */
 import { closestNames } from "../../base/text/closest-names.ts";
 import type { OptionKind } from "../../server/config/options/option.ts";
 import { OPTIONS, type TableOption } from "../../server/config/options/option-table.ts";

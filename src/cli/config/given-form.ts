@@ -1,6 +1,6 @@
 /**
  * Detects whether a member is configured by flags or by environment variables, so that advice can name options the same
- * way. Also converts the option table for `settings-form.ts`.
+ * way. Also lists each option's variable and file key for `settings-form.ts`, which rewrites that advice.
  */
 import type { ServerOptions, SettingsForm } from "../../base/text/settings-form.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";
@@ -14,8 +14,8 @@ export const SERVER_OPTIONS: ServerOptions = new Map(
 );
 
 /**
- * Picks flags or variables, whichever sets more options, for a member without a configuration file. `isFlag` reports
- * whether an option is on the command line.
+ * For a member without a configuration file, returns whether it counts as configured by flags or by variables:
+ * whichever sets more options. `isFlag` returns true if an option is on the command line.
  */
 export function formWithoutFile(
   isFlag: (name: string) => boolean,

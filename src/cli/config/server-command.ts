@@ -226,8 +226,9 @@ function fromFile(context: Context, path: string): ServerCommand {
 /** Opens the logger, validates the remaining settings and fills in the defaults that depend on the machine. */
 function finish(context: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
   const { wording } = context;
-  // Rewrite option names the way the user gave them. The log keeps etcd's own messages as they are, but --check-config
-  // need not match etcd and rewrites all.
+  // Rewrite option names the way the user gave them: as flags, variables or file keys. In the log, messages that etcd
+  // also prints stay unchanged. The output of --check-config need not match etcd's, so there all messages are
+  // rewritten.
   const advice = (text: string): string => (context.isCheck ? reworded : logText)(text, wording);
   const warn = (warnings: readonly SettingWarning[]): void => {
     for (const { setting, message } of warnings) context.warnings.push({ setting, message: advice(message) });

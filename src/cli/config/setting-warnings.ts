@@ -140,8 +140,8 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   const verifiesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
   if (!verifiesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
   if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
-  // Peer allow lists and revocation lists also apply to outgoing connections, so they always have some effect.
-  // `harmfulValue` warns about them instead.
+  // Peer allow lists and revocation lists do not get this "no effect" warning, because they also apply to outgoing
+  // connections. `harmfulValue` runs first and has its own warning for them.
   const isRequested = tls.clientCertAuth || tls.trustedCaFile !== "";
   return isRequested ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
 }

@@ -1,5 +1,5 @@
 /**
- * Sample objects for `etcd dev --demo`, with the structure and the keys that Kubernetes uses. Each has the label
+ * Sample objects for `etcd dev --demo`, with the structure and the etcd keys that Kubernetes uses. Each has the label
  * `sample-data`.
  */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";

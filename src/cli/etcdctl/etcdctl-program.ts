@@ -1,4 +1,7 @@
-/** The program spec of etcdctl without etcd-ts's extensions: command groups, commands and global flags. */
+/**
+ * The program spec of etcdctl without the commands and flags that etcd-ts adds: command groups, commands and global
+ * flags.
+ */
 import type { CommandSpec, ProgramSpec } from "../cobra/command.ts";
 import { AUTH_COMMANDS, AUTH_GROUP } from "./commands/auth/auth-commands.ts";
 import { CLUSTER_COMMANDS, CLUSTER_GROUP } from "./commands/cluster/cluster-commands.ts";

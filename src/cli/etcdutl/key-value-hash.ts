@@ -101,8 +101,8 @@ async function hashWithIndex(
 }
 
 /**
- * A backend that reads from the file and discards writes. Its only write would be the compaction marker of a resumed
- * compaction, and the file already has that marker.
+ * A backend that reads from the file and discards writes. The only write would come from resuming an interrupted
+ * compaction, which stores the compaction's revision, and the file already has that revision.
  */
 class DiscardingBackend implements Backend {
   readonly sizeBytes: number;

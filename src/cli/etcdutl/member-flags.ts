@@ -1,6 +1,6 @@
 /**
- * The flags of a one-step restore (`--member`), which restores a member of the source's cluster in place. `snapshot
- * restore`, `backup restore` and `recover` share them.
+ * The flags of a one-step restore (`--member`), which replaces one member's data in place with the data of a snapshot,
+ * a backup or a recovery. `snapshot restore`, `backup restore` and `recover` share them.
  */
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,4 +1,7 @@
-/** Converts the flags of a one-step restore (`--member`) to its options. */
+/**
+ * Converts the flags of a one-step restore to its options. A one-step restore (`--member`, one-step.ts) replaces a
+ * member's data in place and keeps the old data aside.
+ */
 import { randomBytes } from "node:crypto";
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
 import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";

@@ -1,5 +1,6 @@
 /**
- * `etcdutl recover --member`. The other machines do not have the source directories, so the recovered state is also
+ * `etcdutl recover --member`: recovers the cluster's state from the data directories of stopped members (the sources),
+ * and restores one member from it in place. The other machines do not have those directories, so the state is also
  * saved as a snapshot, from which they restore the same cluster.
  */
 import { resolve } from "node:path";

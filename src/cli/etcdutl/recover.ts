@@ -106,8 +106,8 @@ async function makePlan(
     const source = await withArchive(url, flags, (archive) => readArchiveSource(environment, archive, alone, options));
     return await planFromSources(environment, directories, source);
   };
-  // Also read an archive that is older than the directories if it could replace a damaged database or resolve a
-  // conflict between them.
+  // A backup archive that is older than the directories is normally not read. It is needed if the directories alone
+  // would lose data to damage, or conflict with each other.
   const needsOlder = await planFromSources(environment, directories, undefined).then(
     (plan) => knownLoss(plan) !== undefined,
     (error: unknown) => error instanceof ConflictError || Promise.reject(error),

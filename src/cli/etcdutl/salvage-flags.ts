@@ -1,4 +1,4 @@
-/** The flags of the commands that can salvage a damaged source. */
+/** The flags of the commands that can salvage a damaged database: use what is intact, and list what is lost. */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -39,7 +39,7 @@ function readingStdin(
       const { args, flags } = invocation;
       if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
       const { withPipedSnapshot } = await import("../../offline/snapshot/piped-snapshot.ts");
-      // Disable the restart with a larger heap: the restarted process could not read stdin again.
+      // Disable the restart with a larger heap (larger-heap.ts): the restarted process could not read stdin again.
       const { ensureHeapForKeys: _restart, ...environment } = commandContext.environment;
       const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
       await withPipedSnapshot(process.stdin, { fileSystem: environment.fileSystem, mayBeDamaged }, async (path) => {

@@ -84,8 +84,9 @@ function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
 }
 
 /**
- * A majority has elected a leader whose Raft log lacks committed entries. The leader and the follower may each hold
- * writes that the other lacks, so the operator must choose.
+ * Advice for a member that was elected leader although its Raft log lacks committed entries that a follower has. This
+ * happens when the member's data was emptied, rolled back or restored. The leader and the follower may each hold writes
+ * that the other lacks, so the operator must choose.
  */
 function staleLeaderAdvice({ followerId }: StaleLeaderLogError): Advice {
   const recover = inlineCommand(reading`etcdutl recover DATA_DIR --member=NAME --data-dir=DATA_DIR`);

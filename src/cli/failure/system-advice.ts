@@ -123,7 +123,10 @@ function entriesOf(path: string): string[] | undefined {
   }
 }
 
-/** Says how to give the member its directory, without giving it other programs' files if the directory is shared. */
+/**
+ * Returns advice on making the member's user the owner of its directory. If the directory is shared, the advice leaves
+ * other programs' files with their owners.
+ */
 export function permissionStep({ flag, path, owner, entries }: Directory): string {
   const chown = inlineCommand(changing`chown ${owner} ${path}`);
   if (entries === undefined)

@@ -62,7 +62,10 @@ export interface ProgramVersions {
   /** The version of this package. */
   readonly package: string;
   readonly node: string;
-  /** The operating system and, in `arch`, the CPU architecture, in Node's naming: linux, x64. */
+  /**
+   * The operating system in Node's naming, such as linux. `arch` is the CPU architecture in the same naming, such as
+   * x64.
+   */
   readonly platform: string;
   readonly arch: string;
   readonly gitSha: string;

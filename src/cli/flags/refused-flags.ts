@@ -29,8 +29,8 @@ function valueRefusal(name: string, words: readonly string[]): string[] {
   const flags = new FlagSet(SERVER_FLAGS);
   const isRefused = flags.parse(words).kind === "refused";
   if (name === "discovery-fallback" && flags.text(name) === "proxy") return [`--${name} can no longer be proxy`];
-  // --force-new-cluster is usually left over from a recovery. Always report it: startup rejects it only if the other
-  // members have a quorum by themselves.
+  // --force-new-cluster is usually left over from a recovery, and removes all other members. Always report it, because
+  // startup does not reliably catch it: startup rejects the flag only if the other members have a quorum by themselves.
   if (name === "force-new-cluster" && flags.bool(name)) return [`--${name} must go: it removes all other members`];
   if (!isRefused) return [];
   if (name === "feature-gates") return [`--${name} names a gate that etcd 3.7 does not have`];

@@ -1,6 +1,6 @@
 /**
- * The flags of `etcd`: those from the server's option table, plus flags that are not settings, such as --version and
- * obsolete flags that are ignored.
+ * The flags of `etcd`: those from the table of server options (option-table.ts), plus flags that are not settings, such
+ * as --version and obsolete flags that are ignored.
  */
 import type { Option } from "../../server/config/options/option.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";

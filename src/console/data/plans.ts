@@ -1,6 +1,6 @@
 /**
- * Plans of reverts, imports and copies. The server keeps each plan under an ID, so that the page can only apply the
- * plan that it displayed.
+ * Plans of reverts, imports and copies. A plan lists the writes that the operation would make. The server keeps each
+ * plan under an ID, so that the console's page can only apply the plan that it displayed.
  */
 
 import { randomUUID } from "node:crypto";
@@ -57,8 +57,8 @@ interface Item extends Record<"before" | "after", Entry | undefined> {
 type Apply = (client: EtcdClient) => Promise<ResultOf<"applyPlan">>;
 
 /**
- * The maximum number of items listed per action. The limit is per action so that routine items never hide a refusal or
- * a deletion.
+ * The maximum number of a plan's keys that are listed per action (such as add, delete or refuse). The limit is per
+ * action so that routine items never hide a refusal or a deletion.
  */
 const LISTED_MAX = 1000;
 
@@ -161,8 +161,8 @@ export class Plans {
 }
 
 /**
- * The error for a plan whose counts changed on replanning. This catches keys deleted in the meantime, which have no
- * revision to compare.
+ * The error for a plan whose counts per action differ when it is made again just before writing. Other changes are
+ * detected by the keys' revisions, but a key that was deleted in the meantime has no revision to compare.
  */
 function outdated(): Refusal {
   return new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");

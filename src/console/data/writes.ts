@@ -88,7 +88,10 @@ export function undeleteSelection({ key, prefix = "", namespace }: Selection): U
   return key === undefined ? { prefix: rawBytes(prefix) } : { key: rawBytes(key) };
 }
 
-/** Summarizes a plan for the page. Refused keys come first, so that the item limit never hides them. */
+/**
+ * Summarizes an undelete plan (the keys that would be restored) for the page. Keys that are refused as unsafe to
+ * restore come first, so that the item limit never hides them.
+ */
 export function previewOf({ items, revision, existing, warnings }: UndeletePlan): UndeletePreview {
   const rows = items.map(({ object, action, reason }) => ({ key: object.key, action, reason }));
   const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);

@@ -1,5 +1,6 @@
 /**
- * Derives election, alarm and repair events from consecutive surveys. A member that does not respond produces no event.
+ * Derives election, alarm and repair events from consecutive surveys. A survey is one round of observations of the
+ * cluster by the code of `etcdctl doctor` (survey.ts). A member that does not respond produces no event.
  */
 import type { ActivityKind } from "../../base/member-activity.ts";
 import { metricsOf, nameOf, responding } from "../../doctor/cluster-facts.ts";
@@ -37,7 +38,10 @@ export class EventLog {
   #alarms = new Map<string, string>();
   /** The repair counters from the previous survey, by member ID. */
   readonly #repairs = new Map<string, readonly Sample[]>();
-  /** The activity whose start was last reported, by member name. The entry is removed once the member serves again. */
+  /**
+   * The kind of activity (joining, repairing or restoring) whose start was last reported, by member name. The entry is
+   * removed once the member serves again.
+   */
   readonly #reportedStarts = new Map<string, ActivityKind>();
   /** The IDs of the members whose join or restore has already been reported. */
   readonly #reportedJoins = new Set<string>();

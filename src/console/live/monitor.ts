@@ -1,6 +1,6 @@
 /**
- * Runs doctor's surveys for the overview. All open pages share one survey, and the cluster gets no requests while no
- * page is open.
+ * Runs surveys for the console's overview. A survey is one round of observations of the cluster by the code of `etcdctl
+ * doctor` (survey.ts). All open pages share one survey, and the cluster gets no requests while no page is open.
  */
 
 import type { ServerOptions } from "../../base/text/settings-form.ts";

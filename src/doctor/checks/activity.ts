@@ -1,5 +1,7 @@
 /**
  * Checks for members that are starting, waiting, joining, repairing or restoring, and reports which of them are stuck.
+ * An activity is what an etcd-ts member reports that it is doing while it starts or repairs itself
+ * (member-activity.ts).
  */
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import type { Activity } from "../../base/member-activity.ts";
@@ -97,8 +99,8 @@ function hasQuorum(survey: Survey): boolean {
 }
 
 /**
- * Chooses the remedy, trying the most specific case first. Elapsed times count for little, because a crash-looping
- * member keeps resetting them.
+ * Chooses the remedy, trying the most specific case first. The choice hardly depends on how long a step has taken,
+ * because a crash-looping member resets that time at each start.
  */
 function remedyOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Step[] {
   const url = responding(survey).length === 0 ? survey.busyEndpoints?.[0] : undefined;

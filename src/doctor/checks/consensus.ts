@@ -162,9 +162,10 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 }
 
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
-  // `endpoint status --cluster` dials the advertised client URLs, so it fails through a port-forward.
+  // This step suggests `endpoint status --cluster`, which dials the advertised client URLs and so fails through a
+  // port-forward.
   const url = workingEndpoint(survey);
-  // That command also fails while a member is not serving yet. In both cases, suggest `doctor` instead.
+  // `endpoint status --cluster` also fails while a member is not serving yet. In both cases, suggest `doctor` instead.
   const isStarting = survey.members.some(({ activity }) => activity) || (survey.unlisted ?? []).length > 0;
   const command =
     survey.isForwarded || isStarting

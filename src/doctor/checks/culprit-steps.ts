@@ -1,6 +1,7 @@
 /**
- * Remedy steps for the culprit: a resource (key prefix) whose writes the quota guard rejects. Doctor cannot know which
- * of its objects are unwanted, so every suggested command is read-only.
+ * Remedy steps for the "culprit": a resource (key prefix) that filled the database, and whose writes the members
+ * therefore reject (quota-guard.ts). A key group is a set of its keys with the same folder and name prefix
+ * (key-groups.ts). Doctor cannot know which objects are unwanted, so every suggested command is read-only.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { type PrintedCommand, reading } from "../../base/text/printed-command.ts";

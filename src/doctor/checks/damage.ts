@@ -37,8 +37,8 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
     const isLastResort = survey.hasMemberList && !isAlone && intact.length === 0;
     const silent = others.filter((other) => !responding(survey).some((each) => each === other));
     const { activity } = member;
-    // A self-repair cannot finish while it waits for a missing member. The manual steps then apply, which bring that
-    // member back.
+    // A member's automatic repair cannot finish while another member is missing. In that case, advise the manual steps,
+    // which bring the missing member back.
     const canFinish = !isLastResort && silent.length === 0 && responding(survey).some(isServing);
     const isRepairing = activity?.kind === "repairing" && !isStuck(member) && canFinish;
     yield {
@@ -114,8 +114,8 @@ function lastResortSteps(
 }
 
 /**
- * Steps for a damaged standby (--follow). A restore is the last resort, because it turns the standby into a second
- * cluster that accepts writes.
+ * Steps for a damaged standby (a read-only copy of another cluster, started with --follow). A restore is the last
+ * resort, because it turns the standby into a second cluster that accepts writes.
  */
 function standbySteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   return [

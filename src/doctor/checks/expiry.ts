@@ -139,10 +139,10 @@ function* checkBackupMetrics(survey: Survey): Results {
 }
 
 /**
- * Checks one member's backup. A recent backup by another member proves nothing, because each member may have its own
- * archive, and no metric shows whether an archive is shared. In either case, the metrics of a member that uploads or
- * has failed to upload describe its own access to the backup store. Idle members are not checked: they take over within
- * seconds if their archive does not advance.
+ * Checks one member's continuous backup. A recent backup by another member proves nothing, because each member may have
+ * its own archive, and no metric shows whether an archive is shared. Shared or not, the metrics of a member that
+ * uploads, or has failed to upload, show whether that member can reach the backup store. A member that does neither is
+ * not checked: it would start uploading within seconds if its archive stopped advancing.
  */
 function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
   const metrics = metricsOf(member);
@@ -183,8 +183,8 @@ function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
 }
 
 /**
- * Reports a stale backup, unless a standby's replication lag explains its age. A standby can only back up what it has
- * copied, and the follow check reports that lag.
+ * Reports a stale backup, unless the member is a standby (started with --follow) whose lag behind its source cluster
+ * explains the age. A standby can only back up what it has copied, and follow.ts reports that lag.
  */
 function staleUnlessStandbyLags(survey: Survey, newestMs: number, url: string): Finding | Skip {
   const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));

@@ -42,7 +42,8 @@ export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
       },
     ];
     const waitedSeconds = cpuMetric(member, "wait_seconds_total");
-    // The disk histograms are cumulative since the member started, so they include earlier CPU throttling.
+    // The disk histograms are cumulative since the member started. CPU throttling makes the disk look slow, so
+    // throttling that is long over may be the real cause.
     if (cpuMetric(member, "throttled_seconds_total") >= THROTTLED_SECONDS_MAX)
       remedy.unshift({
         text: `It has also waited ${Math.round(waitedSeconds)} s for a core under a CPU limit, which looks the same. If that is over, restart it and check again first.`,

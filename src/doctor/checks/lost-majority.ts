@@ -49,7 +49,8 @@ export function hasBackup(survey: Survey): boolean {
 export function lostMajority(survey: Survey): BusyMember[] {
   const busy = busyMembers(survey);
   const having = (data: DataState): BusyMember[] => busy.filter(({ activity }) => activity.data === data);
-  // If one member has been restored, the empty members are not lost: the restore has just not been run on them yet.
+  // If one member has been restored from a backup, the empty members are not lost: the restore has just not been run on
+  // them yet.
   if (responding(survey).some(isServing) || having("restored").length > 0) return [];
   const hasSurvivor = responding(survey).length + having("stored").length > 0;
   // Damaged databases count as lost only if no member has intact data. One intact database is enough to repair the

@@ -19,8 +19,8 @@ export interface MigrationFacts {
 }
 
 /**
- * Something that no client can check, whatever its permissions. By contrast, a `Skip` is something that doctor can
- * normally check.
+ * Something that no client can check, whatever its permissions. By contrast, a `Skip` is a check that doctor can
+ * normally run but could not run this time.
  */
 export interface Invisible {
   readonly invisible: string;
@@ -59,8 +59,8 @@ export function minorOf(text: string): number | undefined {
 }
 
 /**
- * Returns whether the member runs etcd-ts. etcd-ts and etcd 3.7 report the same version, so the result is undefined if
- * the member's metrics are unavailable.
+ * Returns true if the member runs etcd-ts, and false if it runs etcd. etcd-ts and etcd 3.7 report the same version and
+ * differ only in their metrics, so for that version the result is undefined if the metrics are unavailable.
  */
 export function runsEtcdTs(member: RespondingMember): boolean | undefined {
   if (minorOf(member.state.version) !== OWN_MINOR) return false;
@@ -77,8 +77,8 @@ export function* checkHealth({ survey, report }: MigrationFacts): MigrationResul
   const voters = survey.members.filter(({ isLearner }) => !isLearner);
   const faults = report.findings.filter(({ check, code, severity }) => {
     if (NO_ACCESS_CODES.includes(code)) return false;
-    // no-fault-tolerance is ignored, because a healthy cluster of two voters has it too. The migration steps warn of
-    // the outage.
+    // Ignore the finding no-fault-tolerance, because a healthy cluster of two voters has it too. The migration steps
+    // warn that stopping one of two voters causes an outage.
     return severity === "critical" || (HEALTH_CHECKS.includes(check) && code !== "no-fault-tolerance");
   });
   if (faults.length > 0)

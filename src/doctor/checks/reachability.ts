@@ -44,7 +44,8 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     isHung(each) || each.connectionFailure?.behaviour === "drops";
   const unexplained = survey.endpoints.filter(({ url }) => survey.busyEndpoints?.includes(url) !== true);
   const firstHung = responding(survey).length === 0 ? unexplained.find(mayBeStarting) : undefined;
-  // True if no member responded that could have relayed the activity of a member whose client port is closed.
+  // True if doctor has no reports from starting members (activity-survey.ts): no member responded, and no endpoint said
+  // that it is starting. A closed client port may then belong to a member that is still starting.
   const hasNoActivityReports = responding(survey).length === 0 && unexplained.length === survey.endpoints.length;
   const firstClosed = hasNoActivityReports
     ? unexplained.find(({ port, statusFailure }) => !port.isOpen && statusFailure?.kind === "refused")
@@ -110,7 +111,8 @@ function unresponsiveMember(survey: Survey, member: MemberSurvey, endpoint: Endp
   if (isForeign(survey, endpoint)) return foreignEndpoint(survey, endpoint, etcdctl);
   const finding = unresponsiveEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
   if (finding.code !== "unreachable") return finding;
-  // A known `release` comes from the member's own report that it is serving, so that member is no longer joining.
+  // An etcd-ts learner keeps its client port closed while it joins. If `release` is set here, it comes from the
+  // member's own report that it is serving, so that member is no longer joining.
   const mayBeJoining = member.isLearner && member.release === undefined && endpoint.statusFailure?.kind === "refused";
   const advice = mayBeJoining
     ? "An etcd-ts learner that joins by itself opens its client port once it votes: wait for that. Otherwise its client URL is wrong or blocked."
@@ -186,7 +188,8 @@ function confirmStep(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl):
 }
 
 function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey, etcdctl: Etcdctl): Finding {
-  // One of the two clusters may be the source of a standby. Never advise stopping that source.
+  // One of the two clusters may be a standby (--follow) that copies the other. Never advise stopping the cluster that
+  // is being copied.
   const hasStandby = follow !== undefined || responding(survey).some(isStandby);
   const advice = hasStandby
     ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."

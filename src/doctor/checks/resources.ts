@@ -1,6 +1,7 @@
 /**
  * Checks which resources (key prefixes) fill the database: writes rejected by the quota guard, growth towards the
- * quota, and prefix quotas.
+ * quota, and prefix quotas. The quota guard (quota-guard.ts) keeps a full database writable by rejecting only the
+ * writes to the resources (key prefixes) that filled it.
  */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -65,8 +66,8 @@ const restricting = (survey: Survey): RespondingMember[] =>
   responding(survey).filter((member) => metric(member, "etcd_ts_quota_restricted") > 0);
 
 /**
- * Returns the step that clears NOSPACE if that alarm is raised while the quota guard restricts writes, and otherwise
- * undefined. This step must come first, because the alarm also blocks the remedy for the restriction.
+ * Returns the step that clears NOSPACE if that alarm is raised while the quota guard is rejecting writes, and otherwise
+ * undefined. This step must come first, because the alarm also blocks the steps that free space for the guard.
  */
 export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefined {
   const isAlarmed = responding(survey).some(({ state }) => state.alarms.some(({ type }) => type === "NOSPACE"));
@@ -80,8 +81,8 @@ export function disarmFirstStep(survey: Survey, etcdctl: Etcdctl): Step | undefi
 }
 
 /**
- * Returns the names of the resources whose writes the member rejects because it saw them grow, not just because of
- * their size.
+ * Returns the names of the resources whose writes the member rejects because it saw them grow. Resources that it
+ * rejects only for their size are left out.
  */
 function grownNames(member: RespondingMember): string[] {
   const bySize = metricsOf(member)?.get("etcd_ts_quota_blamed_by_size") ?? [];
@@ -132,7 +133,8 @@ function liftRestrictionSteps(survey: Survey, members: readonly RespondingMember
   const ending =
     "They admit all writes when their files are below the quota. " +
     "If the data must stay, restart them with a higher --quota-backend-bytes.";
-  // Older releases lack this metric. They are assumed to run rescue compactions.
+  // The metric says whether the member compacts by itself when its database is full (--rescue-compaction). Older
+  // releases lack the metric, and are assumed to do so.
   const rescues = (member: RespondingMember): boolean =>
     metricValue(metricsOf(member) ?? new Map(), "etcd_ts_quota_rescue_compaction") !== 0;
   if (members.some(rescues)) {

@@ -81,8 +81,8 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
 }
 
 /**
- * Returns whether the member's disk is full, or undefined if it does not report that. False for stock etcd, which exits
- * on a full disk.
+ * Returns true if the member's disk is full, or undefined if the member does not report that. False for stock etcd,
+ * which would have exited on a full disk.
  */
 function isDiskFull(member: RespondingMember): boolean | undefined {
   if (isStockEtcd(member)) return false;
@@ -150,8 +150,8 @@ export function* checkSpace(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of members)
     if (member.state.quotaBytes === undefined) yield { skipped: `${nameOf(member)} does not report its quota` };
   const full = members.filter(({ state }) => exceedsShare(state, state.sizeBytes));
-  // A write restriction by the quota guard has its own remedy, which needs no manual compaction. It replaces
-  // quota-near.
+  // If the quota guard is rejecting writes to the key prefixes that filled the database (quota-guard.ts), report that
+  // instead of the finding quota-near. It has its own remedy, which needs no manual compaction.
   const restricted = restriction(survey, etcdctl);
   const growth = restricted ?? forecast(survey, etcdctl);
   if (growth !== undefined) yield growth;

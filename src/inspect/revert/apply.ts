@@ -1,4 +1,4 @@
-/** Applies a revert plan to the cluster. */
+/** Applies a revert plan (plan.ts) to the cluster: writes the keys back to their earlier values. */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { GuardedWriter, type WriteResult } from "../guarded-writes.ts";

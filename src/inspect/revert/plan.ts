@@ -1,4 +1,8 @@
-/** Plans a revert: compares the cluster with an earlier state, and checks each key that differs. It writes nothing. */
+/**
+ * Plans a revert: compares the cluster with an earlier state, and checks each key that differs. It writes nothing. The
+ * earlier state is read from a source (source.ts): the cluster itself, a snapshot file, a stopped data directory or a
+ * backup archive.
+ */
 
 import { equalBytes, keyAfter } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -112,8 +116,8 @@ function candidatesOf(differences: readonly KeyDifference[], roots: readonly str
   for (const { before, after } of differences) {
     const current = before && storedObject(before, roots);
     if (after === undefined) created.push(current!);
-    // Leased keys are normally skipped. If the key still has the same lease, hide the lease so that the key is
-    // reverted.
+    // The rules skip an earlier version that had a lease. If the key still has that same lease, hide the lease from the
+    // rules, so that the key is reverted.
     else earlier.set(storedObject(after.lease === before?.lease ? { ...after, lease: 0n } : after, roots), current);
   }
   return { earlier, created };

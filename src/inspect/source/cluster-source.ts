@@ -1,5 +1,6 @@
 /**
- * A source that reads a live cluster. It uses only the standard etcd API, with the permissions of the client's user.
+ * A source (source.ts) that reads a live cluster. It uses only the standard etcd API, with the permissions of the
+ * client's user.
  */
 import { X509Certificate } from "node:crypto";
 import { equalBytes, keyAfter } from "../../base/bytes.ts";

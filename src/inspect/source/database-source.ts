@@ -1,4 +1,7 @@
-/** A source that reads a database file. One pass indexes the keys; values stay in the file until they are read. */
+/**
+ * A source (source.ts) that reads a database file. One pass indexes the keys; values stay in the file until they are
+ * read.
+ */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -59,8 +62,8 @@ export class DatabaseSource implements Source {
     this.warnings = (options.warnings ?? []).concat(
       this.damage === undefined ? [] : `${this.damage}; keys and values may be wrong`,
     );
-    // A snapshot's two meta pages are equivalent, but in a copied database file one is older. The damaged one may have
-    // been the newer.
+    // Warn of a damaged bbolt meta page. The two meta pages of a saved snapshot are equivalent, but the file may be a
+    // copy of a member's database, in which one is older. If the newer one is damaged, the last writes are missing.
     if (options.kind === "snapshot" && bolt.reader.file.damagedMeta !== undefined)
       this.warnings = this.warnings.concat(
         "a meta page is damaged, so the last writes may be missing; --salvage looks for them",

@@ -1,4 +1,6 @@
-/** Opens a snapshot file, a stopped data directory or a backup archive as a source, and leaves it unchanged. */
+/**
+ * Opens a snapshot file, a stopped data directory or a backup archive as a source (source.ts), and leaves it unchanged.
+ */
 
 import { isArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,4 +1,7 @@
-/** Read functions that work on any source. */
+/**
+ * Read functions that work on any source. A source (source.ts) is a live cluster, a snapshot file, a stopped data
+ * directory or a backup archive. A span is a range of keys.
+ */
 import { EtcdError } from "../../client/errors.ts";
 import { type KeySpan, keySpan } from "./key-span.ts";
 import type { EntriesOptions, Entry, ReadOptions, Source } from "./source.ts";

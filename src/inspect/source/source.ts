@@ -34,7 +34,7 @@ export interface EntriesOptions extends ReadOptions {
 export interface SourceView {
   /** The source's newest revision. */
   readonly revision: number;
-  /** The parts of the requested span that the user may read, in order. */
+  /** The parts of the requested span (key range) that the user may read, in order. */
   readonly spans: readonly KeySpan[];
   /** True if permissions hide part of the requested span. */
   readonly isPartial: boolean;

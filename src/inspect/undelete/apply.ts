@@ -1,5 +1,6 @@
 /**
- * Applies an undelete plan. It writes the original bytes to the original keys, each only if the key is still absent.
+ * Applies an undelete plan (plan.ts), which lists the deleted keys to restore. It writes the original bytes to the
+ * original keys, each only if the key is still absent.
  */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";
@@ -14,8 +15,8 @@ import type { UndeletePlan } from "./plan.ts";
 
 export interface ApplyOptions extends Cancellable {
   /**
-   * If true, writes the other keys of a plan in which some keys were refused. By default, nothing of such a plan is
-   * written.
+   * If true, a plan in which some keys were refused as unsafe to restore is still applied, without those keys. By
+   * default, nothing of such a plan is written.
    */
   readonly skipRefused?: boolean | undefined;
 }

@@ -1,4 +1,7 @@
-/** Reads the state of the live cluster that the undelete rules need. If a read is denied, the whole plan fails. */
+/**
+ * Reads the state of the live cluster that rules.ts needs to decide which deleted keys may be restored. If a read is
+ * denied, planning the undelete fails as a whole.
+ */
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { encryptionOf } from "../../kubernetes/decode.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";

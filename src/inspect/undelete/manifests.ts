@@ -1,6 +1,6 @@
 /**
- * Converts an undelete plan to manifests for `kubectl apply`. Applied objects get new UIDs, so references to the old
- * UIDs are removed.
+ * Converts an undelete plan (the deleted keys to restore, plan.ts) to manifests for `kubectl apply`. Applied objects
+ * get new UIDs, so references to the old UIDs are removed.
  */
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { type Document, valueAt, without } from "../../kubernetes/document.ts";
@@ -44,8 +44,8 @@ const UID_REFERENCES: ReadonlyMap<string | undefined, Paths> = new Map([
 ]);
 
 /**
- * Returns the manifests for a plan. Refused keys are included, because the API server validates them. Objects that
- * controllers recreate are omitted.
+ * Returns the manifests for a plan. Keys that the plan refuses as unsafe to write directly to etcd are included,
+ * because the API server validates manifests. Objects that controllers recreate are omitted.
  */
 export function manifestsOf(plan: UndeletePlan): Manifests {
   const items = plan.items.filter(({ action }) => action !== "skip");

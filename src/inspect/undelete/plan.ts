@@ -1,4 +1,7 @@
-/** Plans an undelete: finds the keys in a source, and checks each against the live cluster. It writes nothing. */
+/**
+ * Plans an undelete: finds the deleted keys in a source, and checks each against the live cluster. It writes nothing. A
+ * source (source.ts) is a live cluster, a snapshot file, a stopped data directory or a backup archive.
+ */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";

@@ -26,8 +26,8 @@ export interface SearchOptions extends ScanOptions {
 }
 
 /**
- * True if some key that the cluster lacks is restorable and not terminating at the revision, as in a snapshot from
- * before the deletion.
+ * True if the span has a key that the cluster lacks, and that is restorable and not terminating at the given revision.
+ * That is the case in a snapshot from before the deletion.
  */
 export async function hasIntactKey(source: Source, span: KeySpan, options: SearchOptions): Promise<boolean> {
   for await (const entry of scan(source, [span], options)) {
@@ -80,8 +80,8 @@ interface Deletion {
 }
 
 /**
- * Returns the restore point before `lastStart`. It moves back past the start of any deletions that were still in
- * progress then, such as that of the namespace that contains a key.
+ * Returns the revision to restore from, for a deletion that started at `lastStart`. It moves further back past the
+ * start of any deletions that were still in progress then, such as that of the namespace that contains a key.
  */
 function pointBefore(lastStart: number, deletions: readonly Deletion[]): RestorePoint {
   let first = lastStart;

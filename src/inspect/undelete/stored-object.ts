@@ -59,8 +59,9 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
   const hasHeader = hasKubernetesHeader(entry.value);
   const keyPath = parseObjectKey(key, roots);
   const unreadable = keyPath !== undefined || hasHeader ? unreadableReason(value) : undefined;
-  // Other programs also store keys under /registry, and their values need no checks. But an unreadable value under the
-  // Services prefix is still treated as a Kubernetes Service.
+  // Other programs also store keys under /registry, and their values need no checks. So a key counts as Kubernetes'
+  // only if its value shows that. The exception is an unreadable value under the Services prefix, which is still
+  // treated as a Service.
   const isService = unreadable !== undefined && keyPath?.resourcePrefix.endsWith("/services/specs/") === true;
   const path = isReadable || hasHeader || damage !== undefined || isService ? keyPath : undefined;
   const metadata = isReadable ? valueAt(value.object, "metadata") : undefined;

@@ -155,8 +155,8 @@ export class Connection {
         if (error.code === GrpcCode.Unavailable && error.details === RETRY_WRITE_MESSAGE) continue;
         if (await this.renewToken(failure, deadline)) continue;
         if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
-        // A member without a leader times out by itself. Go's client then retries writes too, and may apply them twice.
-        // We retry only repeatable calls.
+        // A member without a leader responds with DeadlineExceeded after its own timeout. Go's client then retries
+        // writes too, and may apply them twice. Here only calls that are safe to repeat are retried.
         const gaveUp = failure.code === GrpcCode.DeadlineExceeded;
         if (!repeatable || !(gaveUp || failure.code === GrpcCode.Unavailable)) throw failure;
       }
@@ -218,14 +218,16 @@ export class Connection {
   }
 
   /**
-   * Returns a connected channel. For a call without a deadline, first replaces a token whose issuing connection has
-   * broken (clientv3 logs in before every stream). A member does not reject a simple token whose login it has not
-   * applied yet. It waits for that login, which after a snapshot restore never comes.
+   * Returns a connected channel. For a call without a deadline, first logs in again if the connection that issued the
+   * token has broken (clientv3 logs in before every stream). The cluster may have been restored from a snapshot since,
+   * and the old token would then make the call hang: a simple token contains a Raft index, and a stock etcd member
+   * waits until it has applied that index instead of rejecting the token.
    */
   async #channelForToken(deadline: Deadline, use: "call" | "stream"): Promise<GrpcChannel> {
     const channel = await this.#endpoints.readyChannel(deadline);
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return channel;
-    // A stream can be reopened with a newer token, so it waits only briefly. A write cannot be resent.
+    // A stream can be reopened with a newer token, so it waits only briefly for the login. A unary call may be a write,
+    // which cannot be resent, so it waits until the login succeeds.
     await (use === "stream" ? this.#login.refreshBriefly() : this.#login.loginUntilSuccess());
     return channel.usable ? channel : await this.#endpoints.readyChannel(deadline);
   }

@@ -32,7 +32,10 @@ export interface EndpointsConfig {
    * endpoints are reported first.
    */
   readonly onLongWait?: () => void;
-  /** Set if no lease depends on reconnecting quickly. The delay between dials may then grow to seconds. */
+  /**
+   * True if the command has no lease that depends on reconnecting quickly. The delay between dials may then grow to
+   * seconds.
+   */
   readonly redialsSlowly?: boolean;
 }
 
@@ -50,8 +53,8 @@ interface Endpoint {
 
 const BACKOFF_MIN_MS = 50;
 /**
- * The longest delay between dials. It is short because a session with a 2 s TTL has only a few tenths of a second left
- * after a 1.5 s restart.
+ * The longest delay between dials. It is short so that leases survive a member's restart: a lease with a 2 s TTL has
+ * only a few tenths of a second left after a restart of 1.5 s.
  */
 const BACKOFF_MAX_MS = 200;
 const SLOW_BACKOFF_MAX_MS = 3000;

@@ -70,7 +70,8 @@ class LeaseKeeper {
           onMessage: (bytes) => this.#onMessage(LeaseKeepAliveResponse.decode(bytes)),
           onEnd: (status) => {
             if (this.#over) return;
-            // Reopen without a delay, because the lease has already waited for the login.
+            // The stream was canceled only to use a new auth token. Reopen it without a delay, because the login has
+            // already used up part of the TTL.
             if (status === TOKEN_REPLACED) void this.open();
             else void this.#again(clientError(new GrpcError(status), false));
           },
@@ -105,8 +106,8 @@ class LeaseKeeper {
   }
 
   /**
-   * Reopens the stream after any error. The next endpoint may not be a learner, and only the TTL decides that the lease
-   * is lost.
+   * Reopens the stream after any error, because another endpoint may succeed where this one (a learner, for example)
+   * failed. An error never ends the lease; only a whole TTL without a response does.
    */
   async #again(failure: ClientError): Promise<void> {
     this.#call = undefined;

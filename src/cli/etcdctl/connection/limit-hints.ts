@@ -26,14 +26,16 @@ export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: Cli
   if (verb === undefined) return undefined;
   const limit = Number(number);
   const size = Number(/\((\d+) vs\./.exec(reason)?.[1] ?? 0);
-  // No member has such a low limit, so it must be a proxy's.
+  // A member's limit is its --max-request-bytes plus 512 KiB. A lower limit that is not etcdctl's own must therefore be
+  // a proxy's.
   if (verb === "received" && limit !== receiveBytesMax && limit < MEMBER_OVERHEAD_BYTES)
     return "a grpc-proxy refused the member's response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied.";
   if (verb === "received")
     return limit === receiveBytesMax
       ? "etcdctl refused the response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied."
       : `the server refused a message above ${limit} bytes. A member allows its --max-request-bytes plus 512 KiB: make the request smaller, ${RAISE_ON_MEMBERS}` +
-          // etcdctl cannot have sent a request this large, so the message may have been a response.
+          // The message exceeds etcdctl's own send limit, so it cannot be the request. It may be a response that a
+          // proxy rejected.
           (size > sendBytesMax ? " A grpc-proxy in between limits responses with its --max-recv-bytes." : "");
   if (reason.includes("nothing was written"))
     return "the member refused the write, since its response exceeds the free memory. Delete a smaller range, write without --prev-kv, or read the keys in a request of their own.";

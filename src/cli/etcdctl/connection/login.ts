@@ -26,7 +26,7 @@ type SendLogin = (
   deadline: Deadline,
 ) => Promise<{ readonly token: string }>;
 
-/** A login that replaces a token as a precaution. Neither promise rejects. */
+/** A precautionary login, which replaces a token that the server has not rejected yet. Neither promise rejects. */
 interface Refresh {
   /** Resolves to the login's error, or to undefined on success. */
   readonly done: Promise<ClientError | undefined>;
@@ -82,7 +82,8 @@ export class Login {
   async renewToken(failure: ClientError, deadline: Deadline): Promise<boolean> {
     const { username, password, token } = this.#config;
     if (token !== "") return false;
-    // A user identified by a certificate has no token. A plain retry is checked against the current users and roles.
+    // A user identified by a certificate has no token to renew. After AuthOldRevision a plain retry is enough, because
+    // the server checks it against the current users and roles.
     if (username === "" || password === "") return isKind(failure, "AuthOldRevision");
     if (!isKind(failure, "UserEmpty") && !isKind(failure, "InvalidAuthToken") && !isKind(failure, "AuthOldRevision"))
       return false;
@@ -91,8 +92,8 @@ export class Login {
   }
 
   /**
-   * Logs in. Concurrent calls keep using the old token meanwhile. They can handle its rejection, whereas without a
-   * token they would run as a different user.
+   * Logs in. Concurrent calls keep using the old token meanwhile, and retry if it is rejected. Clearing the token first
+   * would be wrong: calls without a token would run as a different user.
    */
   async #authenticate(deadline: Deadline): Promise<void> {
     try {
@@ -110,8 +111,8 @@ export class Login {
   }
 
   /**
-   * True if the connection that issued the token has broken. The cluster may have been restored since, and not know the
-   * token.
+   * True if the token is "in doubt": the connection that issued it has broken. The cluster may have been restored from
+   * a backup since, and may not know the token.
    */
   get isTokenInDoubt(): boolean {
     return this.#token !== "" && this.#issuer?.usable === false;

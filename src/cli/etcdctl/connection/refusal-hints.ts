@@ -1,7 +1,7 @@
 /**
  * Hints that explain etcd's errors and suggest a next step. Exceeded limits are covered in `limit-hints.ts`, and
- * connection, space and timeout errors in `failure-hint.ts`. A test checks that every entry of the error table has a
- * hint or is in the runbook.
+ * connection, space and timeout errors in `failure-hint.ts`. A test checks that every entry of etcd's error table has a
+ * hint or is explained in the operator's runbook.
  */
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
 import { changing, inlineCommand, reading } from "../../../base/text/printed-command.ts";

@@ -140,8 +140,8 @@ export async function connect(config: ConnectionConfig): Promise<Connection> {
 }
 
 /**
- * Opens connections one at a time. Each password check takes the server a tenth of a second, so concurrent logins would
- * time out.
+ * Opens several connections, one at a time. Each password check takes the server a tenth of a second, so many
+ * concurrent logins would time out.
  */
 export async function connectAll(config: ConnectionConfig, count: number): Promise<Connection[]> {
   const connections: Connection[] = [];

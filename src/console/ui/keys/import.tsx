@@ -1,4 +1,7 @@
-/** The import dialog. It uploads and validates a file, and then shows the same plan as `etcdctl import`. */
+/**
+ * The import dialog. It uploads and validates a file, and then shows the same list of planned writes as `etcdctl
+ * import`.
+ */
 import { Upload } from "lucide-preact";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";

@@ -1,5 +1,6 @@
 /**
- * The dialog of a revert, an import or a copy: its options, the plan with the diff of each key, and the confirmation.
+ * The dialog of a revert, an import or a copy: its options, the plan (the writes that it would make) with the diff of
+ * each key, and the confirmation.
  */
 import { Check } from "lucide-preact";
 import type { VNode } from "preact";

@@ -1,4 +1,4 @@
-/** The revert dialog, which shows the same plan as `etcdctl revert` for a key or a prefix. */
+/** The revert dialog for a key or a prefix. It shows the same list of planned writes as `etcdctl revert`. */
 import { RotateCcw } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

@@ -1,4 +1,6 @@
-/** The undelete dialog: shows the same plan as `etcdctl undelete`, with a button that applies it. */
+/**
+ * The undelete dialog: shows the same list of keys to restore as `etcdctl undelete`, with a button that restores them.
+ */
 import { Undo2 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

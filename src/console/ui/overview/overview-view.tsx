@@ -1,4 +1,7 @@
-/** The Overview view: a summary of the cluster's health, or basic facts about an offline source. */
+/**
+ * The Overview view: a summary of the cluster's health, or basic facts about an offline source (a snapshot, data
+ * directory or backup).
+ */
 
 import { HardDrive } from "lucide-preact";
 import type { VNode } from "preact";

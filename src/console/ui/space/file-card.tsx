@@ -1,6 +1,6 @@
 /**
  * Shows what a live member's database file consists of. For etcd-ts, also shows the history size and growth of each
- * resource.
+ * resource (key prefix).
  */
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";

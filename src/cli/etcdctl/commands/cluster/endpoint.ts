@@ -81,7 +81,8 @@ function messageOf(error: unknown): string {
 }
 
 /**
- * Calls `ask` for each endpoint in turn, and prints each failure. Returns the last failure and the first login failure.
+ * Calls `ask` for each endpoint in turn, and prints each failure. Returns the last failure, the first login failure and
+ * the connection settings.
  */
 async function eachEndpoint(
   invocation: Invocation,

@@ -44,8 +44,8 @@ export class MemberClients {
   }
 
   async remove({ member, through }: Record<"member" | "through", Member>): Promise<void> {
-    // From here on, also list members through the member that stays: --endpoints may name only members that are being
-    // removed.
+    // From here on, also list members through `through`, which stays in the cluster: --endpoints may name only members
+    // that are being removed.
     this.#listEndpoints = [...new Set([...through.clientURLs, ...this.#listEndpoints])];
     try {
       await this.#client(through.clientURLs).cluster.remove(member.id);

@@ -18,8 +18,8 @@ import { MemberClients } from "./member-clients.ts";
 
 const RETRY_MS = 1000;
 /**
- * How long to keep checking after the last removal. A member without data that is waiting to join retries every second,
- * and would take the place of a removed learner.
+ * How long to keep checking after the last removal. An etcd-ts member without data tries to join every second, and
+ * would take the place of a removed learner.
  */
 const SETTLE_MS = 3000;
 const CREDENTIAL_ERRORS: readonly unknown[] = ["AuthFailed", "PermissionDenied", "UserEmpty"];

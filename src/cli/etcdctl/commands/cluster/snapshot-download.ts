@@ -76,7 +76,9 @@ export class SnapshotDownload {
   bytes: number;
   version: string;
 
-  /** `syncs` must report its failures as a {@link snapshotError}. */
+  /**
+   * `syncs` fsyncs the file at intervals during the download. It must report its failures as a {@link snapshotError}.
+   */
   constructor(file: DownloadTarget, path: string, syncs: IncrementalSync) {
     this.#file = file;
     this.#path = path;
@@ -98,7 +100,8 @@ export class SnapshotDownload {
 
   /**
    * Runs the download. If the server is unavailable before the first byte, retries with backoff, because it may be back
-   * soon. After a later failure, starts over if `attempts` allows it.
+   * soon. After a later failure, starts over only if the attempt was too slow for the time limits in `attempts`
+   * (snapshot-limits.ts).
    */
   async run(connection: Connection, limits: DownloadLimits, attempts: SnapshotLimits): Promise<void> {
     const { deadline } = limits;

@@ -55,8 +55,9 @@ async function waitForLock(mutex: Contender): Promise<void> {
  */
 async function runHolding(mutex: Contender, tenure: Tenure, command: readonly string[]): Promise<void> {
   const marks = { ETCD_LOCK_KEY: mutex.key, ETCD_LOCK_REV: String(mutex.header?.revision ?? 0) };
-  // As in etcdctl, ETCD_LOCK_* variables inherited from an outer `etcdctl lock` take precedence. Processes with those
-  // values belong to the outer lock, so only this lock's own values select the processes to terminate.
+  // As in etcdctl, ETCD_LOCK_* variables inherited from an outer `etcdctl lock` take precedence over this lock's
+  // values. When the lock is lost, the processes to terminate are also searched by these variables. That search uses
+  // only this lock's own values, because processes with the inherited values belong to the outer lock.
   const running = runUntilExit(command, { ...marks, ...process.env }, { when: tenure.lost, marks });
   const loss = await tenure.holdUntil(running);
   const done = await running;

@@ -23,7 +23,10 @@ export class Tenure {
   readonly #end: () => void;
   #isOver: boolean;
 
-  /** The contender must already hold the lock or the leadership. */
+  /**
+   * The contender (this process's entry in the wait queue, see concurrency.ts) must already hold the lock or the
+   * leadership.
+   */
   constructor(connection: Connection, contender: Contender, { lease, expired }: LeaseSession) {
     const { promise: ended, resolve } = deferred<void>();
     this.#connection = connection;
@@ -43,9 +46,9 @@ export class Tenure {
   }
 
   /**
-   * Resolves when the contender's key is deleted. A restore can remove the key without an event and lower the revision,
-   * so a resumed watch would stay silent. Each watch therefore starts at the current revision, and the key is read once
-   * the watch is created.
+   * Resolves when the contender's key is deleted. Restoring the cluster from a backup can remove the key without an
+   * event and lower the revision, so a watch that resumed at its old revision would stay silent. Each watch therefore
+   * starts at the current revision, and the key is read once the watch is created.
    */
   #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
     const key = rawBytes(text);

@@ -1,6 +1,7 @@
 /**
  * `doctor --backup-url`: finds the time of the newest backup in an archive, for clusters that do not report it in their
- * metrics.
+ * metrics. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
+ * (docs/guide/backup.md).
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { listEnds } from "../../../../backup/archive/catalog.ts";
@@ -25,8 +26,8 @@ export async function surveyBackup(
       return { url, newestMs: failure("timeout", "listing it took longer than --command-timeout") };
     const histories = catalog.histories.filter((history) => history.clusterId === (clusterId ?? history.clusterId));
     const { heads } = catalog.lineage;
-    // Prefer backup histories that are not superseded: a superseded one may have a later end time from a clock that ran
-    // ahead.
+    // Prefer backup histories that no later one has replaced: a replaced one may have a later end time from a clock
+    // that ran ahead.
     const current = histories.filter(({ id }) => heads.includes(id));
     const endsMs = (current.length > 0 ? current : histories).map(({ periods }) => periods.at(-1)?.to.timeMs ?? 0);
     const isPartlyPlaintext = current.some(({ encryption }) => encryption === "partial");

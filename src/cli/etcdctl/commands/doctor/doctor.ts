@@ -1,4 +1,4 @@
-/** `etcdctl doctor`: surveys a cluster and prints a health report. */
+/** `etcdctl doctor`: examines a cluster and prints a health report. */
 
 import { absoluteArchiveUrl, parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
 import { migrationText } from "../../../../doctor/migration-printer.ts";
@@ -24,8 +24,8 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   if (args.length > 0) throw badArgs("doctor takes no arguments: name the members with --endpoints");
   const format = process.env.ETCDCTL_WRITE_OUT || flags.text("write-out");
-  // Check the format before the shared --write-out check does. That check's exit code is the one that doctor uses for
-  // "warnings only".
+  // Reject an unsupported format here, before the --write-out check that all commands share. That check fails with the
+  // exit code that doctor uses for "warnings only", so a script would misread the error.
   if (!["simple", "table", "json"].includes(format))
     throw badArgs("doctor supports --write-out simple, table and json");
   const backupUrl = absoluteArchiveUrl(flags.text("backup-url"));

@@ -1,4 +1,7 @@
-/** `etcdctl diff`: shows the keys that were added, changed and removed between two states. */
+/**
+ * `etcdctl diff`: shows the keys that were added, changed and removed between two revisions, or between two data
+ * sources such as a snapshot and the cluster.
+ */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { type DiffSide, diffKeys, type KeyDifference } from "../../../../inspect/diff.ts";

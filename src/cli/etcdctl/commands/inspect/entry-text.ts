@@ -1,4 +1,4 @@
-/** Formats a version of a key, or the change between two versions, for the inspection commands. */
+/** Formats a version of a key, or the change between two versions, for commands such as `history` and `diff`. */
 import { isatty } from "node:tty";
 import { isDeepStrictEqual } from "node:util";
 import { equalBytes, utf8Text } from "../../../../base/bytes.ts";

@@ -1,4 +1,7 @@
-/** `etcdctl get` with `--decode`, `--from` or both. */
+/**
+ * `etcdctl get` with `--decode` (decode Kubernetes values), `--from` (read a snapshot, data directory or backup instead
+ * of the cluster) or both.
+ */
 import { isatty } from "node:tty";
 import { utf8 } from "../../../../base/bytes.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
@@ -26,7 +29,7 @@ interface Query {
   readonly flags: FlagSet;
   readonly source: Source;
   readonly request: RangeRequest;
-  /** `newest` is the source's latest revision, and `revision` is the one to read at. */
+  /** `newest` is the latest revision of the data being read, and `revision` is the one to read at. */
   readonly newest: number;
   readonly revision: number;
 }

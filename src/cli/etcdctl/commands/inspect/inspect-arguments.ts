@@ -1,4 +1,7 @@
-/** Parses and validates the arguments that several inspection commands share. Errors are thrown as CommandExit. */
+/**
+ * Parses and validates the arguments that several inspection commands (`du`, `diff`, `history` and others) share.
+ * Errors are thrown as CommandExit.
+ */
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { trimEnd } from "../../../../base/text/trim-end.ts";
 import { GROUP_BY, type GroupOptions } from "../../../../inspect/grouping.ts";
@@ -9,8 +12,8 @@ import { environmentVariable } from "../../../exact-process.ts";
 import { badArgs } from "../../connection/session.ts";
 
 /**
- * Validates and returns the --write-out format. Call it once, before connecting, because it resets the value `yaml` to
- * `simple`.
+ * Validates and returns the --write-out format. Call it once, before connecting, because it changes the flag's value
+ * from `yaml` to `simple`.
  */
 export function outputFormat({ command, flags }: Invocation): string {
   const formats = command.spec.formats!(flags)!;
@@ -20,7 +23,7 @@ export function outputFormat({ command, flags }: Invocation): string {
   const format = formats.find((each) => each === wanted);
   if (format === undefined)
     throw new CommandExit(ExitCode.BadFeature, `unsupported output format; use one of: ${formats.join(", ")}`);
-  // Connecting creates one of etcd's standard printers, and would reject `yaml`.
+  // Hide `yaml` from the connection setup, which creates one of etcd's standard printers and would reject that format.
   if (format === "yaml" && flags.changed("write-out")) flags.set("write-out", "simple");
   if (format === "yaml" && process.env.ETCDCTL_WRITE_OUT === format) process.env.ETCDCTL_WRITE_OUT = "simple";
   return format;

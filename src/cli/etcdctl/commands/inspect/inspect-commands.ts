@@ -1,4 +1,7 @@
-/** Specs of the inspection commands, and of the inspection flags that are added to `get` and `watch`. */
+/**
+ * Specs of the inspection commands (`du`, `diff`, `history` and others that etcd lacks), and of the inspection flags
+ * that are added to `get` and `watch`.
+ */
 import { ARCHIVE_FLAGS } from "../../../backup/archive-flags.ts";
 import type { CommandSpec } from "../../../cobra/command.ts";
 import type { Extension } from "../../../cobra/extension.ts";

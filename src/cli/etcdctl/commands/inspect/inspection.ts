@@ -1,6 +1,6 @@
 /**
- * The shared context of the inspection commands. It opens the data sources that the flags name, keeps output and the
- * progress line apart, and converts errors to exit codes.
+ * The shared context of the inspection commands (`du`, `diff`, `history` and others). It opens the data sources that
+ * the flags name, keeps output and the progress line apart, and converts errors to exit codes.
  */
 import { momentText, parseMoment } from "../../../../backup/moment.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
@@ -134,7 +134,8 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   if (!wantsSalvage(flags)) return undefined;
   const { entryCheck } = await import("../../../../server/member/entry-check.ts");
   const path = flags.text("salvage-report");
-  // If `diff` salvages two sources, the second one writes its report to a separate file.
+  // With --salvage, each damaged source writes a report of what was lost. `diff` can open two sources, so the second
+  // one gets a separate report file.
   const isSecond = path !== "" && locationFlag !== "from" && flags.changed("from");
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }

@@ -1,4 +1,4 @@
-/** Prints the plans and results of `revert` and `import`. */
+/** Prints the plans and results of `revert` and `import`. A plan lists the writes that the command would make. */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { WriteResult } from "../../../../inspect/guarded-writes.ts";
@@ -18,7 +18,7 @@ const COUNT_LABELS = {
 } as const;
 
 export interface PlanSummary {
-  /** The source revision that the values come from. Absent if they come from an import file. */
+  /** The revision that the values to write were read at. Absent if they come from an import file. */
   readonly revision?: number;
   readonly clusterRevision: number;
   readonly counts: Partial<Record<keyof typeof COUNT_LABELS, number>>;

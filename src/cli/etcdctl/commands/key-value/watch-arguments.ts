@@ -88,7 +88,7 @@ function assemble(
   const separator = withSeparator.indexOf("--");
   if (separator < 0) return { ok: true, keys, command: [], flags };
   const command = withSeparator.slice(separator + 1);
-  // The command's words after `--` are also in the positional arguments. Cut them off at the last argument that equals
-  // the command's name.
+  // The program to run and its arguments, which follow `--`, are also among the positional arguments. Remove them by
+  // cutting at the last argument that equals the program's name.
   return { ok: true, keys: keys.slice(0, Math.max(0, keys.lastIndexOf(command[0]!))), command, flags };
 }
