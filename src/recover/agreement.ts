@@ -128,8 +128,8 @@ function decide(sources: readonly ComparedSource[], comparisons: readonly Compar
  */
 function replacedEntry(holder: ComparedSource, other: ComparedSource): string | undefined {
   const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];
-  // A log that would not be chosen may just be a deposed leader's, whose successor committed entries of an earlier
-  // term.
+  // `other` would be chosen if its last term is higher. If not, it may just be the log of a deposed leader, whose
+  // successor committed entries of an earlier term. Then only its committed entries prove a conflict.
   const wouldWin = lastTerm(other) > lastTerm(holder);
   for (const { index, term } of committed)
     for (const { after, entries, commitIndex } of other.runs) {

@@ -24,8 +24,8 @@ import { type MemberFiles, readDatabase } from "./stopped-member.ts";
 
 /**
  * Reads the archive's newest state. `plan` is the recovery plan without the archive. If the archive may be newer, or
- * with `fetchesOlder`, its database is built at `scratchPath`, because only its entries reveal their term. Throws
- * ToolError.
+ * with `fetchesOlder`, its database is built at `scratchPath`. Sources are ranked by term, and only the archived
+ * entries reveal theirs. Throws ToolError.
  */
 export async function readArchiveSource(
   environment: ToolEnvironment,
@@ -116,7 +116,7 @@ async function planInLineage(
     );
   }
   const related = { ...catalog, lineage: { ...lineage, heads: heads.map(({ id }) => id) } };
-  // Pass only the related lineages: another cluster's does not compete with this one, so the recovery must not
-  // supersede it.
+  // Pass only the lineages that are related to this cluster. Another cluster's lineage does not compete with this one,
+  // so the recovered cluster must not be recorded as its successor.
   return await planRestore(archive, {}, related);
 }

@@ -67,8 +67,9 @@ export async function writeNewMember(
 }
 
 /**
- * Returns the `origin` marker of the recovered data: it continues the backup history that the archive or the
- * directories name. The operator has accepted the possible losses that the plan lists.
+ * Returns the record of where the recovered data came from (`origin.ts`): it continues the backup history (series of
+ * backups) that the archive or the directories name. The operator has accepted the possible losses that the recovery
+ * plan lists.
  */
 export function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
   const newestFirst = [...directories.filter((each) => each === chosen), ...directories];

@@ -21,8 +21,8 @@ export interface ArchiveSource {
   readonly index: number;
   readonly timeMs: number;
   /**
-   * By how many revisions other backup histories in the archive are ahead of this one. Clients may have seen those
-   * revisions.
+   * By how many revisions other backup histories (series of backups) in the archive are ahead of this one. Clients may
+   * have seen those revisions.
    */
   readonly revisionsAhead: number;
   readonly warnings: readonly string[];

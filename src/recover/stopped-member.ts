@@ -68,7 +68,10 @@ export interface MemberFiles {
   readonly entries: readonly Entry[];
   /** The reason why the WAL cannot be used up to its end, if any. The last writes may then be missing. */
   readonly logProblem: string | undefined;
-  /** The ID of the backup history that the member last uploaded to, or was restored from. */
+  /**
+   * The ID of the backup history (series of backups in an archive) that the member last uploaded to, or was restored
+   * from.
+   */
   readonly history?: string | undefined;
   readonly log?: LogRuns;
   /** The highest index that the files prove the member to have had. If it is after `last`, entries are lost. */
@@ -156,8 +159,8 @@ async function readFiles(
     const runs = await LogRuns.read(segmentFiles, dirs.wal, {
       fromIndex: options.keepsLog ? 0 : files.last.index,
     });
-    // Accept the WAL unless a later index is known. In that case it only seemed to end, because zeros in its middle
-    // look like a torn write.
+    // Accept the WAL unless a hard state or the `walMark` marker file shows that it once had a later index. In that
+    // case it only seemed to end here, because zeros in its middle look like a torn write.
     if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
       return { ...files, storedApplied: database.applied, identity: log.owner, log: runs, logProblem: doubt };
   }

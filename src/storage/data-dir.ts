@@ -54,8 +54,8 @@ export async function prepareDataDir(
   logger: Logger,
   haveWal = false,
 ): Promise<void> {
-  // Without a WAL, sync even existing directories: the first start may have been interrupted between creating and
-  // syncing one. (The WAL directory may have been created by someone else.)
+  // If there is no WAL yet, sync even existing directories: the first start may have been interrupted between creating
+  // and syncing one. (The WAL directory may have been created by someone else.)
   for (const path of [dirs.root, dirs.member, dirs.snap]) {
     try {
       await makeDurableDirectory(fileSystem, path, !haveWal);

@@ -51,8 +51,9 @@ export function writeMarker<N extends Name>(location: MarkerLocation, name: N, v
 }
 
 /**
- * Overwrites the `walMark` marker, which {@link writeMarker} must have created, with a single write inside its first
- * sector. Without `syncs`, the update survives a killed process but not a power failure.
+ * Overwrites the `walMark` marker, which records how far the WAL has reached, with a single write inside its first
+ * sector. {@link writeMarker} must have created the file. Without `syncs`, the update survives a killed process but not
+ * a power failure.
  */
 export async function overwriteWalMark(
   location: MarkerLocation,
@@ -67,8 +68,9 @@ export async function overwriteWalMark(
 }
 
 /**
- * Returns the value that the `identity` marker would have if it was written in this directory and not copied: the
- * file-system identities of the marker file and the snap directory. Undefined if they are unavailable.
+ * Returns the current file-system identities (inode numbers and creation times) of the `identity` marker file and the
+ * snap directory, or undefined if they are unavailable. If they differ from those that the marker stores, the data
+ * directory is a copy.
  */
 export async function presentIdentity(
   location: MarkerLocation,

@@ -1,9 +1,9 @@
 /**
- * The `set-aside` folder, which keeps the files that a repair or a restore has replaced. The data directory has one.
- * A --wal-dir has its own, because it may be on another file system.
+ * The `set-aside` folder, which keeps the files that a repair or a restore has replaced. The data directory has one. A
+ * --wal-dir has its own, because it may be on another file system.
  *
  *   set-aside/N/           the data of a member that has rejoined its cluster (server/cluster/join/set-aside.ts)
- *   set-aside/restore-N/   the data that a one-step restore has replaced (backup/restore/old-data.ts)
+ *   set-aside/restore-N/   the data that `restore --member` has replaced (backup/restore/old-data.ts)
  *   set-aside/db-N         a damaged database (server/cluster/repair/database-files.ts)
  *
  * A move of several files is not atomic. The caller chooses the files and their order, records the move before it

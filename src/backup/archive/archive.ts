@@ -1,6 +1,10 @@
 /**
- * Lists, verifies and decodes the objects of a backup archive. A "base" is a database snapshot, and a "segment" is a
- * run of Raft entries. A damaged object causes an ObjectError that names its key.
+ * Lists, verifies and decodes the objects of a backup archive. A damaged object causes an ObjectError that names its
+ * key.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A merged segment is one object that holds several consecutive segments, its
+ * "parts". A base's manifest is a separate object that describes it.
  */
 
 import { createHash } from "node:crypto";
@@ -44,7 +48,10 @@ export type { Segment, StoredSegment };
 
 export interface SegmentContents {
   readonly entries: readonly Entry[];
-  /** The key hashes of the compactions that the writing member had finished since its previous segment. */
+  /**
+   * The key-value hashes (as in HashKV) of the compactions that the uploading member had finished since its previous
+   * segment.
+   */
   readonly hashes: readonly KeyValueHash[];
 }
 

@@ -1,6 +1,10 @@
 /**
  * Builds the catalog of an archive: its backup histories and their restorable periods, as plain data. The catalog is
  * computed from the stored objects, and needs no private key.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A base's manifest is a separate object that describes it. A "writer" is a
+ * process that uploads to the archive.
  */
 
 import { type Lineage, lineageOf } from "../lineage/lineage.ts";
@@ -39,7 +43,10 @@ export interface History {
   readonly gaps: readonly Period[];
   /** The backward steps of the clock, each from the last point before the step to the first point after it. */
   readonly clockSteps: readonly Period[];
-  /** The points at which a standby may have lost contact with its source (`outages.ts`). Absent if there are none. */
+  /**
+   * The points at which a standby (a server that copies another cluster) may have lost contact with its source
+   * (`outages.ts`). Absent if there are none.
+   */
   readonly outageStarts?: readonly Point[];
   /** The newest state that any object refers to, restorable or not. */
   readonly end: Point;
@@ -61,8 +68,8 @@ export interface Catalog {
 
 /**
  * Lists the archive. A backup history for which `isNeededWhole` returns false is listed partially, from its newest base
- * on. That does not affect its ID, bases, end, the end of its last period, `isEndDamaged` or the lineage. Its other
- * fields cover only the listed part.
+ * on. That does not affect its ID, bases, end, the end of its last period, `isEndDamaged` or the lineage (which history
+ * supersedes which). Its other fields cover only the listed part.
  */
 export async function listArchive(
   archive: Archive,
@@ -86,8 +93,8 @@ export async function listArchive(
   }
   for await (const { history, outline } of prefetched(folders, read)) {
     if (history !== undefined) histories.push(history);
-    // The listing, not the outline, decides whether the backup history is restorable: a base may have been completed
-    // between the two reads.
+    // The listing decides whether the backup history is restorable, not the outline (the summary from `outline.ts`): a
+    // base may have been completed between the two reads.
     const isCandidate = history !== undefined && (history.periods.length > 0 || history.isEndDamaged);
     if (outline !== undefined) outlines.push({ ...outline, isCandidate });
   }
@@ -199,8 +206,8 @@ async function listHistory(archive: Archive, id: string, listing: Listing): Prom
 export type Encryption = "all" | "partial" | "none";
 
 /**
- * Determines how much of a backup history is encrypted. A writer process never changes its recipients, so one object
- * per writer is enough.
+ * Determines how much of a backup history is encrypted. A writer process never changes its recipients (encryption
+ * keys), so one object per writer is enough.
  */
 class EncryptionSurvey {
   /** Each writer's first and last segment. The last is read only if the first is damaged or has vanished. */

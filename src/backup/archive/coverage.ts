@@ -1,6 +1,9 @@
 /**
  * Computes the restorable periods of a backup history from its object names. Memory use grows with the number of gaps,
  * not with the number of segments.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A "writer" is a process that uploads to the archive.
  */
 import {
   announcesOutage,
@@ -23,7 +26,9 @@ interface Run {
   readonly afterIndex: number;
   /** The index at which the run started, according to the name of its first segment. */
   readonly startIndex: number;
-  /** The first index that was already restorable when it was uploaded. */
+  /**
+   * The end index of the first segment whose name says that a base for it already existed. Infinity if there is none.
+   */
   readonly restorableIndex: number;
   readonly end: Point;
 }
@@ -39,8 +44,8 @@ export class Coverage {
     let { afterIndex, startIndex, timeMs, revision } = segment;
     const { end } = this;
     if (end !== undefined && announcesOutage(segment, end)) this.outageStarts.push(pointOf(segment));
-    // A merged segment never spans a clock step. Drop apparent steps within it, which come from another writer's
-    // delayed upload.
+    // A merged segment (several segments in one object) never spans a clock step. Drop apparent steps within its range,
+    // which come from another writer's delayed upload.
     while (isMerged(segment) && (this.clockSteps.at(-1)?.to.index ?? -1) > afterIndex) this.clockSteps.pop();
     const hasStepped = end !== undefined && !isMerged(segment) && isStepBack({ previousMs: end.timeMs, timeMs });
     if (hasStepped) this.clockSteps.push({ from: end, to: pointOf(segment) });
@@ -83,8 +88,8 @@ export class Coverage {
   }
 
   /**
-   * Returns the segments and bases that were written but are missing. A gap that the writer itself declared is not a
-   * loss.
+   * Returns the segments and bases that were written but are missing. A gap before a run's `startIndex` is not a loss,
+   * because those entries were never uploaded.
    */
   losses(bases: readonly { readonly index: number }[], floorIndex: number): { index: number; problem: string }[] {
     return this.#runs.flatMap((run, i) => {

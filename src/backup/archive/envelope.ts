@@ -1,5 +1,7 @@
 /**
- * The envelope around the segments, manifests and lineage notes in a backup archive. The header is never encrypted.
+ * The envelope around three kinds of object in a backup archive: segments (runs of Raft entries), manifests (which
+ * describe a snapshot) and lineage notes (which say that one backup history, a cluster's continuous series of backups,
+ * supersedes another). The header is never encrypted.
  *
  *   etcd-ts-backup FORMAT LENGTH SHA256 \n      length and hash of all that follows
  *   {"key": ..., "etcdVersion": ..., ...} \n
@@ -29,17 +31,21 @@ export interface Header {
 
 export interface Mark extends Point {
   /**
-   * Set if the writer was catching up. The entries may then be older than `timeMs`, and `revision` is a lower bound.
+   * Set if the uploading member was catching up. The entries may then be older than `timeMs`, and `revision` is a lower
+   * bound.
    */
   readonly isLate?: true;
-  /** Set if the clock has jumped since the previous mark. The entries between the two marks then cannot be dated. */
+  /**
+   * Set if the clock has jumped since the previous mark (timestamped point). The entries between the two marks then
+   * cannot be dated.
+   */
   readonly isAfterJump?: true;
 }
 
 export interface RunningTime {
   /**
-   * How long the backup history had been written to, measured by monotonic clocks. Absent in objects of earlier
-   * releases, and in scheduled snapshots.
+   * For how long backups had been written to this backup history, measured by monotonic clocks. Absent in objects of
+   * earlier releases, and in scheduled snapshots (those of `etcdctl backup run`).
    */
   readonly runMs?: number | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the last segment in an archive folder. Stores list only in ascending order, so a large folder is searched with
- * growing strides instead of being listed in full.
+ * Finds the last segment (object with Raft entries) in a folder of a backup archive. Stores list only in ascending
+ * order, so a large folder is searched with growing strides instead of being listed in full.
  */
 import type { ObjectStore } from "../store/object-store.ts";
 import { type Position, parseSegmentKey, type SegmentName, segmentKey, segmentPrefix } from "./object-names.ts";

@@ -1,7 +1,8 @@
 /**
- * Reads part of a backup history's log while members may be merging its segments. A merged segment is stored before its
- * parts are removed, and sorts no earlier than they do. So if a segment vanishes, listing again from its position finds
- * the replacement.
+ * Reads part of the Raft log in a backup archive, while members may be merging its segments. A segment is an object
+ * with a run of Raft entries, and merging replaces several of them, the "parts", by one object. A merged segment is
+ * stored before its parts are removed, and sorts no earlier than they do. So if a segment vanishes, listing again from
+ * its position finds the replacement.
  */
 import { prefetched } from "../store/object-store.ts";
 import { type Archive, orObjectError, type Segment, type StoredSegment, VanishedError } from "./archive.ts";
@@ -9,8 +10,8 @@ import type { ObjectError } from "./envelope.ts";
 import { comparePositions, type Position } from "./object-names.ts";
 
 /**
- * The listing stops after this many objects past `untilIndex`. Later objects cannot hold wanted entries: writers
- * overlap only briefly, and a merged segment has fewer parts than this.
+ * The listing stops after this many objects past `untilIndex`. Later objects cannot hold wanted entries: two members
+ * upload the same entries only briefly, and a merged segment has fewer parts than this.
  */
 const BEYOND_MAX = 1000;
 

@@ -1,7 +1,8 @@
 /**
- * The object keys of a backup archive (docs/internals/backup-format.md). A backup history holds snapshots ("bases") and
- * runs of Raft entries ("segments"). Names sort by Raft index, then by time, and say enough to compute the restorable
- * periods without reading any segment.
+ * The object keys of a backup archive (docs/internals/backup-format.md). A backup history is one cluster's continuous
+ * series of database snapshots ("bases") and runs of Raft entries ("segments"); a restore starts a new one. A "writer"
+ * is a process that uploads to the archive. Names sort by Raft index, then by time, and say enough to compute the
+ * restorable periods without reading any segment.
  *
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.db.gz[.age]    a snapshot
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.manifest       its description, written last
@@ -78,7 +79,8 @@ export function memberOfWriter(writer: string): bigint {
 }
 
 /**
- * Returns the writer ID of a merged segment: the writer ID of its parts, plus the random digits of the merging process.
+ * Returns the writer ID of a merged segment (one object that holds several segments, its parts): the writer ID of its
+ * parts, plus the random digits of the merging process.
  */
 export function mergedWriterId(part: SegmentName, merger: string): string {
   return `${part.writer}.${merger.split(".").at(-1)}`;
@@ -171,8 +173,8 @@ export function parseSegmentKey(history: string, key: string): SegmentName | und
 }
 
 /**
- * True for an empty segment that is dated 1 ms after the previous segment. A standby writes one to mark the start of an
- * outage (`outages.ts`).
+ * True for an empty segment that is dated 1 ms after the previous segment. A standby (a server that copies another
+ * cluster) writes one to show when it lost contact with that cluster (`outages.ts`).
  */
 export function announcesOutage(name: SegmentName, previous: Position): boolean {
   return name.afterIndex === name.index && name.index === previous.index && name.timeMs === previous.timeMs + 1;

@@ -1,7 +1,10 @@
 /**
- * Finds the outages in a standby's backup: the intervals in which it was not copying from its source cluster. The
- * standby caught up later, so those revisions are restorable, but the archive does not know when the source wrote them.
- * Segment names show where an outage may start (`announcesOutage`).
+ * Finds the outages in the backup of a standby, a server that copies a source cluster with --follow. An outage is an
+ * interval in which it was not copying. The standby caught up later, so those revisions are restorable, but the archive
+ * does not know when the source wrote them. Segment names show where an outage may start (`announcesOutage`).
+ *
+ * A backup history is the standby's continuous series of backups. Its segments (objects with Raft entries) contain
+ * "marks", which give the time at which an index was reached. A mark has `isLate` if the standby was catching up.
  */
 import type { Archive } from "./archive.ts";
 import type { History } from "./catalog.ts";
@@ -11,7 +14,8 @@ import { readLog } from "./log-reader.ts";
 import { comparePositions, type Point, pointOf } from "./object-names.ts";
 
 /**
- * A backup history whose periods are split at each outage, for users who pick a time. Do not use it to plan a restore.
+ * A backup history whose restorable periods are split at each outage, for users who pick a time. Do not use it to plan
+ * a restore.
  */
 export type TimedHistory = Omit<History, "outageStarts"> & { readonly outages?: readonly Period[] };
 
@@ -26,7 +30,7 @@ export async function withOutages(archive: Archive, { outageStarts = [], ...hist
       const end = await lastLateMark(archive, history.id, { from: start, to: period.to });
       if (end === undefined) continue;
       const earlier = outages.at(-1);
-      // One outage may be marked more than once. Extend it instead of adding another.
+      // Several segments may announce the same outage. Extend that outage instead of adding another.
       if (earlier?.to === from && start.index === from.index) outages[outages.length - 1] = { ...earlier, to: end };
       else {
         periods.push({ from, to: start });

@@ -90,7 +90,7 @@ export class RoundTrip {
 
   async #write(): Promise<void> {
     for (const name of NAMES) await this.#store.put(this.#newKey(name), this.#bytes.subarray(0, 1000));
-    // Test an empty object too, because retention writes empty marker objects.
+    // Test an empty object too, because the removal of old backups writes empty marker objects.
     await this.#store.put(this.#newKey("empty.probe"), EMPTY_BYTES);
   }
 

@@ -1,7 +1,9 @@
 /**
  * Infers which backup history supersedes which when no lineage note records it: for histories written by earlier
  * releases, and for the log and the scheduled snapshots of one cluster ("twins"). A "claim" states that one history
- * supersedes another. Timestamps can rule out a claim, but never make one certain. These functions are pure.
+ * supersedes another. Timestamps can rule out a claim, but never make one certain. These functions are pure. A backup
+ * history is one cluster's continuous series of backups; a restore starts a new one. A lineage note records in the
+ * archive which history supersedes which (`note.ts`).
  */
 import { CLOCK_TOLERANCE_MS, comparePositions, type Point } from "../archive/object-names.ts";
 import type { Claim } from "./note.ts";
@@ -14,9 +16,9 @@ interface Pair {
 
 /** If members start two backup histories for one cluster at once, they settle on one of them within this time. */
 const HANDOVER_MS = 60_000;
-/** A cluster that is backed up from its first start has started its backup history by this Raft index. */
+/** If a cluster is backed up from its first start, its backup history starts at or before this Raft index. */
 const FIRST_ENTRIES = 64;
-/** Half of the default revision bump of a restore. */
+/** Half of the amount by which a restore raises the revision by default. */
 const REVISION_BUMP_MIN = 5e8;
 
 /**
@@ -34,9 +36,9 @@ export function beganEmpty({ notes, kind, first, startIndex }: Outline): boolean
 }
 
 /**
- * Assumes that a backup history written by an earlier release succeeds the histories that had ended when it started. A
- * history from a later release that has no note started in an empty archive, as with a missing mount, and succeeds
- * nothing.
+ * Assumes that a backup history written by an earlier release supersedes the histories that had ended when it started.
+ * This does not apply to later releases: they omit the note only if the archive looked empty, as with a missing mount,
+ * and such a history supersedes nothing.
  */
 export function inferredSuccession({ claimant, target }: Pair): Claim | undefined {
   if (!claimant.isLegacy || claimant.id < target.id) return undefined;
@@ -45,8 +47,8 @@ export function inferredSuccession({ claimant, target }: Pair): Claim | undefine
   if (isSameCluster && claimant.kind !== target.kind) return undefined;
   const overlapMs = target.end.timeMs - claimant.first.timeMs;
   if (overlapMs > (isSameCluster ? HANDOVER_MS : 0) || target.end.timeMs > claimant.end.timeMs) return undefined;
-  // A revision this much higher means that the target was restored from the claimant's lineage, whatever the clocks
-  // say.
+  // If the target's revision is this much higher, the target was restored from the claimant or from one of its
+  // successors, whatever the clocks say.
   if (target.first.revision > claimant.end.revision + REVISION_BUMP_MIN) return undefined;
   const continuesLog = isSameCluster && claimant.startIndex > target.startIndex && isAhead(claimant.first, target.end);
   if (beganEmpty(claimant) && !continuesLog) return undefined;

@@ -1,6 +1,8 @@
 /**
- * Finds the heads of an archive's lineages (ADR 0055). A lineage is a chain of backup histories, each restored from the
- * previous one. A "claim" states that one history supersedes another. These functions are pure.
+ * Finds the heads of an archive's lineages (ADR 0055). A backup history is one cluster's continuous series of backups;
+ * a restore starts a new one. A lineage is a chain of backup histories, each restored from the previous one. A "claim"
+ * states that one history supersedes another, and lapses if that other history grows afterwards. Claims are recorded in
+ * the archive's "notes" (`note.ts`), or else inferred. These functions are pure.
  *
  *   A ──restore──► B ──restore──► C           one head, C: its end is the newest state
  *   A ──restore──► B, and A continues         two heads: B's claim on A has lapsed
@@ -27,8 +29,8 @@ export interface Lineage {
 }
 
 /**
- * Computes the heads and the links. The backup histories in `assumed` count as candidates for a head even if they have
- * no base yet.
+ * Computes the heads, and the links (all claims, each with whether it is in force). Only a backup history that has or
+ * had a database snapshot is a candidate for a head, but those in `assumed` count even if they have none yet.
  */
 export function lineageOf(stored: readonly Outline[], assumed: readonly string[] = []): Lineage {
   const outlines = stored.map((each) => (assumed.includes(each.id) ? { ...each, isCandidate: true } : each));
@@ -61,8 +63,8 @@ function recordedLinks(outlines: readonly Outline[]): Link[] {
 }
 
 /**
- * If two backup histories hold the same Raft log, the longer one supersedes the shorter one, as long as the shorter one
- * still has the same writer.
+ * If two backup histories hold the same Raft log, the longer one supersedes the shorter one, as long as the same
+ * process still uploads the shorter one.
  */
 function sameLogLinks(candidates: readonly Outline[]): Link[] {
   const isFurther = (a: Outline, b: Outline): boolean =>
@@ -101,8 +103,8 @@ function chosenSequence({ notes }: Outline): number {
 
 export function hasLapsed(claim: Pick<Claim, "end" | "lapsesOn">, { end }: Outline): boolean {
   if (claim.lapsesOn === "object") return comparePositions(end, claim.end) > 0;
-  // Require a higher index too. A revision recorded while the writer was catching up is a lower bound, so it can grow
-  // without a new entry.
+  // Require a higher index too. A revision recorded while the uploading member was catching up is a lower bound, so it
+  // can grow without a new entry.
   return end.index > claim.end.index && end.revision > claim.end.revision;
 }
 

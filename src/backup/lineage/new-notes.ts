@@ -1,6 +1,10 @@
 /**
  * Builds the lineage notes (`note.ts`) that record a restore, a new backup history, or an operator's choice of history.
  * These functions are pure.
+ *
+ * A backup history is one cluster's continuous series of backups; a restore starts a new one. A "claim" states that one
+ * history supersedes another, and lapses if that other history grows afterwards. A "head" is a backup history that no
+ * other history supersedes (`lineage.ts`). An "origin" records where a data directory's data came from (`origin.ts`).
  */
 import type { HistoryKind, Point } from "../archive/object-names.ts";
 import { isAhead, looksRestored } from "./inferred-claims.ts";
@@ -9,7 +13,7 @@ import type { Claim, Note, Parent, Shipment } from "./note.ts";
 import { historyOfOrigin, type Origin, type RestoreOrigin } from "./origin.ts";
 import type { Outline } from "./outline.ts";
 
-/** Whether the last segment of a backup history matches the member's own Raft log. */
+/** Whether the last uploaded entries of a backup history match the member's own Raft log. */
 export type Comparison = "same" | "different" | "unknown";
 
 /** The facts that the writer of a new backup history knows about its cluster. */
@@ -71,8 +75,8 @@ function restoreClaim(lineage: Lineage, target: Outline, { parent, sightings }: 
   // A recovery that did not read the archive may lack the parent history's last changes.
   if (seen === undefined)
     return target.id === parent.history ? ancestor(target, target.end.revision <= parent.revision) : undefined;
-  // If the parent history got new revisions after the restore, the restored cluster lacks them. The claim then uses the
-  // old end, so it has already lapsed.
+  // If the parent history got new revisions after the restore, the restored cluster lacks them. The claim then names
+  // the end that the restore saw, so it has already lapsed, and the parent stays a head.
   const hasForked = !seen.isDiscarded && hasLapsed({ end: seen.end, lapsesOn: "revision" }, target);
   return {
     history: target.id,
@@ -93,8 +97,9 @@ function claimOn(lineage: Lineage, target: Outline, beginning: Beginning, known?
   // A matching log justifies a claim on this history only. The member may be an old volume of a cluster that has since
   // been restored.
   if (comparison === "same") return ancestor(target, true);
-  // An empty cluster supersedes nothing. Neither does a standby's new copy supersede a history of another cluster ID:
-  // no operator chose that, and the history may be of another source or of a promoted standby.
+  // An empty cluster supersedes nothing. Nor does the new copy of a standby (a server that copies another cluster)
+  // supersede a history of another cluster ID: no operator chose that, and the history may be of another source or of a
+  // promoted standby.
   if (origin?.kind === "empty" || (origin?.kind === "copy" && target.clusterId !== beginning.clusterId))
     return undefined;
   const mayContinue = isForced === true || (comparison === "unknown" && isAhead(point, target.end));

@@ -1,6 +1,7 @@
 /**
  * Lineage notes record which backup history a history continues, and which other histories it supersedes
- * (docs/internals/backup-format.md).
+ * (docs/internals/backup-format.md). A backup history is one cluster's continuous series of backups; a restore starts a
+ * new one.
  *
  *   format-1/HISTORY/lineage/SEQUENCE-RANDOM.note
  *
@@ -35,7 +36,7 @@ export interface Parent {
   readonly revision: number;
 }
 
-/** A backup history, and the writer ID of the process that wrote its last segment. */
+/** A backup history, and the ID of the process (the "writer") that uploaded its last entries. */
 export interface Shipment {
   readonly history: string;
   readonly writer: string;
@@ -43,7 +44,7 @@ export interface Shipment {
 
 export interface Note {
   /**
-   * An `origin` note is written before a backup history's first segment. A `choice` is an operator's decision. A
+   * An `origin` note is written before a backup history's first object. A `choice` is an operator's decision. A
    * `duplicate` note names histories whose log this history contains. `damaged` is a placeholder for an unreadable
    * note.
    */

@@ -2,6 +2,8 @@
  * The file `member/backup-origin`, which records where a data directory's data came from. A restore needs only read
  * access to the archive, so it stores the origin here, and the member that starts the next backup history writes it to
  * the archive. etcd ignores the file.
+ *
+ * A backup history is one cluster's continuous series of backups; a restore starts a new one.
  */
 import type { FileSystem } from "../../io/file-system.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
@@ -13,8 +15,8 @@ export interface Sighting {
   readonly history: string;
   readonly end: Point;
   /**
-   * True if the operator deliberately discarded this history's latest changes. Further changes to it are then ignored
-   * until the new cluster runs.
+   * True if the operator deliberately discarded this history's latest changes. The restored cluster then supersedes
+   * this history even if it grows further before that cluster starts.
    */
   readonly isDiscarded: boolean;
 }
@@ -23,19 +25,22 @@ export interface RestoreOrigin {
   readonly kind: "restore";
   readonly parent: Parent;
   /**
-   * The ends of the parent history and of all heads. Empty if the archive was not read, as in a recovery from data
-   * directories alone.
+   * The ends of the parent history, and of all histories that no other history supersedes. Empty if the archive was not
+   * read, as in a recovery from data directories alone.
    */
   readonly sightings: readonly Sighting[];
   /**
-   * The next note sequence number at the time of the restore. An operator's later choice has a higher one, and
-   * overrules the restore.
+   * The next sequence number for lineage notes (`note.ts`) at the time of the restore. If an operator chooses a backup
+   * history later, that note has a higher number, and overrules the restore.
    */
   readonly sequence?: number | undefined;
 }
 
 export type Origin =
-  /** A new cluster, a cluster restored from a snapshot file, or a standby's first copy of its source. */
+  /**
+   * A new cluster, a cluster restored from a snapshot file, or the first copy that a standby (--follow) made of its
+   * source cluster.
+   */
   | { readonly kind: "empty" | "snapshot" | "copy" }
   | RestoreOrigin
   /** The member has found its own Raft log in this backup history. */
@@ -46,8 +51,8 @@ export function saveOrigin(fileSystem: FileSystem, dataDir: string, origin: Orig
 }
 
 /**
- * Reads `member/backup-origin`. A damaged file is treated as absent, which can cause a warning or an error, but never a
- * certain claim to supersede a backup history.
+ * Reads `member/backup-origin`. A damaged file is treated as absent. That can cause a warning or an error, but the
+ * member then never records as certain that its backup history supersedes another.
  */
 export async function loadOrigin(fileSystem: FileSystem, dataDir: string): Promise<Origin | undefined> {
   return parseOrigin((await readMarker({ fileSystem, dirs: { root: dataDir } }, "origin")).value);

@@ -1,6 +1,10 @@
 /**
  * Reads the outline of each backup history: its first state, its last state and its lineage notes. That takes a few
  * requests per history, regardless of its length.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A lineage note records in the archive which history supersedes which
+ * (`note.ts`).
  */
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { type Header, ObjectError, unseal } from "../archive/envelope.ts";
@@ -31,10 +35,10 @@ export interface Outline {
   readonly tip: SegmentName | undefined;
   /**
    * True if the backup history has a base, or had one that is lost. Otherwise it never held anything restorable, and
-   * cannot be a head.
+   * cannot hold the archive's newest state.
    */
   readonly isCandidate: boolean;
-  /** True if the oldest base was written by a release that did not record origin notes. */
+  /** True if the oldest base was written by a release that did not record in a note where a history came from. */
   readonly isLegacy: boolean;
   readonly notes: readonly Note[];
   /** The error messages of unreadable notes. */
@@ -65,7 +69,8 @@ export async function readOutline(archive: Archive, id: string, foreign?: string
   if (end === undefined) return undefined;
   const segment = tip && (await firstOf(archive.segments(id, floor)));
   const firstBase = await archive.firstGoodBase(manifests, files);
-  // The name of a merged segment gives the time and revision of its end only, so prefer the first base.
+  // The first segment may be a merged one (many segments in one object), whose name gives the time and revision of its
+  // end only. So prefer the first base.
   const first = (segment !== undefined && isMerged(segment) ? firstBase : undefined) ?? segment ?? firstBase ?? end;
   return {
     id,

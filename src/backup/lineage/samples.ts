@@ -1,7 +1,7 @@
 /**
- * Determines whether a snapshot continues an earlier snapshot, given only the earlier one's manifest. The cluster ID,
- * index and revision are not enough: a cluster restarted without data, or from an old volume, can reach the same
- * numbers with different data.
+ * Determines whether a snapshot continues an earlier snapshot, given only the earlier one's manifest (its description
+ * in the backup archive). The cluster ID, index and revision are not enough: a cluster restarted without data, or from
+ * an old volume, can reach the same numbers with different data.
  *
  * A stored revision never changes, and only a compaction removes it. So a manifest keeps digests ("samples") of the
  * oldest and the newest stored revisions, and a later snapshot must match them.

@@ -1,6 +1,9 @@
 /**
  * Decides which backup histories `backup prune` can remove from an archive, and in which order. These functions are
  * pure.
+ *
+ * A backup history is one cluster's continuous series of backups; a restore starts a new one. A "head" is a backup
+ * history that no other history supersedes (`lineage.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import { comparePositions } from "../archive/object-names.ts";
@@ -8,8 +11,8 @@ import { historiesInLineage, type Lineage, lineageOf, parentOf, withTwins } from
 import type { Outline } from "../lineage/outline.ts";
 
 /**
- * A backup history must be silent for this long, two heartbeat segments, before its cluster counts as stopped rather
- * than idle.
+ * A backup history must be silent for this long before its cluster counts as stopped rather than idle. An idle cluster
+ * uploads two heartbeats (empty objects) in that time.
  */
 const SILENCE_MS_MIN = 120_000;
 

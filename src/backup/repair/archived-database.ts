@@ -1,6 +1,7 @@
 /**
  * Serves the archive requests of a member's repair, such as building a database from the backup. It runs in the backup
- * worker thread, and is not part of the server's bundle.
+ * worker thread, and is not part of the server's bundle. A backup history is one cluster's continuous series of
+ * backups; a restore starts a new one.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -35,7 +36,7 @@ export interface ArchiveQuery {
 export interface ArchivedDatabase {
   readonly history: string;
   readonly index: number;
-  /** The anchor (log hash, see `entries.ts`) at `index`. */
+  /** A hash that identifies the Raft log at `index` (see `entries.ts`). */
   readonly anchor: string;
 }
 
@@ -113,13 +114,13 @@ async function anchorAt(archive: Archive, history: string, base: BaseManifest, i
 }
 
 /**
- * Describes the writes that a stopped member's damaged files hold and a restore point (`first-start.ts`) lacks.
- * Undefined if there are none. Rejects with FileError.
+ * Describes the writes that a stopped member's damaged files hold and the backup lacks at `point`
+ * (`HISTORY/INDEX/BUMP`, see `first-start.ts`). Undefined if there are none. Rejects with FileError.
  */
 export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {
   const [history, index] = point.split("/");
   const origin = await loadOrigin(fileSystem, dirs.root);
-  // The restore point's index is comparable only if its backup history holds this member's Raft log.
+  // The index in `point` is comparable with the member's only if that backup history holds this member's Raft log.
   const isOwn = origin?.kind === "history" && origin.history === history;
   const shippedIndex = isOwn ? Number(index) : 0;
   // Read the database's index even if it is damaged, because `etcdutl recover` could still use most of it.

@@ -3,7 +3,8 @@
  * the server's bundle.
  *
  * A restore point (`HISTORY/INDEX/BUMP`) names one exact restored state, so that the initial members can agree on it
- * before each of them restores it.
+ * before each of them restores it. It consists of a backup history (one cluster's continuous series of backups), a Raft
+ * index in it, and the amount by which the revision is raised.
  */
 
 import { resolve } from "node:path";
@@ -27,7 +28,8 @@ export type FirstStartRequest =
   | { readonly kind: "isEmpty" }
   | { readonly kind: "newestPoint" }
   /**
-   * Requests the command that restores the backup with these flags. The result is undefined if the archive is empty.
+   * Requests a message with the `etcdutl` command that restores the backup with these flags. The result is undefined if
+   * the archive is empty.
    */
   | { readonly kind: "advice"; readonly flags: readonly string[]; readonly identityFile: string }
   | {
@@ -96,7 +98,7 @@ async function restoreAdvice(
 
 /**
  * Returns the restore point of the newest state. Needs no private key. Rejects if the archive is empty, is damaged at
- * its end, or has several heads.
+ * its end, or has several backup histories that could be the newest.
  */
 export async function newestRestorePoint(archive: Archive, logger: Logger = SILENT_LOGGER): Promise<string> {
   const plan = await planRestore(archive, {});

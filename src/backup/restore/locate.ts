@@ -1,6 +1,10 @@
 /**
  * Finds the point in a backup history that corresponds to a time, a revision or a Raft index. It searches the "marks",
  * the timestamped points in segment headers. Needs no private key.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A "span" is a part of a restorable period in which the clock never stepped
+ * back.
  */
 
 import type { Archive } from "../archive/archive.ts";
@@ -97,7 +101,8 @@ async function locate(
   let damage: ObjectError | undefined;
   const query = { history: id, from, untilIndex: span.to.index, isWanted: () => false };
   for await (const { stored, read } of readLog(archive, query)) {
-    // Skip a segment after a gap. A merged segment later in key order covers the marks in between.
+    // Skip a segment after a gap. The marks in between are in a merged segment (many segments in one object) that sorts
+    // later.
     if (stored.afterIndex > before.index) continue;
     if (stored.index > span.to.index && !isMerged(stored)) break;
     if (endsBefore(stored) && !isMerged(stored)) return exactly(before);

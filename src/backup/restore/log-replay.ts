@@ -1,6 +1,6 @@
 /**
- * Replays the segments of a backup history onto a base snapshot. It verifies the anchors (log hashes), revisions and
- * key hashes that the writing members recorded.
+ * Replays archived Raft entries ("segments") onto a database snapshot (a "base") from the same backup archive. It
+ * verifies the log hashes ("anchors"), revisions and key-value hashes that the uploading members recorded.
  */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -24,7 +24,7 @@ export interface LogRange extends ProgressOptions {
   readonly base: BaseManifest;
   readonly untilIndex: number;
   readonly untilRevision?: number | undefined;
-  /** Called if a key hash differs from the recorded one. Without this callback, the mismatch is an error. */
+  /** Called if a key-value hash differs from the recorded one. Without this callback, the mismatch is an error. */
   readonly onWrongHash?: (problem: ObjectError) => void;
 }
 
@@ -59,8 +59,8 @@ export async function replayLog(archive: Archive, database: ReplayedDatabase, ra
   const isWanted = ({ afterIndex, index }: StoredSegment): boolean => afterIndex < Math.min(index, untilIndex);
   const from = { index: base.index + 1, timeMs: 0 };
   for await (const { stored, read } of readLog(archive, { history, from, untilIndex, isWanted })) {
-    // Skip segments that do not continue the database. If one is damaged or missing, another writer's segment later in
-    // key order may cover it.
+    // Skip segments that do not continue the database. If one is damaged or missing, a segment that another member
+    // uploaded and that is later in key order may cover it.
     if (stored.index <= database.index || stored.afterIndex > database.index) continue;
     const segments = await read();
     if (segments instanceof ObjectError) {

@@ -1,7 +1,7 @@
 /**
  * Reads and sets aside the old data that a one-step restore (`restore --member`) finds in the member's directories. The
- * data is moved (`storage/set-aside.ts`), never deleted. The folder's `restore-` prefix exempts it from the limit on
- * copies that applies when a member rejoins.
+ * data is moved (`storage/set-aside.ts`), never deleted. A member that rejoins its cluster also sets its data aside,
+ * and keeps only a limited number of those folders. Folders with the prefix `restore-` are exempt from that limit.
  *
  *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/
@@ -47,7 +47,7 @@ export interface OldData {
   readonly members: readonly Member[];
   /** The database's revision, which may lag behind the WAL. Undefined if the database is unreadable. */
   readonly revision: number | undefined;
-  /** True if the data has been through an election. Freshly restored files have not. */
+  /** True if a member has run on this data and seen an election. False for freshly restored files. */
   readonly hasRun: boolean;
   /**
    * The index of the last entry after the restored index that may be a write. Meaningful only if the old data and the
@@ -59,8 +59,8 @@ export interface OldData {
 export type Evidence = Omit<OldData, "laterWriteIndex">;
 
 /**
- * The entries of the data directory to move. Left in place, the two markers would make the restored member start as if
- * it were the old one.
+ * The entries of the data directory to move. Left in place, the two marker files, which record a rejoin and the first
+ * start, would make the restored member start as if it were the old one.
  */
 const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
 /** Matches the `set-aside` folders of both restores (`restore-N`) and rejoins (`N`). */
@@ -253,8 +253,8 @@ export async function setOldDataAside(
 }
 
 /**
- * Moves the WAL segments, the markers, and finally `member`. So `member` in the target folder proves that the move is
- * complete.
+ * Moves the WAL segments, the marker files in {@link MOVED}, and finally `member`. So `member` in the target folder
+ * proves that the move is complete.
  */
 async function move(fileSystem: FileSystem, dirs: MemberDirs, folder: string): Promise<MemberDirs> {
   const moveAll = (root: string, names: readonly string[]): Promise<void> =>

@@ -58,7 +58,7 @@ export interface OneStepOptions extends MemberDirs {
 export interface OneStepSource {
   /** Writes the source's database, without a checksum, to `path`. */
   readonly fill: (path: string) => Promise<void>;
-  /** Returns the contents of `member/backup-origin`. Called after `fill`. */
+  /** Returns the contents of `member/backup-origin`, which records where the data came from. Called after `fill`. */
   readonly origin?: () => Origin;
   /** The source's cluster ID in hexadecimal. Undefined for a snapshot file, which does not record it. */
   readonly clusterId?: string | undefined;
@@ -66,7 +66,7 @@ export interface OneStepSource {
 }
 
 export interface Restored extends RestoredCluster {
-  /** The source's revision, before the bump. */
+  /** The source's revision, before the restore raises it. */
   readonly revision: number;
   readonly newRevision: number;
   /** The highest revision in the old data and in its copies in `set-aside`. */

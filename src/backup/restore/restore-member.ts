@@ -18,7 +18,7 @@ import { buildDatabase, type Reached } from "./snapshot-at.ts";
 export type MemberOptions = Omit<RestoreOptions, "snapshotPath" | "skipHashCheck" | "initialMemoryMapBytes">;
 
 /**
- * Returns the bump that raises the revision to a billion above every archived revision. Rounding keeps the result
+ * Returns the amount that raises the revision to a billion above every archived revision. Rounding keeps the result
  * stable while the old cluster is still writing to the archive.
  */
 export function defaultRevisionBump({ highestRevision, point }: RestorePlan): number {

@@ -1,6 +1,11 @@
 /**
- * Plans a restore. It resolves the target to a backup history, a point in that history and the base snapshots to replay
- * from, or explains why the target cannot be restored.
+ * Plans a restore. It resolves the target to a backup history, a point in that history and the bases to replay from, or
+ * explains why the target cannot be restored.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A "lineage" is a chain of backup histories, each restored from the previous
+ * one. A "head" is a backup history that no other history supersedes (`lineage.ts`). The "goal" is the target's time,
+ * revision or index, and a "location" is a point in a history that matches it (`locate.ts`).
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -35,7 +40,7 @@ export interface RestorePlan {
   readonly untilRevision: number | undefined;
   /** The highest revision in any backup history of the archive. Clients may have seen it. */
   readonly highestRevision: number;
-  /** The origin to record in the restored data directory. */
+  /** The record of where the data came from, to store in the restored data directory (`origin.ts`). */
   readonly origin: RestoreOrigin;
   readonly warnings: readonly string[];
   /**
@@ -240,8 +245,8 @@ function passedOver(lineage: Lineage, chosen: Found, all: readonly Location[]): 
   const restoredFrom = (ids: readonly string[]) =>
     lineage.outlines.flatMap((outline) => (ids.includes(outline.id) ? (parentOf(outline) ?? []) : []));
   const hasOtherData = ({ history: { id, clusterId }, point }: Location): boolean => {
-    // A history of the same cluster in the same lineage (the other kind of backup, or a duplicate) holds the same Raft
-    // log.
+    // A history of the same cluster in the same lineage (scheduled snapshots next to a continuous backup, or a
+    // duplicate) holds the same Raft log.
     if (related.includes(id) && clusterId === chosen.history.clusterId) return false;
     if (restoredFrom(related).some(({ history, revision }) => history === id && point.revision <= revision))
       return false;
@@ -259,8 +264,8 @@ function passedOverWarning({ history: { id }, point }: Found): string {
 }
 
 /**
- * True if a state is older than every backup history that only the lineage of `head` has, both by creation order and by
- * time.
+ * True if the state is older, both by creation order and by time, than every backup history that is in the lineage of
+ * `head` but not in the state's own lineage. False if there is no such history.
  */
 function isBefore(lineage: Lineage, { history, point }: Found, head: string): boolean {
   const shared = historiesInLineage(lineage, history.id);
@@ -289,8 +294,8 @@ function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
         revisions.map((revision) => `\n  --to-revision=${revision}`).join(""),
     );
   const best = fitting.reduce((a, b) => (b.point.timeMs >= a.point.timeMs ? b : a));
-  // Warn if a later location falls into a silent interval: the cluster may really have been down at that time, and a
-  // wrong clock may have shown that time earlier.
+  // Warn if the goal time also falls into a later interval in which nothing was recorded. The cluster may really have
+  // been down at the goal time, and the chosen location may come from a wrong clock that showed that time earlier.
   const later = all.slice(all.indexOf(best) + 1).filter(({ history }) => history === best.history);
   if (later.every(({ evidence }) => evidence !== "silence")) return best;
   const doubt = `the clock went back after ${goalText(goal)}; check that this is the state you want`;

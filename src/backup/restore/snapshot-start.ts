@@ -15,7 +15,10 @@ import type { FirstStartRequest, LoggedWarning, PointWithWarnings } from "./firs
 /** The revision is bumped, because clients may have seen revisions later than the snapshot's. */
 export const SNAPSHOT_REVISION_BUMP = 1e9;
 
-/** The restore point is the file's SHA-256, so members that agree on the point restore the same bytes. */
+/**
+ * The "restore point", which the initial members agree on before they restore, is the file's SHA-256. So they all
+ * restore the same bytes.
+ */
 export async function serveSnapshotStart(path: string, request: FirstStartRequest): Promise<PointWithWarnings> {
   const point = await digestOf(path);
   const warnings: LoggedWarning[] = [];

@@ -1,6 +1,9 @@
 /**
  * Verifies a backup history at three levels: no object is missing, every object is intact, and replay produces the
  * right data.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one.
  */
 import { withClosing } from "../../io/closing.ts";
 import { type StateDigest, stateDigest } from "../../offline/replay/state-digest.ts";

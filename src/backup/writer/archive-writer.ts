@@ -1,6 +1,10 @@
 /**
  * The operations for writing to a backup archive. Arguments and results are plain data, so that a member can run them
  * in a worker thread (`worker-writer.ts`), off its event loop.
+ *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. A lineage note records in the archive which history supersedes which
+ * (`note.ts`). The "recipients" are the public keys that objects are encrypted to.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -53,8 +57,8 @@ export interface ArchiveWriter {
   /** Returns the IDs of this cluster's backup histories of one kind, oldest first. */
   histories(clusterId: bigint, kind: HistoryKind): Promise<string[]>;
   /**
-   * Returns the outlines of all backup histories, oldest first. Returns none if `unlessOnly` is the archive's only
-   * history.
+   * Returns the outlines (first state, last state and notes) of all backup histories, oldest first. Returns none if
+   * `unlessOnly` is the archive's only history.
    */
   outlines(unlessOnly?: string): Promise<Outline[]>;
   /** Stores a lineage note. `name` comes from `newNoteName()`. */
@@ -162,8 +166,8 @@ export class StoreWriter implements ArchiveWriter {
     const own = this.#encrypter?.recipientsDigest;
     if (own === undefined) return false;
     if (base.recipientsDigest !== own) return true;
-    // A process never changes its recipients, so checking its smallest segment is enough. Empty segments are skipped,
-    // because replay does not read them.
+    // A process never changes its recipients, so it is enough to check one segment per uploading process: the smallest.
+    // Empty segments are skipped, because replay does not read them.
     const samples = new Map<string, StoredSegment>();
     for await (const segment of this.#archive.segments(history, base)) {
       await this.#yieldTurn();
@@ -175,7 +179,8 @@ export class StoreWriter implements ArchiveWriter {
     for (const sample of samples.values()) {
       const segments = await orObjectError(this.#archive.readSegments(sample));
       if (segments instanceof VanishedError) return await this.hasOtherRecipients(history, base);
-      // A damaged segment also counts: its recipients are unknown, and the damage calls for a new base anyway.
+      // A damaged segment also counts as having other recipients: its recipients are unknown, and the damage calls for
+      // a new base anyway.
       if (segments instanceof ObjectError || segments.some(({ header }) => header.recipientsDigest !== own))
         return true;
     }

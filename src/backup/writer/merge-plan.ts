@@ -1,9 +1,11 @@
 /**
- * Chooses which archive segments to merge, based only on their names. These functions are pure.
+ * Chooses which archive segments (objects with a run of Raft entries) to merge into one object, based only on their
+ * names. These functions are pure.
  *
- * A segment is merged only if it directly continues the object before it. So the first segment after a gap, a change of
- * writer, a first base or a clock step is never merged, and neither is the marker of a standby's outage. The remaining
- * names therefore show the same restorable periods.
+ * A segment is merged only if it directly continues the object before it. So a segment is never merged if it is the
+ * first after a gap, after a change of the uploading process, after the first database snapshot was completed, or after
+ * the clock stepped back. Nor is the empty segment that announces an outage (`outages.ts`). The remaining names
+ * therefore show the same restorable periods.
  */
 import type { StoredSegment } from "../archive/merged-segment.ts";
 import { announcesOutage, comparePositions, isMerged, type Position, shipperOf } from "../archive/object-names.ts";

@@ -1,7 +1,8 @@
 /**
- * Merges small archive segments into larger objects. A segment is removed only after it has been read back from a
- * merged segment, and merging never removes a merged segment. So neither a crash nor another member that merges at the
- * same time can lose an entry.
+ * Merges small archive segments (objects with a run of Raft entries) into larger objects. A "group" is the segments
+ * that become the "parts" of one merged segment. A segment is removed only after it has been read back from a merged
+ * segment, and merging never removes a merged segment. So neither a crash nor another member that merges at the same
+ * time can lose an entry.
  */
 import { type Archive, orObjectError, VanishedError } from "../archive/archive.ts";
 import { ObjectError } from "../archive/envelope.ts";
@@ -11,8 +12,8 @@ import { prefetched } from "../store/object-store.ts";
 import { type MergeLimits, planMerges } from "./merge-plan.ts";
 
 /**
- * The maximum number of merged segments per batch, which bounds one pass over a long unmerged log. The parts of a
- * batch's groups are removed concurrently.
+ * The number of groups that are merged before their parts are removed, which bounds one pass over a long unmerged log.
+ * The parts of these groups are removed concurrently.
  */
 const GROUPS_MAX = 8;
 /**
@@ -23,7 +24,7 @@ const SPARED_SHARE = 0.2;
 
 export interface MergeRequest extends MergeLimits {
   readonly history: string;
-  /** The writer ID of the merging process. */
+  /** The ID of the merging process, from `newWriterId()`. */
   readonly writer: string;
   /** The `next` position of the previous pass. Undefined starts at the beginning. */
   readonly from?: Position | undefined;
@@ -59,10 +60,11 @@ export class MergePass {
     const { history, segmentsMax } = this.#request;
     const from = this.#request.from ?? (await this.#archive.baseFiles(history)).floor;
     const { names, hasMore } = await this.#list(from);
-    // If the listing was cut off, spare more segments: the last ones may be parts of a merged segment that was not
-    // listed.
+    // If the listing was cut off, leave more segments unmerged: the last ones may be parts of a merged segment that was
+    // not listed.
     const plan = planMerges(names, this.#request, hasMore ? segmentsMax : Math.ceil(segmentsMax * SPARED_SHARE));
-    // Remove leftovers first, so that a store that rejects deletions does not fill up with merged copies.
+    // First remove the parts that an earlier merge left behind, so that a store that rejects deletions does not fill up
+    // with merged copies.
     for (const { merged, leftovers } of plan.unfinished)
       await this.#remove(await this.#verifiedParts(merged, leftovers));
     for (let at = 0; at < plan.groups.length; at += GROUPS_MAX) {

@@ -3,6 +3,10 @@
  * the window is kept, with everything after it. An expiry marker is written first, so an interrupted removal never
  * looks like lost objects.
  *
+ * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
+ * ("segments"); a restore starts a new one. An expiry marker is an empty object that tells readers to ignore everything
+ * that sorts before it.
+ *
  * The wall clock alone never causes a removal. A base must also be old by a measure that a clock jump cannot fake.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -27,7 +31,10 @@ export interface Expiry {
 
 export interface RetentionWindow {
   readonly retentionMs: number;
-  /** How long the backup history has been written to so far, by monotonic clocks. Undefined for scheduled snapshots. */
+  /**
+   * How long the backup history has been written to so far, by monotonic clocks. Undefined for scheduled snapshots
+   * (`etcdctl backup run`).
+   */
   readonly runMs?: number | undefined;
 }
 

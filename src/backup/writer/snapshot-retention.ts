@@ -1,12 +1,15 @@
-/** Applies retention to scheduled snapshots: by age, by count, or both. A snapshot is kept if either rule keeps it. */
+/**
+ * Applies retention to the snapshots that `etcdctl backup run` uploads: by age, by count, or both. A snapshot is kept
+ * if either rule keeps it.
+ */
 import type { Archive } from "../archive/archive.ts";
 import { sharesNoRevision } from "../lineage/samples.ts";
 import type { ArchiveWriter } from "./archive-writer.ts";
 import type { Expiry } from "./retention.ts";
 
 /**
- * The retention time that applies despite --keep while a snapshot may be the last one from before the cluster lost its
- * data.
+ * If a snapshot shares no revision with the next one, it may be the last from before the cluster lost its data.
+ * Snapshots are then kept for this long despite --keep.
  */
 const UNPROVEN_RETENTION_MS = 7 * 24 * 3_600_000;
 

@@ -205,7 +205,8 @@ export class ReplayedDatabase {
       // A member's own database must have the right consistent index in every commit.
       if (this.#isSameCluster) saveConsistentIndex(this.backend, entry.index, entry.term);
       this.backend.endBatch();
-      // A skipped compaction is still scheduled, so transactions that read below it fail as they did in the cluster.
+      // With `skipCompactions`, only the deletion is skipped. The compaction is still scheduled, so transactions that
+      // read below it fail as they did in the cluster.
       if (compaction !== undefined && !this.#skipCompactions) await this.#compact(compaction);
       this.#uncommittedBytes += entry.data.length;
       if (this.#uncommittedBytes < COMMIT_BYTES) continue;

@@ -1,4 +1,8 @@
-/** The lossless methods of rebuilding a damaged database with the help of the WAL. */
+/**
+ * The lossless methods of rebuilding a damaged database with the help of the WAL.
+ *
+ * A "hole" is a key range whose pages could not be read.
+ */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -79,7 +83,8 @@ export async function fillHoles(rebuild: Rebuild, transaction: Transaction): Pro
   const before = parts[parts.findIndex(isHole) - 1];
   const { scheduled = 0, finished = 0 } = readCompactionMarks(readerOf(buckets));
   if (before === undefined || isHole(before)) return false;
-  // The replay starts from this anchor record. Its revision must end before the hole, and must not be compacted.
+  // The replay starts at the revision of this record. That revision must end before the hole, and must not be
+  // compacted.
   const hole = parts.find(isHole)!;
   const anchor = [...recordsOf([before])].find(
     ([key, value]) =>

@@ -72,7 +72,7 @@ export function* holeRecords(
     previous = key;
     if (isCompacted) findings.compactRevision = Math.max(findings.compactRevision, mainOf(key));
     if (copies.some((copy) => !equalBytes(copy, value!))) findings.lost.push({ from: mainOf(key), to: mainOf(key) });
-    // Keep a compacted tombstone, because an older leaf may still hold the value that it deleted.
+    // Keep a tombstone even if a compaction removed it, because an older leaf may still hold the value that it deleted.
     else if (!isCompacted || isTombstoneKey(key)) yield [key, value!];
   }
   noteGap(hole.to);

@@ -1,6 +1,6 @@
 /**
  * Builds the best possible database from a member's damaged database and its WAL: an exact one if possible, otherwise a
- * salvaged one with losses.
+ * salvaged one, which has only the intact parts.
  */
 import { utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
@@ -94,8 +94,8 @@ async function fromPages(rebuild: Rebuild, database: DamagedDatabase): Promise<R
     ? DamagedDatabase.with(environment.fileSystem, { path: earlier }, write)
     : write());
   const notes = report.notes.concat(hasChecksums ? [] : NO_CHECKSUMS_NOTE);
-  // If an older transaction was salvaged together with later revisions, those revisions must not be applied a second
-  // time.
+  // If the salvage started from an older bbolt transaction and added later revisions that it found in other pages,
+  // replay nothing: those revisions must not be applied a second time.
   const entries = transaction.isNewest || tail?.endsLog === true ? (tail?.entries ?? []) : [];
   return { ...withEntries({ ...report, notes }, entries, currentKeys), isUnverified: !hasChecksums, appliedIndex };
 }

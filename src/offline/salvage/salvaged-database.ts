@@ -1,4 +1,7 @@
-/** Writes a new database from the intact parts of a damaged one, and determines what was lost. */
+/**
+ * Writes a new database from the intact parts of a damaged one, and determines what was lost. A "hole" is a key range
+ * whose pages could not be read.
+ */
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { loadAuthEnabled, loadRoles, loadUsers } from "../../core/auth/auth-records.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -20,7 +23,10 @@ export type Environment = Pick<ToolEnvironment, "fileSystem" | "clock" | "logger
 export type StoredRecord = readonly [bucket: Bucket, key: Uint8Array, value: Uint8Array];
 
 export interface SalvageOptions {
-  /** True if the caller will replay the WAL after the transaction, so that later revisions need not be searched for. */
+  /**
+   * True if the caller will replay the WAL entries that follow the salvaged bbolt transaction, so that the file need
+   * not be searched for later revisions.
+   */
   readonly isReplayed?: boolean;
   /** Additional leaves to fill holes from, taken from an older database of the same cluster. */
   readonly otherLeaves?: readonly Leaf[];

@@ -70,7 +70,7 @@ export async function copySnapshot(
     const write: Write = (chunk, at) => target.writev([chunk], at).then(() => syncs.wrote(chunk.length));
     const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
     if (hash !== undefined) requireHash(hash, found);
-    // A member would treat such a file as not yet created, and start with an empty database.
+    // Reject an empty or half-created database. A member would treat it as not yet created, and start with no data.
     if (await wasNeverCreated(target)) throw new ToolError("invalid database");
   });
 }

@@ -67,8 +67,7 @@ export interface RestoreOptions {
   /** Called for every database entry. It throws for an entry that would prevent a member from starting. */
   readonly checkEntry?: EntryVisitor | undefined;
   /**
-   * Returns the record of which backup history the restored data continues (see `origin.ts`). Called after the database
-   * is written.
+   * Returns the record of which backup the restored data came from (`origin.ts`). Called after the database is written.
    */
   readonly origin?: (() => { readonly kind: string }) | undefined;
 }
@@ -226,7 +225,7 @@ export async function rewriteDatabase(
   const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : checkEntry));
   return await withClosing(backend, async () => {
     const revision = latest + revisionBump;
-    // Check before the first write, because a backend cannot be closed in the middle of a batch.
+    // Check before the first write, because a backend cannot be closed between a write and its `endBatch()`.
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
     // Clear alarms only for a single-member cluster. Alarms affect how entries are applied, and other members may be
     // restored by etcd's own etcdutl, which keeps them, so the members would diverge.

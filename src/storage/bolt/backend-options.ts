@@ -41,7 +41,8 @@ export interface BackendOptions {
   /** Disables all fsync calls (etcd --unsafe-no-fsync). */
   readonly unsafeNoFsync?: boolean;
   /**
-   * The page cache's memory budget; default {@link CACHE_BYTES_MAX}. It is reserved in two steps and touched on demand.
+   * The page cache's memory budget; default {@link CACHE_BYTES_MAX}. The memory becomes resident only as it is used
+   * (`frame-memory.ts`).
    */
   readonly cacheBytes?: number;
   /** True during startup, when no client is served yet, so that opening may block the event loop. */

@@ -82,7 +82,7 @@ export class BoltBackend implements Backend {
    * Opens or creates the file, locks it, and creates etcd's buckets. Rejects with {@link BoltLockedError},
    * BoltDamagedError, BoltUnsupportedError or FileError. `visit` is called for every entry in key order, bucket by
    * bucket, so that the key index can be built in the same pass. It is not called after opening. If `maps` supplies a
-   * saved page map, the `key` bucket is skipped.
+   * saved record of the used pages and their checksums (`page-map.ts`), the `key` bucket is not read.
    */
   static async open(options: BackendOptions, visit?: EntryVisitor, maps?: PageMapSource): Promise<BoltBackend> {
     const { fileSystem, path } = options;
@@ -163,7 +163,7 @@ export class BoltBackend implements Backend {
     return this.#defragmenter.isCopying ? 1 : 0;
   }
 
-  /** See {@link BoltFile.stallMs}. */
+  /** Milliseconds for which the running commit has waited on one disk operation. See {@link BoltFile.stallMs}. */
   stallMs(): number {
     return this.#writes.file.stallMs();
   }
@@ -231,7 +231,8 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Stops all further writes. Call when a read fails in the middle of a write batch, which may be left half buffered.
+   * Stops all further writes. Call when a read fails in the middle of a group of writes that must be committed
+   * together, because only some of them may have been buffered.
    */
   fail(cause: unknown): void {
     this.#writes.fail(cause);

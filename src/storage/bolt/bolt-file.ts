@@ -133,8 +133,8 @@ export class BoltFile {
 
   /**
    * Opens a database: chooses the meta page and walks every page, which rebuilds the free list and passes each entry to
-   * `visit`. If `maps` has a saved page map for the transaction, the `key` bucket is skipped. Rejects with
-   * {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
+   * `visit`. If `maps` has a page map for the transaction (a saved record of the used pages and their checksums), the
+   * `key` bucket is skipped. Rejects with {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
    */
   static async open(
     file: File,
@@ -330,9 +330,9 @@ export class BoltFile {
   }
 
   /**
-   * Writes and syncs a meta page. On a copy-on-write file system the write may run out of space. The old meta page must
-   * then be intact, because the pages that the new one points to will be overwritten. So the write and the sync are
-   * separate steps, and only one sector is written. The rest of the page is never read.
+   * Writes and syncs a meta page. On a copy-on-write file system the write may run out of space. The commit is then
+   * rolled back and its pages are reused, so no part of the new meta page may have replaced the old one. Therefore the
+   * write and the sync are separate steps, and only one sector is written. The rest of the page is never read.
    */
   async #writeMeta(meta: TransactionState["meta"]): Promise<void> {
     this.#lastProgressMs = this.#clock.now();

@@ -38,11 +38,14 @@ export interface FoundMeta {
   readonly hasDoubtfulSeal?: true;
 }
 
-/** Supplies a page map that was saved at the last clean shutdown. It is queried after the file is locked. */
+/**
+ * Supplies a page map: the record of used pages and their checksums that was saved at the last clean shutdown. It is
+ * queried after the file is locked.
+ */
 export interface PageMapSource {
   /**
-   * The maximum number of bytes to prefetch when the file is opened with a map. The OS cannot cache more than the
-   * memory limit.
+   * The maximum number of bytes to prefetch when the file is opened with a map. Prefetching more than the process's
+   * memory limit is useless, because the OS cannot cache it.
    */
   readonly prefetchBytesMax: number;
   /**

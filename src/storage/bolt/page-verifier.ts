@@ -32,8 +32,9 @@ type PageSource = Pick<File, "path" | "readSync">;
 export class PageVerifier {
   listener: DamageListener | undefined;
   /**
-   * True if the root's checksum does not come from a valid meta page seal (`seal-recovery.ts`), so that the tree may
-   * contain pages without checksums from another program. Set it before {@link learn}.
+   * True if the tree may contain pages without checksums, written by another program. That is possible if the meta
+   * page's record of the root page's checksum was damaged or missing, and the checksum had to be recovered
+   * (`seal-recovery.ts`). Set it before {@link learn}.
    */
   isCoverageInDoubt: boolean;
   readonly #file: PageSource;
@@ -130,8 +131,8 @@ export class PageVerifier {
   }
 
   /**
-   * Stores the children's checksums and the page's own checksum in a page that is about to be written. Its children
-   * must be sealed first. Its data ends at `dataEnd` in `page.bytes`.
+   * Stores the children's checksums and the page's own checksum in a page that is about to be written. Call this for
+   * its children first. Its data ends at `dataEnd` in `page.bytes`.
    */
   seal(page: NodePage, dataEnd: number): void {
     if (hasLinks(page))

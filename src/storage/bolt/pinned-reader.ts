@@ -1,6 +1,6 @@
 /**
- * Reads a pinned transaction, which later writes do not change. Long scans yield to the event loop. Uncommitted writes
- * may be layered on top of the transaction.
+ * Reads a pinned transaction, whose pages later commits neither change nor reuse. Long scans yield to the event loop.
+ * Uncommitted writes may be layered on top of the transaction.
  */
 import { assert } from "../../base/assert.ts";
 import type { PinnedReader } from "../../core/mvcc/backend.ts";
@@ -67,10 +67,10 @@ export class BoltPinnedReader implements PinnedReader {
   }
 
   /**
-   * Like {@link scan}, for ranges of any size: reads ahead, and yields to the event loop after each time slice. Views
-   * are valid until the visitor returns. The reader must not be released before the scan resolves. `pause` is called
-   * after each leaf, and a promise that it returns is awaited. Leaves bypass the cache unless `shouldCache` returns
-   * true (see {@link walkEntries}).
+   * Like {@link scan}, for ranges of any size: reads ahead, and yields to the event loop regularly. Views are valid
+   * until the visitor returns. The reader must not be released before the scan resolves. `pause` is called after each
+   * leaf, and a promise that it returns is awaited. Leaves bypass the cache unless `shouldCache` returns true (see
+   * {@link walkEntries}).
    */
   async scanSlices(
     bucket: string,

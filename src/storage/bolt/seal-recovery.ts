@@ -21,7 +21,7 @@ type ReadBytes = (at: number, length: number) => Uint8Array | undefined;
 
 /**
  * True if the seal is damaged or may be. `other` is the other meta page, if valid. An absent seal next to a sealed meta
- * page can mean either a single commit by bbolt, or damage.
+ * page can mean either that bbolt, which writes no seals, made the last commit, or that the seal was damaged.
  */
 export function isSealInDoubt({ seal }: DecodedMeta, other: DecodedMeta | undefined): boolean {
   return seal === "absent" ? other !== undefined && other.seal !== "absent" : seal !== "valid";

@@ -162,7 +162,7 @@ function holdsRevisions(page: NodePage): boolean {
   for (let i = 0; i < page.count; i++) {
     const [key, value] = [page.key(i), page.value(i)];
     if (page.isBucket(i) || !isRevisionKey(key) || !kv.parse(value)) return false;
-    // A restore that bumps the revision writes a record with an empty value.
+    // An empty value is valid: a restore that raises the revision writes such a record.
     if (value.length === 0 || isTombstoneKey(key)) continue;
     if (kv.modRevision !== mainOf(key) || kv.createRevision > kv.modRevision || !Number.isSafeInteger(kv.version))
       return false;

@@ -25,8 +25,8 @@ export interface AfterHole {
 }
 
 /**
- * Scans from `offset`, the first frame that is unreadable or zero. `key` identifies this segment's sync marks. Rejects
- * with FileError.
+ * Scans from `offset`, the first frame that is unreadable or zero. `key` is the value that this segment's sync marks
+ * carry. Rejects with FileError.
  */
 export async function scanAfterHole(
   file: Pick<File, "read">,

@@ -32,8 +32,8 @@ export class BriefWrites {
   }
 
   /**
-   * Records a finished durable write. A write in the thread pool completes with an I/O event of its own, which the
-   * clock counts only after it has been handled.
+   * Records a finished durable write. A write in the thread pool completes with an I/O event of its own, which
+   * `clock.ioEvents()` counts only after it has been handled, so that event is added here.
    */
   ended(durationMs: number, onLoop: boolean): void {
     this.#averageMs += (durationMs - this.#averageMs) * WEIGHT;
@@ -41,7 +41,10 @@ export class BriefWrites {
     this.#events = this.#clock.ioEvents() + (onLoop ? 0 : 1);
   }
 
-  /** True if the disk has been fast, the last write was recent, and at most one I/O event has occurred since then. */
+  /**
+   * True if the disk has been fast, the last write was recent, and at most one I/O event has occurred since then, which
+   * suggests a single client that sends one request after another.
+   */
   expectsBrief(): boolean {
     return (
       this.#averageMs < BRIEF_MS &&

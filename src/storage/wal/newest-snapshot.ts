@@ -15,7 +15,9 @@ import { type ReadEnd, type RecordProblem, readSegments, type SegmentFile } from
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, reading, SnapshotCollector, selectSegments, type WalStart } from "./wal-reader.ts";
 
-/** The contents of the newest segments after `collector.start`, as read before the segments were locked. */
+/**
+ * The contents of the newest segments after the snapshot `collector.start`, as read before the segments were locked.
+ */
 export interface ReadTail {
   readonly paths: readonly string[];
   readonly collector: ContentsCollector;
@@ -103,7 +105,10 @@ export async function isTailCurrent(
 
 /** Finds the snapshot records in the segments, and collects the contents that follow the newest committed one. */
 class TailCollector extends SnapshotCollector {
-  /** Undefined once it is clear that the segments being read do not contain all the contents. */
+  /**
+   * Collects the entries and state after the snapshot. Undefined once it is clear that the segments being read do not
+   * contain all of those.
+   */
   #contents: ContentsCollector | undefined;
 
   /** Entries up to and including `expected` are not collected. */

@@ -41,7 +41,7 @@ export interface AppliedEntry {
   readonly index: number;
   /**
    * True if no peer would resend the entry to the member with this WAL metadata. A WAL that ends before the entry is
-   * then reported as `short`, even if it ends in a torn write.
+   * then reported as the problem `short` (it has lost entries), even if it ends in a torn write.
    */
   isRequired(metadata: Uint8Array): boolean;
 }
@@ -179,15 +179,17 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
 }
 
 /**
- * Returns the offset from which the last segment may contain data of a write that failed on disk. The WAL stops at the
- * first failed write, and so does the application of entries, so the offset is near the applied entry.
+ * Returns the offset from which the last segment must be rewritten, because it may hold data of a write that failed on
+ * disk. After the first failed write, a member neither writes nor applies further entries, so that write is near the
+ * last applied entry.
  */
 function rewriteOffset(
   { contents: { log }, replacedBytes, end }: { contents: WalContents; replacedBytes: number; end: ReadEnd },
   applied: AppliedEntry | undefined,
 ): number {
   if (applied === undefined) return 0;
-  // Go back by one batch from the applied entry's span. A short entry's record is twice the size of the entry.
+  // Go back from the span (run of entries) with the applied entry by the largest batch that etcd may apply before
+  // writing it. Double that size, because a short entry's record is twice the size of the entry.
   let first = log.spans[0];
   let batchBytes = 0;
   for (const [at, span] of spansOf(log, { lastIndex: applied.index }).reverse().entries()) {

@@ -2,6 +2,8 @@
  * Reads the records of segment files in order, in chunks of 256 kB (larger for long records). Each chunk blocks the
  * event loop for about a millisecond, however large the WAL is. Formats: `codec/wal`. Behaviour: etcd
  * server/storage/wal/wal.go ReadAll and decoder.go.
+ *
+ * A sync mark is a record that says that all earlier bytes of the segment were durable (`sync-mark.ts`).
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType } from "../../codec/wal/record.ts";
@@ -47,7 +49,7 @@ export interface ReadEnd {
   readonly offset: number;
   /** Running CRC after the last good record. */
   readonly crc: number;
-  /** The key that identifies the last segment's sync marks. See `RecordDecoder.markKey`. */
+  /** The value that the last segment's sync marks carry. See `RecordDecoder.markKey`. */
   readonly markKey: number;
   /**
    * The number of intact records that were dropped because they follow an unreadable range that may be a torn write.

@@ -86,8 +86,8 @@ export class SegmentWriter {
   /** Set while {@link hold} has paused writes. Resolves when they may resume. */
   #release: Deferred<void> | undefined;
   /**
-   * True once {@link endWaits} has aborted a waiting write. Remembered for the close, which may be called while that
-   * write is still in progress.
+   * True once {@link endWaits} has aborted a write that was paused or waiting for free space. It stays true, because
+   * closing the WAL calls `endWaits` again, possibly while that write is still in progress.
    */
   #abortedWait: boolean;
 

@@ -24,7 +24,9 @@ export interface IntactLog {
   readonly start: WalSnapshot;
   readonly contents: WalContents;
   readonly end: ReadEnd;
-  /** True if this server, and not etcd, wrote in the last term. See `ContentsCollector.isTermMarked`. */
+  /**
+   * True if this server, and not etcd, wrote the WAL during the last Raft term. See `ContentsCollector.isTermMarked`.
+   */
   readonly isTermMarked: boolean;
   /** The contents already read, which save `Wal.open()` a second pass. */
   readonly tail: ReadTail | undefined;

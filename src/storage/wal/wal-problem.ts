@@ -40,7 +40,7 @@ export interface WalProblem {
    * this.
    */
   readonly isHole?: boolean;
-  /** The byte range that the disk failed to read, if that is the problem. See `DamagePlace`. */
+  /** The byte range that the disk failed to read, if that is the problem. Such a failure may be transient. */
   readonly failedRead?: ByteRange | undefined;
 }
 

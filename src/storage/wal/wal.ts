@@ -172,7 +172,7 @@ export class Wal {
 
   /**
    * Like {@link save}, but returns undefined if there is nothing to wait for. With `mayHoldLoop`, a single entry may be
-   * written synchronously.
+   * written synchronously, which blocks the event loop.
    */
   append(state: HardState | undefined, entries: readonly Entry[], mayHoldLoop: boolean): Promise<void> | undefined {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);

@@ -6,7 +6,7 @@
  *
  * Eviction uses the second-chance algorithm. Two kinds of page are never evicted: pinned pages, which a commit is
  * building or writing, and pages accessed in the current event-loop iteration ("turn"), because running code may hold
- * views of them. The turn counter advances through `nextTurn` only once nearly all frames are in use. If nothing can be
+ * views of them. Turns are counted (through `nextTurn`) only once nearly all frames are in use. If nothing can be
  * evicted, a page gets its own buffer, which the garbage collector reclaims later.
  */
 import { uninitializedBuffer } from "../../../base/platform.ts";
@@ -25,7 +25,10 @@ export interface PageCacheOptions {
 }
 
 const FRAMES_MIN = 64;
-/** The share of the budget for pages on probation (`probation-queue.ts`). */
+/**
+ * The share of the budget for pages on probation, which stay cached only if they are read again soon
+ * (`probation-queue.ts`).
+ */
 const PROBATION_SHARE = 1 / 32;
 /** The leaves of a repeated range read stay cached if they fit in this share of the budget. */
 const REPEATED_LIST_SHARE = 1 / 4;
@@ -219,9 +222,9 @@ export class PageCache {
   }
 
   /**
-   * Caches the page briefly, and keeps it only if it is read in that time. This may retire older unpinned pages, even
-   * if they get pinned later in the same event-loop iteration. It must therefore not be called during a time slice of a
-   * tree merge.
+   * Caches the page briefly, and keeps it only if it is read in that time. Older unpinned pages may be dropped for it
+   * at the end of this event-loop iteration, even if they get pinned before then. A commit pins pages while it merges
+   * changes into the tree, so the code of that merge must not call this.
    */
   putOnProbation(page: CachedPage): void {
     this.#probation.add(page);
@@ -252,7 +255,8 @@ export class PageCache {
       const frame = this.#hand;
       this.#hand = frame + 1 === this.#frameCount ? 0 : frame + 1;
       const page = this.#slots[frame];
-      if (page === undefined) continue; // #freeFrames was empty, so this frame is just being allocated.
+      // #freeFrames was empty, so a frame without a page is one that is being allocated right now.
+      if (page === undefined) continue;
       if (page.pins > 0 || page.turn === this.#turn) continue;
       if (page.referenced) {
         page.referenced = false;

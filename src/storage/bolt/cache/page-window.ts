@@ -19,7 +19,10 @@ const READ_BYTES = 2 << 20;
 const BRIDGED_BYTES = 32768;
 /** The size of 128 single pages, so that the buffer seldom has to grow. */
 const MEMORY_BYTES_MIN = 524288;
-/** Limits the bytes that one load reads in vain if it overestimates page lengths from the previous pages. */
+/**
+ * A load guesses the length of unknown nodes from the previous node. This limits the bytes that it reads in vain if the
+ * guess is too high.
+ */
 const GUESSED_BYTES_MAX = 16 << 20;
 /**
  * A load stops once it has read this many bytes of nodes that were longer than expected. If large values follow small

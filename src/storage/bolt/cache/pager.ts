@@ -1,5 +1,6 @@
 /**
- * Page access for one bbolt file: looks pages up in the cache, reads missing ones, and verifies what it reads.
+ * Page access for one bbolt file: looks pages up in the cache, reads missing ones, and verifies what it reads. A time
+ * slice is the millisecond or so that a long job runs before it yields to the event loop.
  *
  * Every cached page has passed the verifier (`page-verifier.ts`), so accesses stay within the page's bounds whatever
  * the file contains. An uncached single page is read synchronously, together with its neighbours in the same 16 kB if
@@ -108,7 +109,7 @@ export class Pager implements PageOwner {
   /**
    * Like {@link page}, for the next leaf of a range read (lookups in key order). In a full cache, the leaf stays only
    * if the range read is repeated and not too long, or if the leaf has overflow pages. Like
-   * {@link PageCache.putOnProbation}, it must not be called during a time slice of a tree merge.
+   * {@link PageCache.putOnProbation}, it must not be called by the code that merges a commit into the tree.
    */
   nextLeaf(id: number): CachedPage {
     const { cache, pageSize } = this;

@@ -2,8 +2,8 @@
  * A FIFO queue of pages that stay cached only if they are read soon (the small queue of S3-FIFO). It holds:
  *
  * - Pages that a commit wrote. Most are never read, because watchers and readers get new values from the write buffer.
- * - Pages that a lookup read into a full cache when it could not use `CacheBypass`. A range read over all keys reads
- *   each page of a large file, and none of them again soon.
+ * - Pages that a lookup read into a full cache when it could not bypass the cache (`CacheBypass` in `page-cache.ts`). A
+ *   range read over all keys reads each page of a large file, and none of them again soon.
  *
  * These pages get a small part of the cache, and a new one reuses the memory of the oldest. So a write-only workload
  * does not fill the cache, and frequently read pages stay in it.

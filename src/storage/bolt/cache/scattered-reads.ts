@@ -2,8 +2,9 @@
  * Reads for tree walks whose leaves are scattered across the file, as they are after some compactions (ADR 0049).
  *
  * Handing a short read to the thread pool costs ten times as much as copying its bytes from the OS page cache, and
- * takes an event-loop iteration. So such reads are made synchronously, in time slices, as long as they are fast. Node
- * cannot ask what the OS has cached, so a token bucket of milliseconds (the credit) detects slow reads.
+ * takes an event-loop iteration. So such reads are made synchronously, with regular yields to the event loop, as long
+ * as they are fast. Node cannot ask what the OS has cached, so a token bucket of milliseconds (the credit) detects slow
+ * reads: each read earns a fixed credit, and pays its duration.
  */
 import type { Clock } from "../../../io/clock.ts";
 import type { File } from "../../../io/file-system.ts";
@@ -34,7 +35,7 @@ export class ScatteredReads {
   onSlow: (() => void) | undefined;
   readonly #file: Pick<File, "read" | "readSync">;
   readonly #clock: Clock;
-  /** One time-slice budget, shared by all walks of the file. */
+  /** Decides when to yield to the event loop. All walks of the file share this one time budget. */
   readonly #slices: Slices;
   #nextSlice: Promise<void> | undefined;
   #creditMs: number;

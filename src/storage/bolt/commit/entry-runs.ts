@@ -1,7 +1,7 @@
 /**
- * Runs: long sorted lists of entries that a write buffer keeps in the lazy form in which the writer supplied them. A
- * deletion of millions of keys thus creates each entry only when it is read. No other key of the buffer lies between
- * the first and the last key of a run.
+ * Runs: long sorted lists of entries that a write buffer keeps as the writer supplied them: as a sequence that creates
+ * each entry on demand. A deletion of millions of keys thus allocates nothing per key until that key is read. No other
+ * key of the buffer lies between the first and the last key of a run.
  *
  *   single keys   a  b            x
  *   runs                [c … w]      [y … z]

@@ -1,6 +1,8 @@
 /**
- * Buffers writes and commits them together. A commit takes the whole buffer at the end of a batch (the writes of one
- * event-loop iteration) and merges it into the file in time slices, while new writes go to the next buffer.
+ * Buffers writes and commits them together. A commit takes the whole buffer and merges it into the file, yielding to
+ * the event loop regularly, while new writes go to the next buffer. It starts only after `endBatch()`, which the caller
+ * calls after the last write of an event-loop iteration, so it never splits the writes of one iteration. (The options
+ * `batchLimit`, `batchBytes` and `batchIntervalMs` apply to the whole buffer, as in etcd.)
  *
  *   write -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *
@@ -190,7 +192,7 @@ export class GroupCommit {
       const batch = { bytes, writes, ageMs: nowMs - sinceMs, idleMs: nowMs - this.#lastWriteMs, streamAgeMs };
       const moreMs = this.#outOfSpace ? 0 : commitDelayMs(batch, this.#intervals);
       if (moreMs > 0) this.#arm(moreMs, sinceMs);
-      // Timers run in their own callback, so no batch is open here.
+      // Timers run in their own callback, so no caller is between a write and its `endBatch()` here.
       else this.#start();
     });
   }
@@ -210,7 +212,7 @@ export class GroupCommit {
   /** Runs commits until no further commit is requested. Never rejects. */
   async #run(): Promise<void> {
     while (this.#wanted && !this.#held && this.#fatal === undefined) {
-      // Wait for the next event-loop iteration, by which time the caller has ended its batch.
+      // Wait for the next event-loop iteration, by which time the caller has called `endBatch()`.
       await yieldTurn(this.#options.clock);
       if (this.#fatal !== undefined) break;
       assert(!this.#batchOpen, "endBatch() is called before control returns to the event loop");
@@ -260,13 +262,13 @@ export class GroupCommit {
         this.#options.logger.warn("no space left to commit the backend, keeping the writes in memory", {
           path: this.#options.path,
         });
-        // If only the second meta page ran out of space, the file does have the writes. Report them, so that a running
-        // defragmentation does not copy just some of them.
+        // If only the write of the second meta page ran out of space, the file does have the writes. Pass them to
+        // `onCommitted`, so that a running defragmentation does not copy just some of them.
         if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
         this.#buffer.mergeUnder(buffer);
         this.#committing = undefined;
-        // Only a successful commit clears the out-of-space state. With no writes to retry it would never clear, because
-        // the member rejects new writes in that state.
+        // Enter the out-of-space state only if there are writes to retry. Only a successful commit clears that state,
+        // and the member rejects new writes in it, so with an empty buffer it would never clear.
         this.#setOutOfSpace(!this.#buffer.isEmpty);
         return cause;
       }

@@ -22,7 +22,10 @@ import {
 } from "../tree/tree-ops.ts";
 import { type EntryRun, entryRun, flattened, runAround } from "./entry-runs.ts";
 
-/** A longer appended list is kept as a lazy run (`entry-runs.ts`) instead of being copied into the arrays. */
+/**
+ * An appended list that is longer than this is kept as a "run", a sequence that creates its entries on demand
+ * (`entry-runs.ts`), instead of being copied into the arrays.
+ */
 const PUSHED_ENTRIES_MAX = 64;
 /** Limits the keys that are inserted together, because they become the arguments of one `splice` call. */
 const GATHERED_MAX = 4096;
@@ -39,7 +42,7 @@ export class BucketBuffer implements TreeOps {
   readonly #gatheredKeys: Uint8Array[];
   readonly #gatheredValues: OpValue[];
 
-  /** Lazy lists of appended entries (`entry-runs.ts`), in key order. */
+  /** The runs of appended entries (`entry-runs.ts`), in key order. */
   #runs: EntryRun[];
   /** A cached view of the single changes and the runs together. Reset to undefined by each change. */
   #flattened: TreeOps | undefined;

@@ -54,8 +54,9 @@ export class WriteTransaction {
     const { freed } = this;
     const pages = page.length / this.pager.pageSize;
     const last = freed.length - 2;
-    // Coalesce adjacent ranges, since old revisions are adjacent in the file. A slowly read snapshot retains all of its
-    // pages that compactions free meanwhile, and they are then all released in one event-loop iteration.
+    // Coalesce adjacent ranges, which are common because old revisions are adjacent in the file. That keeps the lists
+    // short: a slowly read snapshot retains all of its pages that compactions free meanwhile, and they are then all
+    // released in one event-loop iteration.
     if (last >= 0 && freed[last]! + freed[last + 1]! === page.id) freed[last + 1]! += pages;
     else freed.push(page.id, pages);
   }

@@ -262,7 +262,8 @@ const WAIT_MS_MAX = 200;
 
 /**
  * Decides whether writers must wait for a defragmentation. Everything that they write has to be copied too, so the copy
- * finishes only if it is faster than they are (ADR 0004). The copy's backlog (`#backlogBytes`) is counted in bytes.
+ * finishes only if it is faster than they are (ADR 0004). The copy's backlog (`#backlogBytes`) grows by `SPEED_RATIO`
+ * times the size of each commit, and shrinks by the bytes copied.
  */
 export class CopyPace {
   #backlogBytes = 0;

@@ -16,8 +16,8 @@ const PACKED_KEYS_MAX = 200_000;
 export class KeyLog {
   readonly #buckets: Map<string, PackedKeys>;
   /**
-   * The key lists of very large commits, kept unpacked. Such keys are mostly generated lazily, so packing would use
-   * more memory.
+   * The key lists of very large commits, kept unpacked. Such a list mostly creates its keys on demand
+   * (`entry-runs.ts`), so packing it would use more memory.
    */
   readonly #long: { readonly bucket: string; readonly keys: Sequence<OpKey> }[];
   /** The number of recorded keys, including duplicates. */

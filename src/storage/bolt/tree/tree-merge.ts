@@ -15,7 +15,8 @@
  *   [ a.. ]        [ m | x ]            ->  it has no neighbour, so [x] is the root
  *
  * The methods are generators, so that the caller can pause between nodes. Yielding `undefined` requests a pause because
- * the time slice is used up. Yielding `ColdPages` requests that uncached pages be read (`cold-pages.ts`).
+ * the merge has used up its time slice (about a millisecond) on the event loop. Yielding `ColdPages` requests that
+ * uncached pages be read (`cold-pages.ts`).
  */
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN } from "../../../codec/bolt/layout.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -220,7 +221,8 @@ export class TreeMerge {
   /**
    * True if the last leaf should be left unchanged and the changes op..to go into new leaves: they all sort after it,
    * and either it has no space for them or rewriting it would be costly. bbolt rewrites the leaf instead. It puts up to
-   * four large values in a page, so it writes such a value four times (`appended-values.test.ts`).
+   * four large values in a leaf, and each append rewrites that leaf, so it writes such a value up to four times
+   * (`appended-values.test.ts`).
    */
   #keepsLastLeaf(leaf: CachedPage, op: number, to: number): boolean {
     const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;

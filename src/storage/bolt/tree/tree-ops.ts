@@ -9,7 +9,8 @@ export type OpKey = Uint8Array | LazyEntry;
 export type OpValue = Uint8Array | LazyEntry | null;
 
 /**
- * Parallel lists of keys and values. A lazy entry supplies both, so it is in both lists until its value is replaced.
+ * Parallel lists of keys and values. A `LazyEntry`, which encodes its key and value on demand, supplies both, so it is
+ * in both lists until its value is replaced.
  */
 export interface TreeOps {
   readonly keys: Sequence<OpKey>;
@@ -19,7 +20,7 @@ export interface TreeOps {
 /** Fewer bytes than this are copied in a loop, which is faster than a call to `set`. */
 const SHORT_BYTES = 24;
 
-/** Returns the key's bytes. For a lazy entry they are allocated and encoded on every call. */
+/** Returns the key's bytes. For a `LazyEntry` they are allocated and encoded on every call. */
 export function bytesOfKey(key: OpKey): Uint8Array {
   if (ArrayBuffer.isView(key)) return key;
   const bytes = new Uint8Array(key.keyBytes);

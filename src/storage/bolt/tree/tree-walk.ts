@@ -1,7 +1,7 @@
 /**
  * Walks a tree's leaves in key order without blocking the event loop: it reads ahead (`page-window.ts`) and yields
- * after each time slice. Used for startup, hashes, large range reads, defragmentation and checks. The caller must keep
- * the tree's transaction pinned.
+ * regularly. Used for startup, hashes, large range reads, defragmentation and checks. The caller must keep the tree's
+ * transaction pinned.
  */
 
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -33,7 +33,7 @@ export interface WalkRange {
 const AHEAD_PAGES = 128;
 const AHEAD_BYTES = 2 << 20;
 
-/** A branch whose first children are being read. */
+/** A branch for which the read-ahead of its first children has started. */
 interface StartedBranch {
   readonly children: readonly number[];
   readonly ahead: PageWindow;
