@@ -1,8 +1,9 @@
 /** Measures how long applied entries have been waiting to be uploaded to the backup archive, on the monotonic clock. */
 
 /**
- * The maximum number of samples. It exceeds the number of backup rounds between two polls of the archive. Beyond it,
- * the second oldest sample is merged into the oldest.
+ * The maximum number of samples (a last index, and when it was first seen). Each round of the backup loop adds at most
+ * one, and this limit exceeds the number of rounds between two polls of the archive. Beyond it, the second oldest
+ * sample is merged into the oldest.
  */
 const SAMPLES_MAX = 1000;
 

@@ -26,14 +26,18 @@ const TAKEOVER_PER_RANK = 2;
 export interface ShippingTimes {
   /** The time unit of poll intervals and takeover delays. */
   readonly intervalMs: number;
-  /** The interval between segments while entries arrive. `heartbeatMs` is the interval while none arrive. */
+  /** The interval between segments while entries arrive. */
   readonly shipMs: number;
+  /** The interval between empty segments (heartbeats) while no entries arrive. */
   readonly heartbeatMs: number;
 }
 
 export interface ShippingState {
   readonly role: "unsure" | "following" | "waiting" | "shipping";
-  /** The time when the member took this role, or when a failure or disturbance last reset the timer. */
+  /**
+   * The time when the member took this role, or when a failure or a disturbance (a stall of this member, or a leader
+   * change) last reset the timer.
+   */
   readonly sinceMs: number;
   readonly polledMs: number;
   /** The time when a new segment was last seen in the archive. */
@@ -47,7 +51,7 @@ export interface ShippingView {
   readonly memberIds: readonly bigint[];
   /**
    * The last known segment: the member that wrote it, and since when this member has been connected to that writer.
-   * Undefined until a backup history is found.
+   * Undefined until this cluster's backup has been found in the archive.
    */
   readonly tip:
     | { readonly writerId: bigint; readonly connectedSinceMs: number | undefined; readonly isRestorable: boolean }
@@ -55,8 +59,8 @@ export interface ShippingView {
   /** The age of the oldest applied entry after the last known segment, or undefined if there is none. */
   readonly backlogMs: number | undefined;
   /**
-   * True if the next segment must be uploaded without waiting for its interval, for example after a new base snapshot
-   * or a clock jump.
+   * True if the next segment must be uploaded without waiting for its interval, for example after a new database
+   * snapshot in the archive, or a clock jump.
    */
   readonly isUrgent: boolean;
 }
@@ -120,7 +124,7 @@ function roleAfterPoll(state: ShippingState, hasOtherAdvanced: boolean, view: Sh
   if (state.role === "shipping" && !hasOtherAdvanced) return "shipping";
   const keepsUp = hasOtherAdvanced && backlogMs < times.shipMs + 1.5 * times.intervalMs;
   if (keepsUp && tip?.connectedSinceMs !== undefined) return "following";
-  // The shipper may be about to upload entries that have only just arrived.
+  // Do not prepare to take over yet: the shipper may be about to upload entries that have only just arrived.
   if (state.role === "following" && isEarly(view) && isTrusted(state, view)) return "following";
   return isSegmentDue(state, view) ? "waiting" : "unsure";
 }

@@ -4,8 +4,8 @@
  */
 
 /**
- * Below this lag the copy counts as current, and the backup uses an entry's local time as the time of the write on the
- * source.
+ * Below this lag the copy counts as current. The standby's backup then uses the time at which the standby applied a
+ * write as the time of that write on the source.
  */
 export const CURRENT_MS = 3000;
 

@@ -1,6 +1,8 @@
 /**
  * Decides whether and how a standby (`--follow`) is promoted to an independent cluster, based on a check of its source
  * cluster.
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 import { idHex } from "../../base/bytes.ts";
 import { quorumOf } from "../membership/reconfig-check.ts";
@@ -25,11 +27,13 @@ export type SourceFinding =
 export interface Candidate {
   readonly isForced: boolean;
   readonly revision: number;
-  /** The source's revision when it was last seen. `lagSeconds` is the time since the copy was last current. */
+  /** The source's revision when it was last seen. */
   readonly sourceRevision: number;
+  /** The time since the copy was last up to date. */
   readonly lagSeconds: number;
-  /** The URLs of --follow. `voters` is the number of voting members in the source cluster. */
+  /** The URLs of --follow. */
   readonly source: readonly string[];
+  /** The number of voting members in the source cluster. */
   readonly voters: number;
   /** The source's members. Empty if the source was last contacted by etcd-ts 0.4.0, which did not record them. */
   readonly members: readonly SourceMember[];
@@ -43,8 +47,8 @@ export type PromotionStep =
   | { readonly kind: "refuse"; readonly reason: string };
 
 /**
- * The revision bump of a lossy promotion. It exceeds any revision that a client may have seen, even if restores have
- * since bumped the source by a billion each.
+ * How far a promotion raises the revision if the copy may lack some of the source's writes. The result exceeds any
+ * revision that a client may have seen, even if restores have since bumped the source by a billion each.
  */
 const BUMP = 1e10;
 const ROUNDING = 1e6;

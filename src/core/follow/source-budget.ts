@@ -4,6 +4,8 @@
  * waits while a debt is above its allowance.
  *
  * The costs are those of stock etcd, as `bench/follow-costs.ts` measures them.
+ *
+ * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { type LateAttempts, projectedMs, TIMEOUT_MARGIN, type Transfer } from "../../base/transfer-speed.ts";
 
@@ -42,8 +44,8 @@ export const READ_BYTES_PER_MS = 2000;
 /** A database below this size is charged as if it had this size. */
 export const DATABASE_BYTES_MIN = 1e6;
 /**
- * The read debt above which work waits, by urgency. Routine work has a lower limit, which leaves one read for a new
- * connection.
+ * The read debt above which work waits, by urgency. Routine work has a lower limit, which leaves one read for the
+ * comparison that a new connection to the source needs.
  */
 export const READS_ALLOWED = { needed: 3, routine: 2 } as const;
 /** Once the allowance is used up, snapshot streams are open for at most this share of the time. */
@@ -111,7 +113,7 @@ export function willMissDeadline(transfer: Transfer, timeoutMs: number): boolean
 
 /**
  * Returns the budget after a snapshot transfer, and records the transfer in `attempts`. The deadline is extended only
- * after a `late` transfer that never stalled.
+ * after a transfer that missed its deadline (`late`) but never stalled.
  */
 export function afterTransfer(
   budget: Budget,

@@ -100,8 +100,8 @@ function mismatchOf(seeker: Seeker, sighting: ClusterSighting, token: TokenEvide
   if (token === "default") return otherToken;
   const name = matched[0]![0];
   if (name === seeker.name) return undefined;
-  // Exactly one other member matches. This is expected of a growing single-member cluster, or of a restored or
-  // recovered cluster.
+  // Exactly one entry of --initial-cluster matches a member of this cluster, and it is not the seeker's own. That is
+  // weak evidence, but expected of a growing single-member cluster, or of a restored or recovered cluster.
   const hasUnlisted = sighting.members.some(
     (member) => isStarted(member) && !listed.some((entry) => matches(entry, member)),
   );

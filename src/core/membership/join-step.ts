@@ -53,7 +53,8 @@ function stepWithEntry(joiner: Joiner, own: Member): JoinStep {
   const { id } = own;
   const canReplace = joiner.mayReplace && joiner.urlOwner === "self";
   if (!isStarted(own)) {
-    // A learner that was wiped while catching up looks unstarted, but the leader still has its old match index.
+    // A learner that was wiped while catching up looks unstarted, but the leader still has its old match index. So
+    // replace it if possible, instead of reusing its ID.
     const mayHaveRun = own.isLearner && !joiner.hasRequestedAdd;
     return { kind: mayHaveRun && canReplace ? "remove" : "adopt", id };
   }

@@ -27,8 +27,9 @@ export function findOwnEntry(place: Place, members: readonly Member[]): Member |
 
 /**
  * Decides whether this member may move its data aside and rejoin. `members` must come from a linearizable read of the
- * cluster that the data belongs to, made after `urlOwner` was determined. Together with {@link missingQuorum}, this
- * proves that a quorum without this member has every acknowledged write.
+ * cluster that the data belongs to, made after a probe determined `urlOwner`, which process responds at this member's
+ * peer URLs. Together with {@link missingQuorum}, this proves that a quorum without this member has every acknowledged
+ * write.
  */
 export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: readonly Member[]): SetAsideStep {
   const holder = findOwnEntry(own, members);

@@ -110,7 +110,8 @@ class V2Store {
       CurrentIndex: this.#index,
       Stats: {
         getsSuccess: 0,
-        // etcd reads the members once before it writes them, and that read fails.
+        // etcd reads the members once before it writes them, and that read fails, so its statistics count one failed
+        // get.
         getsFail: 1,
         setsSuccess: this.#sets,
         setsFail: 0,

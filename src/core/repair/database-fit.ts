@@ -51,8 +51,8 @@ export function databaseRefusal(log: OwnLog, database: DatabaseContents, source:
   const applied = outline.changes.filter((entry) => entry.index <= index);
   const roles = rolesAfter(rolesOf(start.confState), applied);
   if (roles.size > 0 && !members.some(({ id }) => roles.has(id))) return "it is of another cluster";
-  // Replaying a backup archive tracks the membership only as far as a restore needs it, so check that the result is
-  // current.
+  // A database built from the backup archive may have an outdated member list, because that replay tracks the
+  // membership only as far as a restore needs it. So check its members against the WAL's.
   const fits = (member: Member): boolean => isStarted(member) && roles.get(member.id) === member.isLearner;
   const isCurrent = roles.size === members.length && members.every(fits);
   return source === "backup" && !isCurrent ? "the members have changed since its base" : undefined;

@@ -19,14 +19,15 @@ export interface Owner {
   readonly clusterId: bigint;
 }
 
+/**
+ * What a survey found out about the WAL. Only `state`, `problem`, `owner` and `hasHole` are filled in for a WAL that is
+ * not intact.
+ */
 export interface LogFacts {
   readonly state: FileState;
   /** Describes why the WAL is damaged or unreadable. */
   readonly problem: string | undefined;
-  /**
-   * The member and cluster IDs from the start of any WAL segment. The fields below, except `hasHole`, are empty unless
-   * the WAL is intact.
-   */
+  /** The member and cluster IDs from the start of any WAL segment. */
   readonly owner: Owner | undefined;
   /** The position of the newest committed snapshot record in the WAL. */
   readonly snapshot: LogPosition;
@@ -41,8 +42,8 @@ export interface LogFacts {
   /** True if a restore wrote the WAL, and the WAL records no election since. */
   readonly isRestored: boolean;
   /**
-   * True if the WAL's last term contains a sync mark. Only etcd-ts writes sync marks, so this shows that etcd did not
-   * write last.
+   * True if the WAL's last term contains a sync mark, a record which states that the bytes before it were fsynced
+   * (`sync-mark.ts`). Only etcd-ts writes sync marks, so this shows that etcd did not write last.
    */
   readonly isTermMarked: boolean;
   /** True if the damage is a hole: a run of zeros in the last WAL segment, followed by later writes. */
@@ -78,7 +79,7 @@ export interface DatabaseFacts extends DatabaseContents {
 
 export interface Marker<T> {
   readonly state: FileState;
-  /** The parsed content. Undefined unless the marker file is intact. */
+  /** The parsed content. Undefined unless the marker file (`markers.ts`) is intact. */
   readonly value: T | undefined;
 }
 
@@ -90,8 +91,9 @@ export interface Facts {
   readonly database: DatabaseFacts;
   readonly markers: Markers;
   /**
-   * True if the files were copied or restored, and the member has not caught up with its cluster since. In that case
-   * the `identity` marker records a different inode than its own.
+   * True if the files were copied or restored, and the member has not caught up with its cluster since. This is
+   * detected from the file `member/identity`, which records its own inode: copying changes the inode, but not the
+   * content.
    */
   readonly isCopy: boolean;
   /** The file names in `member/snap`. Undefined if that directory does not exist. */

@@ -1,6 +1,7 @@
 /**
- * Compares the facts from a survey of the data directory with each other, and reduces them to the five findings that
- * `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from an intact file.
+ * Compares the facts from a survey (a read-only examination) of the data directory with each other, and reduces them to
+ * the five findings that `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from
+ * an intact file.
  *
  * The "WAL mark" is the file `member/wal-mark`, which records how far the WAL has reached (see `markers.ts`).
  */
@@ -23,7 +24,8 @@ export const FINDINGS = {
    * - `none`: there is no WAL, no data, and no sign that a member has run here.
    * - `erased`: there is no WAL and no data, but another file shows that a member has run here.
    * - `whole`: nothing suggests that entries are missing.
-   * - `behind`: in a copy, the WAL ends before entries that other files show, as when a running member is copied.
+   * - `behind`: in a copied data directory, the WAL ends before entries that other files show, as when a running member
+   *   is copied.
    * - `doubtful`: the WAL may have lost entries, or may only lag behind the database, which is normal for an etcd
    *   follower.
    * - `short`: the WAL is readable, but has lost entries.
@@ -40,16 +42,16 @@ export const FINDINGS = {
    */
   database: ["intact", "missing", "damaged", "unfinished", "unsupported"],
   /**
-   * Where the data came from.
+   * Where the data came from. A standby is a member started with --follow.
    * - `own`: this member wrote the files in place.
    * - `copied`: the files are this member's, but were copied, or put back from a file backup.
    * - `restored`: a restore wrote the files, and the member has not run since.
    * - `earlier`: the database of the only voter dates from before an earlier start.
    * - `foreign`: the database belongs to a different cluster than the WAL.
    * - `swapped`: the data is one member's, but the configured name and peer URLs are another member's.
-   * - `unflagged`: the data is a standby's copy of another cluster, but --follow is not set.
-   * - `uncopied`: --follow is set, but the data is not a standby's copy.
-   * - `discarded`: the data is a standby's copy that the operator has discarded.
+   * - `unflagged`: the data is a standby's replica of another cluster, but --follow is not set.
+   * - `uncopied`: --follow is set, but the data is not a standby's replica.
+   * - `discarded`: the data is a standby's replica that the operator has discarded.
    */
   origin: ["own", "copied", "restored", "earlier", "foreign", "swapped", "unflagged", "uncopied", "discarded"],
   /**
@@ -215,7 +217,8 @@ function entriesMissingFromCopy(
   mark: WalMark | undefined,
   found: Pick<Findings, "database" | "standing">,
 ): string | undefined {
-  // If the database is damaged too, do not truncate the WAL: `etcdutl recover` can use the records after the hole.
+  // A hole is a run of zeros in the WAL, followed by later writes. Reporting it here makes the start truncate the WAL
+  // at the hole. Do not do that if the database is damaged too: `etcdutl recover` can use the records after the hole.
   if (log.hasHole) return found.database === "intact" ? log.problem : undefined;
   if (log.state !== "intact") return undefined;
   const end = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}`;
@@ -266,8 +269,10 @@ function assessLog(
     return ["doubtful", `${end}, but the database has applied entry ${appliedIndex}`];
   if (mark !== undefined && mark.doubtIndex > 0)
     return [hasNoPeer ? "short" : "doubtful", `${end}, and an earlier start found that it may have lost later ones`];
-  // Before it was damaged, either marker file may have recorded that entries are lost. In that case only the database
-  // can confirm that the WAL is complete.
+  // If the WAL mark or the rejoin marker file is damaged, it may have recorded that entries are lost, and the WAL
+  // cannot show that by itself. Only the database can then confirm that the WAL is complete: it must have data, and
+  // must have reached the WAL's newest snapshot record. (It is not unexpectedly ahead of the WAL; see above.) A WAL
+  // without committed entries needs no confirmation.
   const marker = (["walMark", "rejoin"] as const).find((name) => isFaulty(markers[name]));
   if (marker === undefined || log.commit === 0 || database.index >= Math.max(1, log.snapshot.index)) return ["whole"];
   const text = `${end}, and neither the database nor the damaged ${MARKERS[marker].path} shows that this was the last`;
@@ -342,8 +347,8 @@ function assessDatabase({ dirs, log, database }: Facts, { damage }: Observed): [
 }
 
 /**
- * Returns the mismatch between the files and --follow, or undefined if they agree. A damaged `follow` marker counts as
- * a standby's marker, unless other members have joined.
+ * Returns the mismatch between the files and --follow, or undefined if they agree. If the `follow` marker file is
+ * damaged, the data still counts as a standby's, unless other members have joined.
  */
 function followMismatch(
   { markers: { follow }, log, database }: Facts,
@@ -362,8 +367,8 @@ function originOf(facts: Facts, { hasBackup }: Settings): Findings["origin"] {
   const own = facts.isCopy && memberId !== undefined ? "copied" : "own";
   if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
   if (database.index < log.snapshot.index)
-    // A failing disk loses recent commits, not commits from before an earlier start. So an operator may have put this
-    // database here in an attempt to restore, and replaying the WAL would undo that.
+    // This database dates from before an earlier start. A failing disk loses recent commits, not such old ones. So an
+    // operator may have put this database here in an attempt to restore, and replaying the WAL would undo that.
     return isAlone(facts) && !hasBackup && database.term < log.snapshot.term ? "earlier" : own;
   const isKnown = database.members.some(({ id }) => id === memberId) || database.removedIds.has(memberId);
   // A joining member is missing from its own database until it has applied the entry that added it. A damaged database

@@ -38,8 +38,8 @@ export interface WalMark {
 }
 
 /**
- * The value of `heldIndex` once the leader has shown that acknowledged entries are missing. A later leader could not
- * detect that, so the result must be persisted.
+ * The value of `heldIndex` once the leader has shown that the WAL lacks entries which this member had acknowledged. A
+ * later leader could not detect that, so the result must be persisted.
  */
 export const LOST: number = Number.MAX_SAFE_INTEGER;
 
@@ -66,7 +66,10 @@ export interface RejoinRecord {
   readonly peerUrls: readonly string[];
   /** The IDs that this member had before. */
   readonly formerIds: readonly bigint[];
-  /** The former IDs whose data showed that their quota had not raised a NOSPACE alarm. */
+  /**
+   * The former IDs whose data directory had no `quotaAlarm` marker. A NOSPACE alarm under such an ID was raised by an
+   * operator and not by the quota, so it is not cleared automatically.
+   */
   readonly unalarmedIds: readonly bigint[];
   /** The number of the folder that holds the data that was set aside; 0 if there is none. */
   readonly asideNumber: number;
@@ -91,7 +94,8 @@ export interface IncarnationRecord {
 }
 
 /**
- * Records that the data is, or was, a standby's copy of another cluster, called the source (`server/cluster/follow`).
+ * Records that the data is, or was, the copy that a standby (--follow) keeps of another cluster, called the source
+ * (`server/cluster/follow`).
  */
 export interface FollowRecord {
   /**
@@ -112,16 +116,17 @@ export interface FollowRecord {
   readonly surplus: number;
   /** The number of voters in the source cluster. */
   readonly voters: number;
-  /** The source's members. Empty in a record written by etcd-ts 0.4.0, which has no `budget` either. */
+  /**
+   * The source's members. Empty in a record written by etcd-ts 0.4.0, which has no `budget` (the state of the rate
+   * limit on reads from the source) either.
+   */
   readonly members: readonly SourceMember[];
   readonly budget: Budget;
   /** The source's auth revision when its users were last copied. */
   readonly authRevision: number;
-  /**
-   * The source's last known revision, and the Unix time at which the copy was last up to date. Both are stored so that
-   * the status can show them after a restart.
-   */
+  /** The source's last known revision. It is stored so that the standby's status can show it after a restart. */
   readonly sourceRevision: number;
+  /** The Unix time at which the copy was last up to date. It is stored so that the lag is known after a restart. */
   readonly currentMs: number;
 }
 
@@ -159,7 +164,10 @@ export interface MarkerValues {
   readonly repairs: { readonly repairs: readonly Repair[] };
   /** The member's ID, if the NOSPACE alarm was raised by its quota and not by an operator. */
   readonly quotaAlarm: bigint;
-  /** Records whose writes the quota guard rejects, as JSON. See `server/jobs/space/blame-file.ts`. */
+  /**
+   * The Kubernetes resources whose writes are rejected because they filled the database, as JSON. See
+   * `server/jobs/space/blame-file.ts`.
+   */
   readonly quotaBlame: string;
   /** Records where the data came from, for the backup archive, as JSON. See `backup/lineage/origin.ts`. */
   readonly origin: string;

@@ -3,7 +3,12 @@
  * (`findings.ts`), the flags, and the answers to questions that need a request to peers or to the backup archive.
  *
  * Order matters: the first row whose conditions all hold determines the action. If a row depends on a question that has
- * not been asked yet, `decide()` returns that question. So a healthy start makes no requests.
+ * not been asked yet, `decide()` returns that question. So a healthy restart makes no requests, with one exception: the
+ * only voter, if it may restore itself from the backup, checks whether the archive is ahead of its WAL (row
+ * `walBehindBackup`).
+ *
+ * In the rows, a "copy" is a data directory that was copied or put back from a file backup. A "standby's copy" is the
+ * data that a member with --follow replicates from another cluster.
  *
  * The comments in `ROWS` are the source of the tables in docs/ARCHITECTURE.md, "Starting", which also defines the
  * terms. After a change, run test/project/start-table.test.ts with REWRITE=1.
@@ -77,7 +82,9 @@ export const QUESTIONS = {
   outrun: [false, true],
   /** Does the backup archive have every write that is still in the member's files? */
   covered: [false, true],
-  /** Can an intact replacement database be obtained that fits the WAL, and is there disk space for it? */
+  /**
+   * Can an intact replacement for the damaged database be obtained that fits the WAL, and is there disk space for it?
+   */
   copy: [false, true],
   /**
    * After a restore, do the other members have the same cluster ID (`agreed`), have a different one (`other`), or know
@@ -100,7 +107,7 @@ export type Situation = Findings & Flags & Partial<Answers>;
  * a leader (`core/raft/doubt.ts`).
  */
 export type Launch = "found" | "join" | "restart" | "catch-up" | "force";
-/** The actions that change the files, or what is known about them. The data directory is then surveyed again. */
+/** The actions that change the files, or what is known about them. The data directory is then examined again. */
 export type Change =
   | "resume"
   | "discard"

@@ -1,7 +1,8 @@
 /**
- * Serves `GET /etcd-ts/activity`. On a peer port, the page has this member's report. On a client port, it also has the
- * reports of all peers, fetched for that request, because the caller may lack a peer certificate and the peers' client
- * ports may be closed.
+ * Serves `GET /etcd-ts/activity`, the page that reports a member's activity: what it is doing while it starts or
+ * repairs itself, and what blocks it (`member-activity.ts`). On a peer port, the page has this member's report. On a
+ * client port, it also has the reports of all peers, fetched for that request, because the caller may lack a peer
+ * certificate and the peers' client ports may be closed.
  */
 import { readFileSync } from "node:fs";
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -100,8 +101,8 @@ export class ActivityPages {
   }
 
   /**
-   * Returns the activity with secrets removed and cluster facts added. The page needs no login, and the `obstacle` text
-   * may quote a URL with a password, or a damaged database entry such as a user.
+   * Returns the activity with secrets removed, and with the cluster ID and the number of voters added. The page needs
+   * no login, and the `obstacle` text may quote a URL with a password, or name a damaged database entry such as a user.
    */
   #redacted(activity: Activity): Activity {
     const member = this.run?.member;

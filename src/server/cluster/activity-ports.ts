@@ -1,6 +1,7 @@
 /**
- * Serves the activity page (`activity-pages.ts`) on the ports of a member that is still starting. All other connections
- * wait or fail, as described in `starting-ports.ts`.
+ * Serves the activity page (`activity-pages.ts`), which reports what a member is doing, on the ports of a member that
+ * is still starting. These ports are "reserved": bound, but not yet served by the member. All other connections wait or
+ * fail, as described in `starting-ports.ts`.
  *
  * If the start has closed the client ports, they stay closed while a peer is running, so that clients, load balancers
  * and `etcdctl doctor` use that peer. If no peer is running, only this member can report what it is doing, so the
@@ -118,7 +119,8 @@ export class ActivityPorts {
     const held = reserved();
     if (run !== undefined) board.setLeaderless(leaderlessReason(run));
     const hasWaitingPeer = listenPeerUrls.some(({ host }) => held?.get(host)?.hasWaiting === true);
-    // A joining member has found a running cluster, even though that cluster does not dial an unlisted member.
+    // The state "joining" also proves that a peer is running: the member has found a running cluster. That cluster does
+    // not dial the member until it lists it.
     if (hasWaitingPeer || board.kind === "joining" || (run !== undefined && run.member.leader !== NONE))
       this.notePeer();
     const holdsClients = [...listenClientUrls, ...listenClientHttpUrls].some(({ host }) => held?.has(host) === true);

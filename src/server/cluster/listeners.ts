@@ -188,9 +188,9 @@ export function closePorts(ports: ReservedPorts): void {
 }
 
 /**
- * Only Raft streams may wait on a reserved peer port. DIVERGES: in etcd every peer request waits. Members that start
- * together ask each other for member lists and hashes before they serve peers, and each of those requests would time
- * out.
+ * Only Raft streams may wait on a peer port that is bound but not served yet. DIVERGES: in etcd every peer request
+ * waits. Members that start together ask each other for member lists and hashes before they serve peers, and each of
+ * those requests would time out.
  */
 function isRaftStream(first: Buffer): boolean {
   return first.includes("GET /raft/stream/");

@@ -64,7 +64,8 @@ export function maintenanceJobs(
   };
   const startKeepingReserve = (): void => {
     member.compactions.mustWait = mustPauseCompaction;
-    // Check after every apply: other members admit writes based on their own file sizes, not this member's.
+    // Check the file's size against the reserve after every apply. Other members admit writes based on their own file
+    // sizes, not this member's.
     member.onApplied.add(keepReserve);
   };
   const every = (periodMs: number, failureMessage: string, run: () => Promise<void>): Job =>

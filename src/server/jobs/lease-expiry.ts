@@ -26,8 +26,8 @@ import type { MemberHost } from "../member/member-host.ts";
 import type { PendingRequest } from "../member/raft/pending-requests.ts";
 
 /**
- * The maximum number of concurrent revocations for the leases found in one tick. Later ticks have their own limit
- * instead of waiting, because the lessor would report their leases again only after 3 s.
+ * The maximum number of concurrent revocations for the leases found in one tick. Each tick has its own limit, and does
+ * not wait for earlier ticks: if a tick's leases were skipped, the lessor would report them again only after 3 s.
  */
 const REVOKES_IN_FLIGHT_MAX = 16;
 
@@ -145,8 +145,8 @@ export class LeaseExpiry {
     const lease = state.lessor.lookup(id);
     if (lease?.expired(leaseClock.at(clock.now())) !== true) return false;
     const spared = this.#spared.get(lease);
-    // Defer only once per term. If the lease survives those entries, they were rejected, and their sender could
-    // otherwise keep it alive by sending more.
+    // A revocation is deferred while unapplied entries would grant the lease's ID again, but only once per term. If the
+    // lease survives those entries, they were rejected, and their sender could otherwise keep it alive by sending more.
     if (spared?.term === term) return appliedIndex >= spared.index;
     const index = regrants.indexOf(id, appliedIndex);
     if (index !== undefined) this.#spared.set(lease, { term, index });

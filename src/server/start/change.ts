@@ -1,6 +1,9 @@
 /**
  * Carries out the actions of `core/start/start-table.ts` that change files. Each action is safe to interrupt, and the
- * data directory is surveyed again afterwards.
+ * data directory is surveyed again afterwards. A survey reads the data directory without changing it.
+ *
+ * The WAL mark is the file `member/wal-mark`, which records how far the WAL has reached, so that a start can detect
+ * lost entries.
  */
 import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
@@ -81,7 +84,8 @@ export async function change(
     }
     case "abandon": {
       const path = await setDataAside(environment, identity, []);
-      // The rejoin marker would make the next start wait for a cluster that consisted only of this member.
+      // Setting the data aside wrote the rejoin marker file, which makes the next start wait for the old cluster.
+      // Remove it, because that cluster consisted only of this member.
       await removeMarker(environment, "rejoin");
       const message = "set this member's data aside to restore the backup, which may lack the last writes";
       logger.warn(message, { reason: found.logProblem, path });

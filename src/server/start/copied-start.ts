@@ -1,7 +1,7 @@
 /**
  * Makes the files of a copied data directory consistent (ADR 0061). The files of a running member are copied one after
- * another, so the WAL may end before the index in the database or in `member/wal-mark`. Each step is safe to interrupt,
- * and the data directory is surveyed again afterwards.
+ * another, so the WAL may end before the index in the database or in the WAL mark (`member/wal-mark`, which records how
+ * far the WAL has reached). Each step is safe to interrupt, and the data directory is examined again afterwards.
  */
 
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
@@ -26,8 +26,8 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
   const isAhead =
     readLog !== undefined && found.database === "intact" && database.term > 0 && database.index > log.lastIndex;
   if (isAhead || log.hasHole) {
-    // Commits during the copy may have torn the database. The WAL is then the only way to rebuild it, so verify the
-    // database before changing the WAL.
+    // Commits made while the files were being copied may have torn the database. The WAL is then the only way to
+    // rebuild it, so verify the database before changing the WAL.
     const verified = await surveyDatabase(environment, database.path, { isThorough: true, entryCheck });
     if (isFaulty(verified)) return { ...memory, damage: { part: "database", text: verified.problem! } };
   }
@@ -36,8 +36,9 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
     reason: found.logProblem,
     result: isAlone ? "it goes on without them" : "it takes them from the other members, if one has them",
   });
-  // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole,
-  // keep the mark's indexes: they must still be compared with the truncated WAL.
+  // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole (a
+  // run of zeros followed by later writes), it is truncated there. In that case keep the mark's indexes: they must
+  // still be compared with the truncated WAL.
   const mark = log.hasHole ? found.mark! : { ...found.mark!, heldIndex: 0, receivedIndex: 0 };
   await writeMarker(environment, "walMark", { ...mark, doubtIndex: isAlone ? 0 : 1 });
   if (log.hasHole) {

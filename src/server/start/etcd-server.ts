@@ -53,8 +53,8 @@ export type { EtcdServer };
 const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
 /**
- * How long client connections wait while a standby restarts or copies a small source cluster. Shorter than etcdctl's
- * dial timeout.
+ * How long client connections wait while a standby (--follow) restarts or copies a small source cluster. Shorter than
+ * etcdctl's dial timeout.
  */
 const STANDBY_WAIT_MS = 1500;
 
@@ -112,7 +112,8 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
   const { config, stored } = plan;
   const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
   board.noteData(undefined);
-  // A member that is joining has already reported its current activity, so keep that.
+  // Update the status that `GET /etcd-ts/activity` shows to operators. If this member is joining a cluster, the join
+  // code has already set that status to its current step, so keep it.
   if (board.kind !== "joining")
     board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
   const ports = await joinPorts.reserved();
@@ -244,8 +245,8 @@ class ListeningMember implements MemberRun {
   }
 
   /**
-   * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby's first copy may take hours, and the standby accepts
-   * clients meanwhile to report its progress (`services/standby-calls.ts`).
+   * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby (--follow) may take hours to copy its source cluster for
+   * the first time, and the standby accepts clients meanwhile to report its progress (`services/standby-calls.ts`).
    */
   async #awaitBriefly(serves: Promise<void>): Promise<void> {
     const waited = deferred();

@@ -1,6 +1,7 @@
 /**
  * Answers the questions of `core/start/start-table.ts` by asking peers and the backup archive. An `Inquiry` lasts for
- * one round of a start, and keeps the details that the chosen action needs.
+ * one round of a start, and keeps the details that the chosen action needs. A round surveys the data directory (reads
+ * it without changing it), decides and acts.
  */
 
 import { resolve } from "node:path";
@@ -43,7 +44,10 @@ import { hasQuorumWithout, isDialedBy, isDialedByQuorum, isRunningElsewhere } fr
  */
 const UNLISTED_PEERS_WAIT_MS = 2000;
 
-/** The ports of a starting member. While the ports are reserved, they accept connections and keep them waiting. */
+/**
+ * The ports of a starting member. While the ports are reserved (bound, but not served yet), they accept connections and
+ * keep them waiting.
+ */
 export interface StartPorts {
   /** Waits briefly, and returns true if a connection has arrived at a peer port. */
   isDialed(): Promise<boolean>;
@@ -53,8 +57,8 @@ export interface StartPorts {
    */
   release(): void;
   /**
-   * Reserves the ports again. Surveying a large database takes long, and the ports report the member's current activity
-   * meanwhile.
+   * Reserves the ports again. Surveying a large database takes long, and the ports serve the status page `GET
+   * /etcd-ts/activity` meanwhile.
    */
   hold?(): Promise<void>;
 }
@@ -63,17 +67,15 @@ export interface StartPorts {
 export interface StartMemory extends Observed {
   /** The error that stopped the previous run of the member, or prevented it from starting. */
   readonly failure?: Error;
-  /**
-   * The member's identity in its previous run, and the replacement database that it prepared for its repair
-   * (`prepared`).
-   */
+  /** The member's identity in its previous run. */
   readonly ran?: FormerIdentity | undefined;
+  /** The replacement for its damaged database that the member prepared during its previous run. */
   readonly prepared?: Replacement | undefined;
   /** The maintenance actions taken so far. They are added to the member's metrics once the member exists. */
   readonly actions?: readonly MaintenanceAction[];
 }
 
-/** The inputs of one round of a start. A round surveys the data directory, decides and acts. */
+/** The inputs of one round of a start. */
 export interface Round {
   readonly environment: RepairEnvironment;
   readonly ports: StartPorts;

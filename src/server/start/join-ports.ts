@@ -1,6 +1,6 @@
 /**
- * The reserved ports of a starting member. The member releases them while it searches for its cluster, and reserves
- * them again afterwards.
+ * The reserved ports of a starting member: ports that are bound, but not served yet. The member releases them while it
+ * searches for its cluster, and reserves them again afterwards.
  */
 import { type Clock, sleep } from "../../io/clock.ts";
 import { closePorts, type ReservedPorts } from "../cluster/listeners.ts";

@@ -1,6 +1,10 @@
 /**
  * Turns the decision to run the member into the arguments of `runMember()`, and into the background jobs that complete
  * the start.
+ *
+ * Marker files are small files that etcd-ts keeps in the data directory (`markers.ts`). One is the WAL mark, which
+ * records how far the WAL has reached, so that a start can detect lost entries. The survey is the read-only examination
+ * of the data directory on which the decision was based.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -136,7 +140,8 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
 
 /**
  * Returns the voting restrictions for a member whose WAL may lack entries. They also apply, for a limited time, to a
- * copied data directory that looks complete: the copies of the other members may be newer.
+ * copied data directory that looks complete: the other members' directories may have been copied later, and hold more
+ * entries.
  */
 function doubtOf(
   launch: Launch,
@@ -144,8 +149,9 @@ function doubtOf(
 ): DoubtOptions | undefined {
   const { index, term, members } = survey.database;
   const isCopy = found.origin === "copied";
-  // A copy at a different peer URL may be a clone. It must not force its way into the cluster while the real member is
-  // down.
+  // A copied data directory that runs at a different peer URL may be a clone of a member that still exists. So it does
+  // not get `isCopy`, which would excuse the entries that it lacks: it must not force its way into the cluster while
+  // the real member is down.
   const isElsewhere = members.some((each) => each.id === found.mark?.memberId && !hasOwnUrl(environment, each));
   const doubt = { applied: { index, term }, isCopy: isCopy && !isElsewhere };
   if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
@@ -210,8 +216,8 @@ async function dropFaultyMarkers(environment: RepairEnvironment, markers: Marker
 }
 
 /**
- * Resolves to the `follow` record if the member is to run as a standby (--follow). The record is made durable before
- * the WAL is created, so a standby's data never exists without it.
+ * Resolves to the `follow` record if the member is to run as a standby (--follow), which replicates another cluster.
+ * The record is made durable before the WAL is created, so a standby's data never exists without it.
  */
 async function prepareFollowing(
   { environment, survey }: Round,
@@ -227,8 +233,8 @@ async function prepareFollowing(
   if (isFirstStart) {
     await makeDurableDirectory(fileSystem, dirs.root, true);
     await makeDurableDirectory(fileSystem, dirs.member);
-    // Use a random cluster token. With default flags, the standby would get the same cluster ID as its source, or as a
-    // copy that it has discarded.
+    // Use a random cluster token. With default flags, the standby would get the same cluster ID as the cluster that it
+    // replicates, or as its own earlier data that the operator has discarded.
     const record = { ...NO_SOURCE, token: `follower-${environment.random.integer(2 ** 32)}` };
     await writeMarker(environment, "follow", record);
     return record;

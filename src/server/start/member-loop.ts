@@ -1,7 +1,7 @@
 /**
- * The server's start loop (ADR 0061): survey the data directory, decide, act, and repeat until the member runs. If
- * damage stops the member, the loop continues in the same process. The real server and the simulator differ only in
- * their {@link Host}.
+ * The server's start loop (ADR 0061): survey the data directory (read it without changing it), decide, act, and repeat
+ * until the member runs. If damage stops the member, the loop continues in the same process. The real server and the
+ * simulator differ only in their {@link Host}.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -168,7 +168,7 @@ export class MemberLoop implements EtcdServer {
     try {
       return { kind: "launched", run: await this.#host.launch(step.plan), attach, repairs };
     } catch (error) {
-      // The start table chose to launch despite the known damage, and would do so again. Do not loop.
+      // `start-table.ts` chose to launch despite the known damage, and would do so again. Do not loop.
       if (memory.damage !== undefined) throw error;
       return { kind: "surveying", memory: this.#afterFailure(error as Error, step.plan.config) };
     }

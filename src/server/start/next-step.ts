@@ -42,7 +42,7 @@ export function fatalDamage(error: unknown, config: Settings): DamageError | und
 /**
  * The damaged member's situation in its cluster, which determines the advice.
  * - `alone`: the member is the only voter.
- * - `clone`: the data is a copy of a member that is still running.
+ * - `clone`: the data directory was copied from a member that is still running.
  * - `quorum`, `no-quorum`: there are other voters, and they have, or lack, a quorum without this member.
  * - `several`: there are other voters, but they were not asked.
  * - `unknown`: neither files, flags nor peers show whether there are other voters.
@@ -63,7 +63,8 @@ export async function nextStep(
   const dirs = dataDir(config.dataDir, config.walDir);
   const survey = await surveyDataDir({ ...machine, dirs }, { isThorough: false }).catch(unlessFileError);
   const found = survey && assess(survey, DEFAULT_SETTINGS);
-  // Suggest this only if the WAL is complete. The database may be the only evidence that the WAL has lost entries.
+  // Suggest rebuilding the database from the WAL only if the WAL is complete. The database may be the only evidence
+  // that the WAL has lost entries.
   if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
     return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
   const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);

@@ -47,7 +47,7 @@ export class UnusableFilesError extends BootstrapError {
  */
 export class ForeignDatabaseError extends UnusableFilesError {}
 
-/** The error for each row of the start table that refuses. */
+/** The error for each row of `start-table.ts` that refuses. */
 const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | Promise<Error> } = {
   // DIVERGES: etcd would start an empty cluster, and its clients would conclude that all their keys were deleted.
   unfinishedRestore: ({ round }) =>
@@ -129,7 +129,10 @@ export async function refusalOf(row: RefusingRow, inquiry: Inquiry): Promise<Err
   return REFUSALS[row](inquiry);
 }
 
-/** Reports the most serious damage that the survey found. Also the error for a repair that failed. */
+/**
+ * Reports the most serious damage that the survey (the examination of the data directory) found. Also the error for a
+ * repair that failed.
+ */
 export async function unusableFilesError(inquiry: Inquiry): Promise<Error> {
   const { environment, survey, found } = inquiry.round;
   const { database, log, dirs } = survey;
@@ -144,7 +147,10 @@ export async function unusableFilesError(inquiry: Inquiry): Promise<Error> {
   return new UnusableFilesError(text, await findClusterCase(inquiry), { cause: new DamageError(text, place) });
 }
 
-/** Without --force-new-cluster, a foreign database or a removal is reported in preference to the missing WAL. */
+/**
+ * Without --force-new-cluster, another cluster's database, or the member's removal from its cluster, is reported in
+ * preference to the missing WAL.
+ */
 function missingWalError(inquiry: Inquiry): Promise<Error> {
   const { environment, found } = inquiry.round;
   if (environment.config.forceNewCluster) return unusableFilesError(inquiry);

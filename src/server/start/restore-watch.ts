@@ -1,7 +1,7 @@
 /**
  * Detects a restore into the data directory while a starting member waits for its peers. The member holds no lock
- * during that wait, so `etcdutl` can replace its files. The survey is then out of date: the member must neither change
- * its cluster nor start based on it, and surveys again.
+ * during that wait, so `etcdutl` can replace its files. What the member has read from the directory is then out of
+ * date. It must neither change its cluster nor start on that basis, and reads the directory again.
  */
 import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";

@@ -47,8 +47,8 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
     "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +
     "for it. To keep the data of a cluster that runs, replace this member instead (runbook: One member is lost)";
   const logWait = waitLog(environment, "waiting for the other restored members", hint);
-  // Probes identify this member as restored. An empty peer whose --initial-cluster lists only itself has no other way
-  // to learn of the restore.
+  // This member's probes carry headers that identify it as restored. An empty peer whose --initial-cluster lists only
+  // itself has no other way to learn of the restore.
   const peers = { ...environment.peers, probe: (url: string) => environment.peers.probe(url, own) };
   const wait = async (): Promise<RestoredStep> => {
     for (; clock.now() < endMs; await sleep(clock, RETRY_MS)) {

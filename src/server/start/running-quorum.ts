@@ -24,7 +24,7 @@ export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): bo
 
 /**
  * Returns true if a quorum of the other voters is running and lists this member at one of its configured peer URLs. The
- * URL matters because a copy of the data at another address is no danger to the cluster that it was taken from.
+ * URL matters because a copied data directory at another address is no danger to the cluster that it was taken from.
  */
 export async function hasQuorumWithout(
   environment: JoinEnvironment,

@@ -1,6 +1,6 @@
 /**
- * One round of a start: surveys the data directory, looks up the action in `core/start/start-table.ts`, and carries it
- * out.
+ * One round of a start: surveys the data directory (reads it without changing it), looks up the action in
+ * `core/start/start-table.ts`, and carries it out.
  */
 import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -63,7 +63,8 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
     refusal = reasonOf(error);
   }
   if (isRepair) logger.error("this member cannot repair itself", { reason: refusal, hint: repairHint(known, survey) });
-  // If a repair failed with an exception, there may be no refusing row. Report the damage itself in that case.
+  // If a repair failed with an exception, the start table may have no row that refuses the start. Report the damage
+  // itself in that case.
   const last = decide({ ...known, ...inquiry.answers });
   throw await (last.action === "refuse" ? refusalOf(last.row, inquiry) : unusableFilesError(inquiry));
 }

@@ -19,9 +19,9 @@ type ClientUrls = Pick<ServerConfig, "listenClientUrls" | "listenClientHttpUrls"
 type PortsPlatform = Pick<Platform, "clock" | "logger">;
 
 /**
- * Returns the function that reserves the ports before each run of the member. A member that searches for its cluster or
- * repairs itself keeps its client ports closed until it serves. The first call still binds the client ports, to check
- * that they are free.
+ * Returns the function that reserves (binds) the ports before each run of the member. A member that searches for its
+ * cluster or repairs itself keeps its client ports closed until it serves. The first call still binds the client ports,
+ * to check that they are free.
  */
 export function portReserver(
   config: ServerConfig,

@@ -3,8 +3,8 @@
  * a later start can detect lost entries. A failed write leaves the previous mark, which is still valid.
  *
  * Once the member has caught up with a leader, this job also lifts the voting restrictions of a WAL that may have lost
- * entries. It then "claims" the data directory: it rewrites `member/identity`, so that the files do not count as a
- * copy.
+ * entries. It then "claims" the data directory: it rewrites `member/identity`, so that later starts no longer treat the
+ * directory as copied from elsewhere or put back from a file backup.
  */
 import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
@@ -21,8 +21,8 @@ const WRITE_MS = 1000;
  */
 const SYNC_MS = 10_000;
 /**
- * The interval between rewrites of `member/identity`. They ensure that an older copy is recognized as a copy, even if
- * it overwrites the files of a killed member in place.
+ * The interval between rewrites of `member/identity`. They ensure that an older copy of the data directory is
+ * recognized as such, even if it overwrites the files of a killed member in place.
  */
 const CLAIM_MS = 60_000;
 
@@ -47,7 +47,7 @@ export class WalMarkKeeper implements Job {
   readonly #timer: Job;
   /**
    * True if the mark is not written at all. Under --unsafe-no-fsync it is only written to clear a recorded
-   * `doubtIndex`.
+   * `doubtIndex`, the note that the WAL may have lost entries.
    */
   readonly #isOff: boolean;
   #mark: WalMark;

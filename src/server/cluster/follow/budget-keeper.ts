@@ -1,6 +1,6 @@
 /**
- * Maintains and persists a standby's budget, the rate limit on expensive reads from the source cluster
- * (`source-budget.ts`). Work is charged on disk before it starts, so a crash cannot reset the limit.
+ * Maintains and persists the budget of a standby (--follow): the rate limit on its expensive reads from the cluster
+ * that it replicates (`source-budget.ts`). Work is charged on disk before it starts, so a crash cannot reset the limit.
  */
 import { LateAttempts, type Transfer } from "../../../base/transfer-speed.ts";
 import {
@@ -17,7 +17,10 @@ import {
 import type { Clock } from "../../../io/clock.ts";
 
 export class BudgetKeeper {
-  /** True during a promotion. Work is then still charged, but never waits for the budget. */
+  /**
+   * True while the standby is being promoted to a writable cluster. Work is then still charged, but never waits for the
+   * budget.
+   */
   isSuspended = false;
   readonly #clock: Clock;
   /** The wall-clock time at zero of the monotonic clock. The wall clock may jump, so it is read only once. */

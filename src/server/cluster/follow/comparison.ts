@@ -4,6 +4,8 @@
  *
  * A hash covers the key history since the source's last compaction. The standby may keep more history, so it hashes as
  * if it had compacted at the same revision.
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 import { assert } from "../../../base/assert.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../../base/bytes.ts";
@@ -77,7 +79,8 @@ export function compareCopy(member: Member, source: Source, revision: number): P
  */
 export async function checkSnapshot({ state: { store }, clock }: StoreOwner, snapshot: BackendReader): Promise<void> {
   const { revision } = store;
-  // Skip entries up to the copy's revision unless the snapshot is compacted that far: they may be superseded versions.
+  // Entries up to the copy's revision may be old versions of keys that the copy has since overwritten, and would look
+  // like contradictions. Skip them, unless the snapshot is compacted that far and so has no such versions.
   const isCompacted = (readCompactionMarks(snapshot).finished ?? 0) >= revision;
   let from = revisionKey(isCompacted ? 0 : revision + 1, 0);
   let first: KeyDifference | undefined;
@@ -85,7 +88,7 @@ export async function checkSnapshot({ state: { store }, clock }: StoreOwner, sna
     let [keys, bytes] = [0, 0];
     isDone = snapshot.scan(Bucket.Key, from, undefined, (position, value) => {
       from = revisionKey(mainOf(position), subOf(position) + 1);
-      // A revision bump leaves an entry with an empty value.
+      // A revision bump (as by `etcdutl snapshot restore --bump-revision`) leaves an entry with an empty value.
       if (!isTombstoneKey(position) && value.length > 0) {
         const theirs = KeyValue.decode(new Uint8Array(value));
         const key = latin1(theirs.key);
@@ -101,7 +104,10 @@ export async function checkSnapshot({ state: { store }, clock }: StoreOwner, sna
     throw new SourceConflict(`the source was wiped or restored: ${differenceText(first)} or earlier`);
 }
 
-/** Counts the keys of the replaced store that the current store lacks. Reads only the two key indexes. */
+/**
+ * Counts the keys that were in the standby's store before a snapshot replaced it, and that the current store lacks.
+ * Reads only the two key indexes.
+ */
 export async function countGoneKeys({ state: { store }, clock }: StoreOwner, replaced: Store): Promise<number> {
   let count = 0;
   for (let from: string | undefined = "\0"; from !== undefined; await yieldTurn(clock))

@@ -1,6 +1,9 @@
 /**
- * Replaces a running standby's database by the path that installs a snapshot from a Raft leader. A crash therefore
- * leaves either the old database or the new one, and continuous backup stays in the same backup history, with a gap.
+ * Replaces a running standby's database through the code that installs a snapshot from a Raft leader. A crash therefore
+ * leaves either the old database or the new one, and continuous backup continues its existing sequence of backups in
+ * the archive, with a gap.
+ *
+ * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 
 import { AlarmStore } from "../../../core/alarm/alarm-store.ts";
@@ -129,7 +132,10 @@ export async function* ownDatabase({ state: { backend } }: Pick<Member, "state">
   }
 }
 
-/** The net disk space that {@link keepDatabase} will consume. It also briefly needs space for the whole database. */
+/**
+ * Returns the net disk space that {@link keepDatabase} will consume. That function also briefly needs space for the
+ * whole database.
+ */
 export async function keptBytes({ member, fileSystem }: SwapParts): Promise<number> {
   const replaced = await fileSystem.stat(asidePath(member.config.dataDir, KEPT_NAME));
   return Math.max(0, member.state.backend.sizeBytes - (replaced?.size ?? 0));

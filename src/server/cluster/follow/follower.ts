@@ -1,6 +1,7 @@
 /**
- * The background job of a standby, a member started with --follow (docs/internals/following.md). It runs one session (a
- * connection to the source cluster) after another, until the source conflicts with the copy or the member is promoted.
+ * The background job of a standby: a member started with --follow, which keeps a replica ("the copy") of the data of
+ * another cluster, the source (docs/internals/following.md). The job runs one session (a connection to the source)
+ * after another, until the source's data conflicts with the copy or the member is promoted to a writable cluster.
  */
 
 import { deferred } from "../../../base/deferred.ts";
@@ -30,11 +31,9 @@ import { SourceRoster } from "./source-roster.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
 
 const RETRY_MS_MIN = 250;
-/**
- * The maximum retry delays: the first while the source does not respond, the second while sessions keep failing. Each
- * new session makes the source compute a hash.
- */
+/** The maximum retry delay while the source does not respond. */
 const RETRY_MS_MAX = 2000;
+/** The maximum retry delay while sessions keep failing. Each new session makes the source compute a hash. */
 const SESSION_RETRY_MS_MAX = 60_000;
 /**
  * The maximum retry delay while the source rejects the standby. Each login costs the source's members a password hash.
@@ -42,7 +41,7 @@ const SESSION_RETRY_MS_MAX = 60_000;
 const REFUSED_RETRY_MS_MAX = 15_000;
 const LOG_REPEAT_MS = 60_000;
 
-/** The stop reason that `follow.json` holds while a promotion bumps the revision. */
+/** The reason for stopping that the standby's state file, `follow.json`, holds while a promotion bumps the revision. */
 export const PROMOTING = "a promotion is under way, or was interrupted and must be repeated";
 
 const F = RequestField;
@@ -214,7 +213,8 @@ export class Follower implements Job, Following {
     const { member, copy } = this.parts;
     const problem = failureText(error);
     if (error instanceof SourceConflict) {
-      // After an interrupted promotion, the revision bump explains the conflict, so keep that reason.
+      // An interrupted promotion may have bumped the copy's revision, which itself causes a conflict. Keep the
+      // promotion as the recorded reason in that case.
       await this.halt(copy.record.reason === PROMOTING ? PROMOTING : problem);
       return false;
     }

@@ -1,6 +1,8 @@
 /**
  * The two commands that stop following: `follow promote` makes a standby writable, and `follow reset` discards a copy
  * that conflicts with its source.
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 
 import { textError } from "../../../base/errors/etcd-error.ts";
@@ -152,12 +154,16 @@ async function verify(follower: Follower): Promise<SourceFinding> {
     const reason = failureText(error);
     if (error instanceof SnapshotNeeded) copy.snapshotReason = reason;
     if (error instanceof SourceConflict) await follower.halt(reason);
-    // Report "unknown" even for a conflict, because the operator has not seen that conflict yet.
+    // Report "unknown" even for a conflict between the source and the copy. The conflict was found only now, so the
+    // operator requested the promotion without knowing of it.
     return { kind: "unknown", reason };
   }
 }
 
-/** Marks the copy as discarded and restarts the member. The next start sets the copy aside and takes a new one. */
+/**
+ * Marks the copy as discarded and restarts the member. The next start moves the copy to the `set-aside` folder and
+ * copies the source anew.
+ */
 export async function reset(follower: Follower): Promise<void> {
   const { member, copy } = follower.parts;
   const refusal = (text: string): Error => textError(GrpcCode.FailedPrecondition, text);

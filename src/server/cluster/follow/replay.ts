@@ -1,4 +1,8 @@
-/** Watches all keys of the source cluster, and replays each revision as one entry in the standby's Raft log. */
+/**
+ * Watches all keys of the source cluster, and replays each revision as one entry in the standby's Raft log.
+ *
+ * A standby is a member started with --follow, which replicates another cluster, the source.
+ */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import { type LogRequest, RevisionRequest } from "../../../core/follow/revision-request.ts";
 import { Slices } from "../../../io/slices.ts";
@@ -70,7 +74,10 @@ export class Replay {
     return this.#open;
   }
 
-  /** Adds the open revision to the batch. Returns true if the batch must be flushed before the next revision. */
+  /**
+   * Adds the revision whose events were being collected to the batch. Returns true if the batch must be flushed before
+   * the next revision.
+   */
   #close(): boolean {
     const open = this.#open!;
     const request = open.finish();
@@ -86,14 +93,15 @@ export class Replay {
     const batch = this.#batch.splice(0);
     if (batch.length === 0) return;
     const leasesOf = (part: readonly Finished[]): bigint[] => [...new Set(part.flatMap(({ leases }) => [...leases]))];
-    // Read the TTL of each lease that may run out of keys within the batch. Each event removes at most one key from a
-    // lease.
+    // Read the TTL of each lease that may lose all its keys within the batch, because the source may then have granted
+    // its ID again with another TTL (`leases.ts`). Each event removes at most one key from a lease.
     const earlierEvents = batch.slice(0, -1).reduce((sum, { events }) => sum + events, 0);
     const ttls = await leaseTtls(
       source,
       leasesOf(batch).filter((id) => keyCount(member, id) <= earlierEvents),
     );
-    // If a lease is outdated, write one revision at a time, so that the lease can be replaced while it has no keys.
+    // If the standby's lease has a different TTL than the source's, write one revision at a time, so that the lease can
+    // be replaced while it has no keys.
     const parts = [...ttls].some((lease) => isOutdated(member, lease)) ? batch.map((each) => [each]) : [batch];
     for (const part of parts) {
       const before = member.state.store.revision;

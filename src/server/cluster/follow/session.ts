@@ -1,6 +1,9 @@
 /**
  * One connection from a standby to a member of its source cluster. Nothing is copied until {@link Session.open} has
  * verified that the source's data is a continuation of the copy (ADR 0065).
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
+ * The read budget is the rate limit on expensive reads from the source (`source-budget.ts`).
  */
 import { parseVersion, versionText } from "../../../base/text/semver.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
@@ -39,7 +42,10 @@ const UNUSED_AUTH_REVISION = 1;
  * The interval for reading the source's member list. A single-member cluster can move to another member within seconds.
  */
 const MEMBERS_MS = 1000;
-/** How often a snapshot that times out is attempted. Each attempt may get a longer deadline than the previous one. */
+/**
+ * The maximum number of attempts at a snapshot that times out. Each attempt may get a longer deadline than the previous
+ * one.
+ */
 const SNAPSHOT_ATTEMPTS_MAX = 8;
 
 export interface SessionParts extends SwapParts {
@@ -91,8 +97,8 @@ export class Session {
   }
 
   /**
-   * Checks that the source continues the copy. Resolves to the reason if a snapshot is needed, or to undefined if the
-   * standby can catch up by watching.
+   * Checks that the source's data is a continuation of the copy. Resolves to the reason if a snapshot is needed, or to
+   * undefined if the standby can catch up by watching.
    */
   async #checkSource(): Promise<string | undefined> {
     const { member, copy, roster } = this.#parts;
@@ -132,8 +138,9 @@ export class Session {
     const before = replaced.revision;
     const check = copy.hasCopy ? (snapshot: BackendReader) => checkSnapshot(member, snapshot) : undefined;
     await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
-    // The path of the saved copy is also logged before the swap, because a member that is short of memory restarts to
-    // open the snapshot.
+    // Save the standby's current database to a file before the snapshot replaces it. That file's path is logged before
+    // the replacement as well as after it: a member that is short of memory restarts to open the snapshot, and would
+    // not reach the later message.
     const kept = copy.hasCopy ? { "previous-copy": await keepDatabase(this.#parts) } : {};
     await this.#retryIfTooSlow(async () => {
       this.#early?.close();
@@ -177,7 +184,8 @@ export class Session {
   async run(): Promise<void> {
     const { member, log, copy } = this.#parts;
     const next = member.state.store.revision + 1;
-    // The buffered events may start too late: through a load balancer, a lagging member may have sent the snapshot.
+    // The watch events that were buffered during the snapshot are usable only if they leave no gap after it. They may
+    // start too late if a load balancer sent the snapshot request to a lagging member.
     const early = this.#early !== undefined && this.#early.startRevision <= next ? this.#early : undefined;
     if (early === undefined) this.#early?.close();
     const replay = new Replay({
@@ -229,7 +237,8 @@ export class Session {
     const source = this.#source;
     let checks: "missing" | "all" = "all";
     for (; !this.#isClosed; await this.#pause(Math.min(METADATA_INTERVAL_MS, config.followCheckIntervalMs))) {
-      // Copy users before comparing hashes, which could otherwise use up the read budget every time.
+      // Copy users before comparing hashes. Both need the read budget, and the comparison could otherwise use it up
+      // every time.
       const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
       if (needsUsers) await this.#copyUsersIfAllowed();
       const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
@@ -253,7 +262,10 @@ export class Session {
     return this.#isClosed ? undefined : this.#pauses.wait(ms);
   }
 
-  /** Makes leases and users equal to those of a quiet source, for a promotion. Relies on no earlier comparison. */
+  /**
+   * Makes leases and users equal to those of a source that takes no writes, before the standby is promoted. Relies on
+   * no earlier comparison.
+   */
   async copyLeasesAndUsers(): Promise<void> {
     if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
     if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)

@@ -1,4 +1,8 @@
-/** A standby's connection to one member of the source cluster. Implemented by GrpcChannel, and by the simulator. */
+/**
+ * A standby's connection to one member of the source cluster. Implemented by GrpcChannel, and by the simulator.
+ *
+ * A standby is a member started with --follow, which replicates another cluster, the source.
+ */
 
 import type { Passwords } from "../../../base/text/saved-password.ts";
 import type { CallOptions } from "../../../net/transport/client/grpc-channel.ts";

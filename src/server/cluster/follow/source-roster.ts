@@ -1,6 +1,8 @@
 /**
- * Tracks the source cluster's members in a standby's `follow.json`, with the URLs at which each has responded. The
- * standby uses them to find a member to read from.
+ * Tracks the source cluster's members in a standby's state file, `follow.json`, with the URLs at which each has
+ * responded. The standby uses them to find a member to read from.
+ *
+ * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { isDeepStrictEqual } from "node:util";
 import { otherUrls, type Reached, staleUrls, withList, withReached } from "../../../core/follow/source-members.ts";

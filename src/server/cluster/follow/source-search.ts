@@ -1,4 +1,8 @@
-/** Chooses the member of the source cluster that a standby reads from. */
+/**
+ * Chooses the member of the source cluster that a standby reads from.
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
+ */
 
 import { idHex } from "../../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
@@ -44,9 +48,9 @@ interface Failure {
 type Probe = FoundSource | Failure;
 
 /**
- * Connects to the best source member. Prefers the cluster that the copy came from, and then a follower, because
- * computing a hash delays etcd's writes. Only members with a quorum qualify. Rejects with SourceRefusal if no member is
- * usable and one of them rejects the standby or is unsupported.
+ * Connects to the best source member. Prefers the cluster that the copy came from, and within it a Raft follower,
+ * because computing a hash delays etcd's writes. Only members with a quorum qualify. Rejects with SourceRefusal if no
+ * member is usable and one of them rejects the standby or is unsupported.
  */
 export async function findSource(parts: SourceParts, options: SearchOptions): Promise<FoundSource> {
   const { clusterId, failed } = options;
@@ -140,7 +144,8 @@ async function probe(parts: SourceParts, endpoint: string): Promise<Probe> {
         `${endpoint} has version ${JSON.stringify(text)}, and sources must have 3.5 to ${minorVersionText(SERVER_MINOR_VERSION)}`,
       );
     const intermediary = await source.intermediary();
-    // The other standby's copy may be stale, and neither the lag metric nor a promotion would reveal that.
+    // Refuse to follow another standby. Its data may be stale, and neither this standby's lag metric nor the checks of
+    // a promotion would reveal that.
     if (intermediary === "standby")
       throw new SourceRefusal(`${endpoint} is a standby itself: give --follow the URLs of its source`);
     if (intermediary === "proxy")

@@ -1,4 +1,7 @@
-/** Downloads one snapshot of the source cluster. The caller, `Source`, has already charged it to the read budget. */
+/**
+ * Downloads one snapshot of the source cluster for a standby (--follow). The caller, `Source`, has already charged the
+ * download to the standby's rate limit on expensive reads (`source-budget.ts`).
+ */
 import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";

@@ -2,9 +2,12 @@
  * Streams the changes to all keys of the source cluster, for `Source`.
  *
  * A watch without a deadline would stay open while the standby is frozen, and then catch up at any cost to the source.
- * So this uses a series of watches with deadlines. Each one is first charged to the read budget, and checked to lead to
- * the same cluster data. A watch is not renewed while it delivers a backlog, because the source would have to resend
- * all events in flight.
+ * So this uses a series of watches with deadlines. Each one is first charged to the read budget, and checked to reach
+ * the same cluster, not wiped or restored. A watch is not renewed while it delivers a backlog, because the source would
+ * have to resend all events in flight.
+ *
+ * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
+ * The read budget is the rate limit on expensive reads from the source (`source-budget.ts`).
  */
 import { utf8Text } from "../../../base/bytes.ts";
 import { FieldStream, MESSAGE_END } from "../../../codec/grpc/field-stream.ts";
@@ -103,8 +106,8 @@ export class SourceWatch {
     let movedMs = startMs;
     const isDue = (): boolean => {
       const nowMs = clock.now();
-      // The consumer may be waiting for a response that is queued behind this watch's data. That does not count as a
-      // stall.
+      // Events are not consumed while the standby waits for the response to another call, which may be queued behind
+      // this watch's data. That does not count as a stall of the watch.
       if (calls.isCongested) movedMs = nowMs;
       const isDelivering = backlog() >= 0 && nowMs - movedMs < LIFETIME_MS;
       return nowMs - startMs >= (isDelivering ? timeoutMs - GRACE_MS : LIFETIME_MS) || backlog() > backlogMax;

@@ -56,8 +56,8 @@ export async function searchCluster(
 ): Promise<SearchResult & { readonly actions: readonly MaintenanceAction[] }> {
   const { config, fileSystem, dirs, logger, peers } = environment;
   requireUsableFlags(config);
-  // Check the directory before changing the cluster, so that an unwritable directory is not mistaken for a wiped
-  // member.
+  // Check that the data directory is usable before changing the cluster. A member whose directory is unwritable also
+  // has no data, and must not be handled like a wiped member.
   await prepareDataDir(fileSystem, dirs, logger);
   const search = new ClusterSearch(environment, markers, loss);
   const stopListening = await peers.listen(search);
@@ -154,7 +154,8 @@ class ClusterSearch implements EmptyMember {
 
   #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
     const { activity } = this.#environment;
-    // With --join, there is no evidence that a cluster exists until it has responded, so do not report "joining" yet.
+    // With --join, there is no evidence that a cluster exists until it has responded, so do not show "joining" on the
+    // status page (`GET /etcd-ts/activity`) yet.
     if (clusterId !== undefined && activity?.kind !== "joining")
       activity?.begin("joining", "it has no data, and asks for the member list");
     this.#retryMs = JOIN_RETRY_MS;

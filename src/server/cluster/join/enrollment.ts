@@ -28,7 +28,10 @@ const STEP_TEXTS: Partial<Record<JoinStep["kind"], string>> = {
 };
 
 export class Enrollment {
-  /** The actions taken so far. They are added to the member's metrics once the member has been created. */
+  /**
+   * The automatic maintenance actions that this join has taken so far. They are added to the member's metrics once the
+   * member has been created.
+   */
   readonly actions: MaintenanceAction[];
   readonly #environment: JoinEnvironment;
   readonly #instance: string;
@@ -36,7 +39,7 @@ export class Enrollment {
   #hasRequestedAdd: boolean;
   #failures: number;
 
-  /** `instance` is the random ID that this process reports in its EmptyStatus. */
+  /** `instance` is the random ID that this process reports on its peer port while it has no data (`EmptyStatus`). */
   constructor(environment: JoinEnvironment, instance: string) {
     this.actions = [];
     this.#environment = environment;
@@ -64,8 +67,9 @@ export class Enrollment {
   }
 
   async #advanceThrough(endpoint: string, expectedId: bigint | undefined): Promise<EnrollmentResult> {
-    // Probe this member's own URLs before reading the member list. Otherwise the quorum that served the list could
-    // include this member's previous identity, which has stopped since.
+    // Probe this member's own URLs before reading the member list. The probe shows that the member's previous identity
+    // (its old ID) has stopped, so a later read proves a quorum without it. An earlier read could have been served by a
+    // quorum that still included it.
     const joiner = await this.#joiner();
     const { clusterId, members } = await this.#environment.admin.list(endpoint);
     if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
@@ -136,8 +140,8 @@ export class Enrollment {
   }
 
   /**
-   * Saves the cluster's ID and peer URLs before this member's previous identity is removed. Afterwards the cluster
-   * neither lists nor dials this member, which might then fail to recognize the cluster.
+   * Saves the cluster's ID and peer URLs before this member's previous identity (its old ID) is removed. Afterwards the
+   * cluster neither lists nor dials this member, which might then fail to recognize the cluster.
    */
   async #remember({ clusterId, members }: Omit<InitialCluster, "localId">, formerId: bigint): Promise<void> {
     const environment = this.#environment;

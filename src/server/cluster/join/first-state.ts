@@ -1,6 +1,6 @@
 /**
  * Chooses the initial data of a new cluster: a backup if there is one, otherwise --initial-cluster-from-snapshot,
- * otherwise no data.
+ * otherwise no data. A "restore point" is the string that names the chosen backup state or snapshot file.
  *
  * A snapshot file may start only one cluster. The marker file `SNAPSHOT.restored` records that it was used, and
  * outlives the members' volumes. Without the marker, losing the volumes would silently roll the cluster back to the

@@ -1,7 +1,7 @@
 /**
  * Clears the NOSPACE alarms of a rejoined member's previous IDs, which no other member would clear. A wiped disk no
- * longer shows whether the quota or an operator raised such an alarm. The quota is assumed, unless the data that was
- * set aside showed otherwise.
+ * longer shows whether the quota or an operator raised such an alarm. The quota is assumed, unless the member's old
+ * data directory, which it moved aside to rejoin, showed otherwise.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
@@ -20,7 +20,10 @@ type RejoinedMember = AlarmHost &
 
 const CHECK_MS = 2000;
 
-/** Creates the job. It also removes the rejoin record, once the member is a voter and no such alarm is left. */
+/**
+ * Creates the job. It also removes the rejoin record (the file that lists the previous IDs), once the member is a voter
+ * and no such alarm is left.
+ */
 export function formerAlarmsJob(location: MarkerLocation, member: RejoinedMember, record: RejoinRecord): Job {
   const isInherited = (id: bigint): boolean =>
     member.config.autoMaintenance &&

@@ -1,7 +1,7 @@
 /**
  * Serves the peer port of a member without data, and probes the peer ports of other members. Both use etcd's `GET
- * /members`: a running member returns its member list, and a member without data returns 503 with its EmptyStatus as
- * JSON.
+ * /members`: a running member returns its member list, and a member without data returns 503 with its status as JSON
+ * (`EmptyStatus` in `bootstrap-step.ts`).
  */
 import { idHex, utf8Text } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";

@@ -47,7 +47,10 @@ export interface JoinPeers {
 
 export interface JoinArchive {
   isEmpty(): Promise<boolean>;
-  /** Returns the restore point of the newest state, as input for {@link restore}. */
+  /**
+   * Returns the restore point (a string that names a state to restore) of the newest state, as input for
+   * {@link restore}.
+   */
   newestPoint(): Promise<string>;
   /** Writes the data directory of a member of the new cluster with this token. */
   restore(point: string, token: string): Promise<void>;
@@ -65,7 +68,8 @@ export interface JoinEnvironment extends Platform {
   /** The snapshot file to start from. Undefined without --initial-cluster-from-snapshot. */
   readonly snapshot?: Omit<JoinArchive, "isEmpty"> | undefined;
   /**
-   * Deletes a directory tree, if it exists. If this function is not provided, data that was set aside is never deleted.
+   * Deletes a directory tree, if it exists. If this function is not provided, old data in the `set-aside` folder is
+   * never deleted.
    */
   readonly removeTree?: (path: string) => Promise<void>;
 }
@@ -81,14 +85,14 @@ export function otherPeerUrls(members: readonly Member[], config: MemberConfig):
   return members.flatMap(({ peerURLs }) => (peerURLs.some((url) => own.includes(url)) ? [] : peerURLs));
 }
 
-/** True if the flags allow this member to remove its own previous identity from the cluster. */
+/** True if the flags allow this member to remove its own previous identity (its old member ID) from the cluster. */
 export function mayReplace(config: MemberConfig): boolean {
   return config.joinReplace || config.autoBootstrap === true;
 }
 
 /**
  * Finds out whether this process or another one serves this member's advertised peer URLs. `instance` is the random ID
- * in this process's EmptyStatus.
+ * that this process reports on its peer port (`EmptyStatus`).
  */
 export async function findUrlOwner({ config, peers }: JoinEnvironment, instance: string): Promise<Joiner["urlOwner"]> {
   const states = await Promise.all(urlTexts(config.advertisePeerUrls).map((url) => peers.probe(url)));

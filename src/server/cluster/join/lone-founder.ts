@@ -39,7 +39,10 @@ export function findOldCluster(environment: JoinEnvironment): Promise<FetchedClu
   });
 }
 
-/** Writes the rejoin record, which keeps this and later starts from founding another cluster. */
+/**
+ * Writes the rejoin record, a file that names the member's old cluster and keeps this and later starts from founding
+ * another cluster.
+ */
 export async function rememberCluster(
   environment: JoinEnvironment,
   { clusterId, members }: FetchedCluster,

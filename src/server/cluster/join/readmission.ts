@@ -1,10 +1,11 @@
 /**
- * Implements --join-incarnation, a value that identifies a pod: a removed member stays out while the same pod restarts,
- * and joins again in a new pod.
+ * Implements --join-incarnation, a value that identifies one instance ("incarnation") of a pod: a removed member stays
+ * out while the same pod restarts, and joins again in a new pod.
  *
  * `member/incarnation.json` records the last incarnation in which the data belonged to a cluster member, and whether
  * the cluster has removed that member. A removal is committed by a quorum that has every acknowledged write, so the
- * data can be set aside without a running cluster. The member is then empty, and cannot block a restore.
+ * data can be set aside (moved to the `set-aside` folder) without a running cluster. The member is then empty, and
+ * cannot block a restore.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";

@@ -1,7 +1,7 @@
 /**
- * Checks whether a member with unusable data may set that data aside and rejoin under a new ID. The data is unusable
- * after damage, or after a successor (a new member with the same name and peer URLs) has replaced the member. The pure
- * `rejoin-safety.ts` makes the decision.
+ * Checks whether a member with unusable data may move that data to the `set-aside` folder and rejoin under a new ID.
+ * The data is unusable after damage, or after a successor (a new member with the same name and peer URLs) has replaced
+ * the member. The pure `rejoin-safety.ts` makes the decision.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -34,8 +34,8 @@ export function identityOf({ clusterId, memberId, state }: RunningMember): Forme
 /**
  * Waits, without a time limit, until a quorum confirms or denies that the cluster lists a member with this stopped
  * member's name and peer URLs. Resolves to the cluster if it does and it is safe to rejoin, or to undefined if it does
- * not. `listed` returns member lists that may be stale. `instance` is the random ID in this process's EmptyStatus.
- * Rejects with BootstrapError.
+ * not. `listed` returns member lists that may be stale. `instance` is the random ID that this process reports on its
+ * peer port (`EmptyStatus`). Rejects with BootstrapError.
  */
 export async function awaitMembershipVerdict(
   environment: JoinEnvironment,

@@ -122,8 +122,8 @@ export class SelfPromotion implements Job {
   }
 
   /**
-   * Returns the reason why the learner's data cannot be trusted yet, or undefined. The data is a copy of the leader's.
-   * If the leader's data is corrupt, promoting the learner could give the corrupt version a majority.
+   * Returns the reason why the learner's data cannot be trusted yet, or undefined. The learner has received its data
+   * from the leader. If the leader's data is corrupt, promoting the learner could give the corrupt version a majority.
    */
   async #dataProblem(): Promise<string | undefined> {
     const { clock } = this.#environment;

@@ -5,8 +5,8 @@
  *   <data>/member        ->  <data>/set-aside/N/member     set-aside/N is a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/N/        only with --wal-dir, which may be another file system
  *
- * The rejoin record is written before the move, so a start after a crash completes the move and never runs on half of
- * the data.
+ * The rejoin record, a file with the member's cluster, its former IDs and the state of the move (`markers.ts`), is
+ * written before the move. So a start after a crash completes the move and never runs on half of the data.
  */
 import { resolve } from "node:path";
 import { changing } from "../../../base/text/printed-command.ts";
@@ -20,7 +20,7 @@ import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../st
 import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import { asideNumbers, asidePath, moveAside } from "../../../storage/set-aside.ts";
 
-/** The maximum number of copies in `set-aside`, so that a recurring fault cannot fill the disk. */
+/** The maximum number of old data directories in `set-aside`, so that a recurring fault cannot fill the disk. */
 const COPIES_MAX = 3;
 
 /** The member that the data directory belongs to. */
@@ -39,7 +39,7 @@ interface Location {
 
 /**
  * Moves the data into a new `set-aside/N`, and resolves to that path. Rejects with BootstrapError if there are too many
- * copies, or with a storage error.
+ * such directories, or with a storage error.
  */
 export async function setDataAside(
   location: Location,

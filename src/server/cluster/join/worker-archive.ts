@@ -60,7 +60,7 @@ function workerSource(
   const discardRestore = async (): Promise<void> => {
     if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
       await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
-    // Remove the restore marker last, so that the next start repeats an interrupted cleanup.
+    // Remove the file that marks an unfinished restore last, so that the next start repeats an interrupted cleanup.
     for (const entry of ["member", "restore.db", RESTORE_MARK])
       await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
   };
@@ -95,8 +95,9 @@ function workerSource(
 type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
 
 /**
- * Restores into a staging folder and moves the result into place. A restore needs empty directories, but these contain
- * `set-aside`. The WAL is moved last, because a directory with a WAL counts as an existing member.
+ * Restores into a staging folder and moves the result into place. A restore needs empty directories, but the data and
+ * WAL directories contain `set-aside`, the folder with the member's old data. The WAL is moved last, because a
+ * directory with a WAL counts as an existing member.
  */
 async function restoreBesideOldData(
   fileSystem: FileSystem,

@@ -52,8 +52,8 @@ export async function writeStaged(
 }
 
 /**
- * Deletes previously set-aside databases if a replacement of this size needs their space. Rejects with RepairRefusal if
- * there is still too little space.
+ * Deletes the damaged databases of earlier repairs if a replacement of this size needs their space. Rejects with
+ * RepairRefusal if there is still too little space.
  */
 export async function ensureFreeSpace(location: Location, bytes: number): Promise<void> {
   const { fileSystem, dirs } = location;

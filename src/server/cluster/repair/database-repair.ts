@@ -1,7 +1,8 @@
 /**
- * Builds the replacement for a damaged database when the WAL is usable. It takes a base database from the first source
- * that matches the WAL, and replays the WAL's committed entries onto it. The replay is the one that `etcdutl recover`
- * uses, so it has no effect outside the file.
+ * Builds the replacement for a damaged database when the WAL is usable. It takes a starting database, the "base", from
+ * the first source (`database-sources.ts`) that matches the WAL, and replays the WAL's committed entries onto it. The
+ * replay is the one that `etcdutl recover` uses, so it has no effect outside the file. To "stage" a database is to
+ * write it to a temporary file next to the damaged one.
  */
 
 import { unreachable } from "../../../base/assert.ts";
@@ -75,8 +76,8 @@ export function findReplacement(
     for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
     const endMs = clock.now() + (hasPeers ? PEER_WAIT_MS_MAX : 0);
     const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
-    // If the member stopped itself for this repair, do not reuse its own file. Its hash may differ from the majority's,
-    // which page checksums cannot reveal.
+    // `prepared` is set if the member stopped itself for this repair. Do not use the member's own database as a source
+    // then. Its hash may differ from the majority's, which page checksums cannot reveal.
     const isUsable = prepared === undefined;
     const isOutdated = database.state === "intact" && database.index < log.snapshot.index;
     const own = isUsable && isOutdated ? "outdated" : isUsable && isFaulty(database) ? "damaged" : "unusable";
@@ -142,7 +143,8 @@ async function verifyAndReplay(
   const log = await readOwnLog(environment, facts.index);
   const refusal = facts.unsupported ?? databaseRefusal(log, facts, source);
   if (refusal !== undefined) throw new RepairRefusal(refusal);
-  // Installing this replacement would hide that entries were lost, from etcd and `etcdutl recover` as well.
+  // Reject a replacement if neither it nor the WAL has an entry that the member had applied. The damaged database shows
+  // that entries were lost. Replacing it would hide that, also from etcd and `etcdutl recover`.
   if (Math.max(facts.index, log.outline.lastIndex) < requiredIndex)
     throw new RepairRefusal(`neither it nor the WAL has entry ${requiredIndex}, which this member had applied`);
   const lastIndex = Math.min(log.commit, log.outline.lastIndex);

@@ -1,6 +1,6 @@
 /**
- * Stages a replacement for a damaged database from each kind of source: an empty database, the member's own file, a
- * peer, or the backup. `database-repair.ts` verifies the result.
+ * Stages (writes to a temporary file) a replacement for a damaged database, from each kind of source: an empty
+ * database, the member's own file, a peer, or the backup. `database-repair.ts` verifies the result.
  */
 
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
@@ -51,8 +51,8 @@ async function ensureSpaceForOwnSize(environment: RepairEnvironment): Promise<vo
 }
 
 /**
- * Stages the database of the first other voter that sends it and whose hash is undisputed. `accept` verifies the staged
- * copy; if it rejects, the next voter is tried.
+ * Stages the database of the first other voter that sends it and whose hash no other voter contradicts. `accept`
+ * verifies the staged database; if it rejects, the next voter is tried.
  */
 export async function stageFromPeer<T>(
   environment: RepairEnvironment,
@@ -122,7 +122,8 @@ export async function stageFromBackup(environment: RepairEnvironment, { clusterI
   await ensureSpaceForOwnSize(environment);
   const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
   const { outline } = await readOwnLog(environment, built.index);
-  // If the archive is ahead of the WAL, the caller rejects the result by its index.
+  // If the archive is ahead of the WAL, the anchor cannot be checked, and the caller rejects the database because its
+  // index is past the WAL's end.
   if (built.index > outline.lastIndex) return;
   let anchor = UNKNOWN_ANCHOR;
   for await (const entries of entryBatches(fileSystem, outline, { lastIndex: built.index }))

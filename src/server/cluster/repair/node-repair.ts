@@ -1,6 +1,6 @@
 /**
- * The production implementation of RepairEnvironment, which starts and repairs use: real sockets and a real backup
- * archive.
+ * The production implementation of RepairEnvironment, the external dependencies of a member's start and repair: real
+ * sockets and a real backup archive.
  */
 
 import { rm } from "node:fs/promises";
@@ -84,8 +84,8 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
 }
 
 /**
- * Dials a standby's source cluster with the --join-* credentials. The files are read on each use, so they can be
- * rotated.
+ * Dials the cluster that a standby (--follow) replicates, with the --join-* credentials. The files are read on each
+ * use, so they can be rotated.
  */
 function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Platform): SourceDialer {
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };

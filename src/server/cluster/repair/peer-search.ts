@@ -61,8 +61,8 @@ export async function memberLists(environment: JoinEnvironment, peerUrls: Iterab
 export async function whileListening<T>(
   { config, peers, random }: JoinEnvironment,
   use: (peerUrls: Set<string>, instance: string) => Promise<T>,
-  // The default, an empty configuration, tells peers that this member has data and will not help to found a new
-  // cluster.
+  // `offer` is part of the status that probing peers see. Its default, an empty configuration, tells them that this
+  // member has data and will not help to found a new cluster.
   offer: Pick<EmptyStatus, "configuration" | "proposal"> = { configuration: "", proposal: undefined },
 ): Promise<T> {
   const peerUrls = new Set<string>();

@@ -20,16 +20,19 @@ export interface PeerDatabase {
 }
 
 export interface RepairArchive {
-  /** Writes the newest state of the member's backup history to `path`, as a plain database file. */
+  /**
+   * Writes the newest state of the member's backup history (its cluster's sequence of backups in the archive) to
+   * `path`, as a plain database file.
+   */
   build(query: ArchiveQuery, path: string): Promise<ArchivedDatabase>;
   /**
-   * Returns the last Raft index of this backup history. Undefined unless the history is the head of the archive's only
-   * lineage.
+   * Returns the last Raft index of this backup history. Undefined unless it is the archive's single current history,
+   * the one that no other continues or competes with (ADR 0055).
    */
   endOf(history: string): Promise<number | undefined>;
   /**
-   * Describes the writes that the stopped member's files hold and this restore point lacks. Undefined if there are
-   * none.
+   * Describes the writes that the stopped member's files hold and the given state of the backup lacks. Undefined if
+   * there are none.
    */
   restoreLoss(dirs: DataDir, point: string): Promise<string | undefined>;
 }

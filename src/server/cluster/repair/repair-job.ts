@@ -75,8 +75,8 @@ export class RepairJob implements Job {
   }
 
   /**
-   * The activity report, once the member serves. Before that, the report describes the start and must not be
-   * overwritten.
+   * Where the repair records its progress for `GET /etcd-ts/activity`. Undefined until the member serves clients:
+   * before that, the page describes the start, which must not be overwritten.
    */
   get #activity(): RepairEnvironment["activity"] {
     const { activity } = this.#environment;
@@ -154,8 +154,8 @@ export class RepairJob implements Job {
   }
 
   /**
-   * Repairs the WAL, which discards its old entries. A sole voter's database is then the only copy of them, so it is
-   * verified first.
+   * Repairs the WAL, which discards its old entries. If the member is the only voter, its database is then the only
+   * record of those writes, so the database is verified first.
    */
   async #repairLog(damage: DamageError): Promise<void> {
     const member = this.#member;

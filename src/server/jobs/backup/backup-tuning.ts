@@ -7,15 +7,18 @@
 import type { MemberConfig } from "../../config/member-config.ts";
 
 export interface BackupTuning {
-  /** The base interval. Polling the archive and taking over from another shipper wait for multiples of it. */
+  /**
+   * The basic time unit. The delays for polling the archive, and for taking over from another shipper, are multiples of
+   * it.
+   */
   readonly intervalMs: number;
   /** The time between segments while entries are being applied. */
   readonly shipMs: number;
   /** The time between empty segments (heartbeats) while no entries are applied. */
   readonly heartbeatMs: number;
   /**
-   * The base interval of the slower checks: searching for other backup histories, and confirming that the newest base
-   * still exists.
+   * The basic time unit of the slower checks: searching for other backup histories (sequences of bases and segments),
+   * and confirming that the newest base still exists.
    */
   readonly surveyMs: number;
   /** The time between retention runs, and between searches for lost segments. */
@@ -24,8 +27,9 @@ export interface BackupTuning {
   readonly stopMs: number;
   readonly segmentBytes: number;
   readonly queueBytes: number;
-  /** The maximum number of segments, and of bytes, that are combined into one merged segment. */
+  /** The maximum number of segments that are combined into one merged segment. */
   readonly mergeSegments: number;
+  /** The maximum number of bytes that are combined into one merged segment. */
   readonly mergeBytes: number;
   /** A new base is due when the age, entry count or log size since the last base reaches one of these three limits. */
   readonly baseMs: number;
@@ -52,7 +56,8 @@ export const BACKUP_TUNING: BackupTuning = {
 /** Derives the tuning from the member's configuration. Only tests pass `changes`. */
 export function tuningOf(config: MemberConfig, changes: Partial<BackupTuning> = {}): BackupTuning {
   const shipMs = changes.intervalMs ?? config.backupIntervalMs;
-  // Scale the queue with the page cache, whose size is derived from the container's memory limit.
+  // Scale the in-memory queue of entries to upload with the page cache, whose size is derived from the container's
+  // memory limit.
   const queueBytes = Math.min(BACKUP_TUNING.queueBytes, config.backendCacheBytes / 4);
   // A merged segment expires as a whole, so limit it to about a hundredth of a short retention period.
   const fitting = Math.max(10, Math.floor((config.backupRetentionMs || Number.POSITIVE_INFINITY) / 100 / shipMs));

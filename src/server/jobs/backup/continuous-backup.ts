@@ -2,6 +2,9 @@
  * One member's continuous backup (docs/internals/backup-format.md). One member at a time, the shipper, uploads Raft
  * entries to the archive as segments. The others stand by to take over. `shipping-step.ts` decides what to do next, and
  * this file performs the I/O.
+ *
+ * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
+ * the archive.
  */
 
 import { isStepBack, memberOfWriter, newWriterId } from "../../../backup/archive/object-names.ts";
@@ -32,11 +35,9 @@ import { MergeKeeper } from "./merge-keeper.ts";
 import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
-/**
- * Multiples of `intervalMs`. A gap of STALL between rounds counts as a stall of this member. A round that takes
- * SLOW_STEP is reported as a failure.
- */
+/** A gap of this many `intervalMs` between two rounds of the backup loop counts as a stall of this member. */
 const STALL = 3;
+/** A round that takes this many `intervalMs` is reported as a failure. */
 const SLOW_STEP = 15;
 
 export interface BackupSetup {
@@ -209,8 +210,8 @@ export class ContinuousBackup implements Job {
 
   /**
    * True if this member runs with --follow, has lost contact with its source cluster, and has archived all its
-   * revisions. Any further upload would claim that the source was unchanged until then, and retention would eventually
-   * remove the last good backup history.
+   * revisions. Further uploads would carry the current time, and so claim that the source is still unchanged, and
+   * retention would eventually remove the last good backup history.
    */
   get #holdsStaleCopy(): boolean {
     const { follower, state } = this.#parts.member;

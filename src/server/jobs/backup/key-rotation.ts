@@ -1,16 +1,17 @@
 /**
  * Requests a new base (database snapshot) if the shipper's own encryption keys cannot restore the newest backup. That
- * is so if the newest base, or a later segment, is in plaintext or encrypted for other recipients. Segments matter
- * because a member that still has the old recipients uploads its last entries when it stops, possibly after the base
- * for the new recipients.
+ * is so if the newest base, or a later segment (batch of Raft entries), is in plaintext or encrypted for other
+ * recipients. Segments matter because a member that still has the old recipients uploads its last entries when it
+ * stops, possibly after the base for the new recipients.
  *
  * The shipper is the member that currently uploads the backup. Recipients are the public keys of --backup-recipient.
  */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import type { BackupParts } from "./backup-parts.ts";
 
-/** The minimum delay between checks, and the range of the delay between bases, as multiples of `intervalMs`. */
+/** The minimum delay between checks, as a multiple of `intervalMs`. */
 const CHECK_PAUSE_MIN = 10;
+/** The range of the delay between requested bases, as multiples of `intervalMs`. */
 const BASE_PAUSE_MIN = 30;
 const BASE_PAUSE_MAX = 3600;
 
@@ -33,8 +34,8 @@ export class KeyRotation {
   }
 
   /**
-   * Doubles the delay before the next such base. Members that disagree about the recipients would otherwise keep
-   * replacing each other's bases.
+   * Records that a base was uploaded. If this class had requested it, the delay before the next request doubles.
+   * Members that disagree about the recipients would otherwise keep replacing each other's bases.
    */
   baseUploaded(): void {
     if (this.#outdatedKey === undefined) return;

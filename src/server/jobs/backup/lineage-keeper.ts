@@ -37,8 +37,8 @@ const FOLLOWER_CHECK_SURVEYS_MAX = 120;
 
 export class LineageKeeper {
   /**
-   * The IDs of the other backup histories that nothing supersedes, as of the last check. While there is one, a restore
-   * without --history fails or produces other data.
+   * The IDs of the other backup histories that no other history continues or replaces, as of the last check. While
+   * there is one, a restore without --history fails or produces other data.
    */
   rivals: readonly string[] = [];
   readonly #parts: BackupParts;
@@ -47,7 +47,10 @@ export class LineageKeeper {
   /** How this member started, as inferred from its database before it applied any entry. */
   readonly #start: "founder" | "joiner" | "restored" | "restarted";
   #origin: { readonly value: Origin | undefined } | undefined;
-  /** The ID of a new backup history whose origin note is stored, but whose first segment may not be yet. */
+  /**
+   * The ID of a new backup history whose origin note (the archive object that says where its data came from) is stored,
+   * but whose first segment may not be yet.
+   */
   #begun: string | undefined;
   /** The ID of a new backup history, until {@link confirm} has checked for duplicates of it. */
   #unconfirmed: string | undefined;

@@ -1,5 +1,8 @@
 /**
  * Provides a member's applied Raft entries to the backup: from a size-limited queue in memory, or else from the WAL.
+ *
+ * A time mark records when an entry was applied (`time-marks.ts`). A mark is "late" if its entries may be older than
+ * its time.
  */
 import { anchorAfter, entryBytes, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";
@@ -21,10 +24,10 @@ import { WallClock } from "./wall-clock.ts";
  */
 const ANCHOR_ENTRIES_MAX = 32;
 /**
- * A follower counts as catching up for CATCH_UP_MS after a leader change, or while it has more than CATCH_UP_ENTRIES
- * left to apply. Its apply times are then marked as late.
+ * A follower counts as catching up for this long after a leader change. Its time marks are late while it catches up.
  */
 const CATCH_UP_MS = 1000;
+/** A member also counts as catching up while it has more than this many entries left to apply. */
 const CATCH_UP_ENTRIES = 5000;
 
 export type LocalLogHost = Pick<

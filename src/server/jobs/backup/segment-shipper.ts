@@ -18,7 +18,10 @@ import type { HistoryTracker, Tip } from "./history-tracker.ts";
 import type { LineageKeeper } from "./lineage-keeper.ts";
 import type { RunningTime } from "./running-time.ts";
 
-/** A standby's outage shorter than this is not announced in the archive. A restore to a time within it still warns. */
+/**
+ * If a standby (--follow) loses contact with its source cluster for less than this, the outage is not announced in the
+ * archive. A restore to a time within the outage still warns.
+ */
 const OUTAGE_MS_MIN = 5000;
 
 interface Dependencies {
@@ -66,8 +69,9 @@ export class SegmentShipper {
   }
 
   /**
-   * Returns true if the time mark is the first after a standby (--follow) lost contact with its source. Such a mark
-   * starts a new segment, after a heartbeat that announces the outage (`announcesOutage`).
+   * Returns true if the time mark (a record of when an entry was applied) is the first after a standby (--follow) lost
+   * contact with its source. Such a mark starts a new segment, after a heartbeat that announces the outage
+   * (`announcesOutage`).
    */
   #endsOutage(mark: Mark, previous: Mark): boolean {
     const isStandby = this.#parts.member.follower !== undefined;
@@ -89,8 +93,8 @@ export class SegmentShipper {
     const tip = this.#tracker.knownTip;
     const reading = log.wallClock.read();
     if (isStepBack({ previousMs: tip.timeMs, timeMs: reading.timeMs })) {
-      // Segment names sort by index and then by time, so recording an earlier time needs a new Raft index. Get one by
-      // proposing a harmless alarm listing.
+      // The clock was set back. Segment names sort by index and then by time, so a segment with an earlier time needs a
+      // new Raft index. Get one by proposing a harmless request that lists the alarms.
       await member.proposer.request(RequestField.Alarm, AlarmRequest.encode({ action: AlarmAction.GET }));
       return;
     }

@@ -13,7 +13,10 @@ import type { PeerRequests } from "../../member/peer-transport.ts";
 import type { BlameFile } from "./blame-file.ts";
 import { ImplementationProbe } from "./implementation-probe.ts";
 
-/** The guard's reserve above the quota must leave enough disk space for this many more WAL segments. */
+/**
+ * The reserve, the extra space above the quota that the guard lets other writes use, must leave enough disk space for
+ * this many more WAL segments.
+ */
 const SPARE_WAL_SEGMENTS = 2;
 
 type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
@@ -54,8 +57,8 @@ export class GuardKeeper {
 
   /**
    * Call this before each batch of a compaction, which can grow the file past the quota between two calls of
-   * `review()`. A compaction that arrived with a snapshot runs under a new guard, which must first be reviewed to limit
-   * the batch size.
+   * `review()`. Installing a leader's snapshot creates a new guard, and may resume a compaction. `review()` then runs
+   * first, because it sets the limit on the batch size.
    */
   prepareSpan(): void {
     const { clock, state } = this.#member;
@@ -81,7 +84,7 @@ export class GuardKeeper {
   async measureDisk(): Promise<void> {
     const { config, logger, state } = this.#member;
     const { backend, quota, admission } = state;
-    // Do not measure during a defragmentation, whose copy takes disk space only temporarily.
+    // Do not measure the free disk space during a defragmentation, whose new file takes disk space only temporarily.
     if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
     const freeBytes = await this.#freeDiskBytes();
     if (backend.defragmentsInFlight > 0) return;
@@ -105,8 +108,9 @@ export class GuardKeeper {
 
   #judgeMembers(): void {
     const guard = this.#member.state.admission!.guard!;
-    // While the guard is rejecting writes, only a member known to be Go etcd turns it off, not a silent one. The file
-    // is already above the quota.
+    // A member that may be Go etcd turns the guard off, because Go etcd does not accept a database above the quota.
+    // While the guard is rejecting writes, the file is already above the quota, so only a member known to be Go etcd
+    // counts, and not one that has never responded.
     const members = this.#probe.goEtcdMemberNames(!guard.isRestricting);
     const hasForeignMember = members.length > 0;
     if (hasForeignMember === this.#conditions.hasForeignMember) return;

@@ -33,8 +33,9 @@ export class QuotaRescue {
   readonly #alarm: QuotaAlarm;
   readonly #ages: RevisionAges;
   /**
-   * Samples over time of the total bytes of superseded revisions, stored in a `RevisionAges` in place of revision
-   * numbers. They are valid only for the store that `usage` belongs to.
+   * Samples over time of the total size of superseded key versions, which a compaction would free. `RevisionAges`,
+   * normally a series of revisions over time, holds these byte counts here. They are valid only for the store that
+   * `usage` belongs to.
    */
   #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
   #compactedMs: number;

@@ -66,7 +66,7 @@ export class RootFinder implements Job {
     const prefixes = [...roots].slice(-PREFIXES_SHOWN).map(prefixText);
     logger.info("found the keys of Kubernetes API servers", { count: roots.size, prefixes });
     const reason = guardOffReason(this.#member);
-    // `GuardKeeper` logs the other reasons for the quota guard being off, when they arise.
+    // `GuardKeeper` logs the other reasons for the quota guard (`guard-keeper.ts`) being off, when they arise.
     if (logged === 0 && (reason === "never" || reason === "no-maintenance"))
       logger.info("the quota guard is off", { reason: GUARD_OFF[reason] });
   }
