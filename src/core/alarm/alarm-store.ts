@@ -20,7 +20,7 @@ export class AlarmStore {
     this.#alarms = loadAlarms(backend);
   }
 
-  /** Raises an alarm; true when it was not raised before. */
+  /** Raises an alarm. Returns false if it was already raised. */
   activate(memberID: bigint, alarm: AlarmType): boolean {
     if (this.#find(memberID, alarm) >= 0) return false;
     const raised = AlarmMember.create({ memberID, alarm });
@@ -30,7 +30,7 @@ export class AlarmStore {
     return true;
   }
 
-  /** Disarms an alarm; true when it was raised. */
+  /** Disarms an alarm. Returns false if it was not raised. */
   deactivate(memberID: bigint, alarm: AlarmType): boolean {
     const at = this.#find(memberID, alarm);
     if (at < 0) return false;

@@ -6,7 +6,8 @@
  * header, the quota, and then the request itself. A put that exceeds the quota is still executed, but returns NoSpace.
  * The member that proposed it then raises the alarm.
  *
- * All writes of a request go into the backend's open batch. The caller adds the consistent index and ends the batch.
+ * All writes of a request go into the backend's open batch (the writes that become durable together, see `backend.ts`).
+ * The caller adds the consistent index and ends the batch.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -64,17 +65,17 @@ import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 export interface ApplyResult {
   /**
    * True if the request is unfinished. The caller must apply it again, now or in a later event-loop iteration, before
-   * any other request. Until then only `events` is valid: it holds upcoming changes, which the watch hub may encode in
-   * advance.
+   * any other request. Until then only `events` is valid: it holds upcoming changes, which may be encoded for watchers
+   * in advance (`WatchHub.prepare`).
    */
   isUnfinished: boolean;
   /** The encoded response. Undefined if no caller is waiting for it, or the request was rejected. */
   response: EncodedResponse | undefined;
   error: EtcdError | undefined;
-  /** Changes for the watch hub, at {@link revision}. */
+  /** The changes to deliver to watchers, made at {@link revision}. */
   events: Sequence<WatchEvent>;
   revision: number;
-  /** An accepted compaction, whose steps the caller must run. */
+  /** The job for an accepted Compaction request. The caller must run its steps (`compaction.ts`). */
   compaction: CompactionJob | undefined;
   /** True if the cluster version was lowered (a downgrade), which requires a snapshot. */
   forceSnapshot: boolean;
@@ -98,7 +99,10 @@ export interface ApplierParts {
   /** A write that deletes or compares more keys than this is spread over several event-loop iterations. */
   readonly keysPerStep: number;
   readonly header: ResponseHeaderEncoder;
-  /** Supplies the response size limit, which is copied to the store at the start of each request. */
+  /**
+   * Supplies the memory limit for a write's response. It is copied to the store at the start of each request that has a
+   * waiting caller.
+   */
   readonly memory?: { readonly responseBytesMax: number };
 }
 
@@ -207,8 +211,8 @@ export class Applier {
     const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     const { start, end } = request;
-    // Undefined if the transaction is nested too deeply or is malformed. `allBranchesOfDeepTxn` throws if it is
-    // malformed.
+    // Undefined if the transaction is nested too deeply to decode recursively, or is malformed. `allBranchesOfDeepTxn`
+    // handles the first case, and throws in the second.
     const shallow = decodeIfValid(TxnRequest, payload, start, end);
     const txn = shallow ?? allBranchesOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);

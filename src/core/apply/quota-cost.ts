@@ -30,14 +30,18 @@ function opsCostBytes(ops: readonly RequestOp[]): number {
 const FILE_QUOTAS_MAX = 3;
 
 /**
- * The size that the quota limits: the pages that hold data.
- * DIVERGES: etcd counts the whole file, with its free pages and those that only a snapshot needs (ADR 0058).
+ * The size that the quota limits: the pages that hold data, but at least the file size divided by
+ * {@link FILE_QUOTAS_MAX}.
+ * DIVERGES: etcd counts the whole file, with its free pages and those that only an open read snapshot needs (ADR 0058).
  */
 export function countedBytes({ dataBytes, sizeBytes }: Pick<Backend, "dataBytes" | "sizeBytes">): number {
   return Math.max(dataBytes, Math.floor(sizeBytes / FILE_QUOTAS_MAX));
 }
 
-/** Reserve space above the quota (`quota-guard.ts`). */
+/**
+ * The "reserve": extra space above the quota, for writes to the key prefixes that did not fill the database
+ * (`quota-guard.ts`).
+ */
 export interface QuotaReserve {
   readonly reserveBytes: number;
   /** Whether a write that exceeds the quota fits into the reserve. */

@@ -148,7 +148,8 @@ export class AuthStore {
     if (!this.enabled) return "AuthNotEnabled";
     const user = this.#records.users.get(username);
     if (user === undefined || user.options?.noPassword) return "AuthFailed";
-    // etcd puts the previous entry's index into the token, and all members of a cluster must produce the same token.
+    // etcd puts the previous entry's index into a simple token. Do the same, because all members of a cluster must
+    // produce the same token.
     return { token: this.#tokens.assign(username, tokenPrefix, index - 1) };
   }
 
@@ -272,8 +273,8 @@ export class AuthStore {
       permissions[at] = granted;
     } else {
       permissions.push(granted);
-      // All members must order permissions with equal keys identically, because a later grant changes the first of
-      // them.
+      // Use Go's sort algorithm: all members, including etcd ones, must order permissions with equal keys identically,
+      // because a later grant changes the first of them.
       goSort(permissions, (a, b) => compareBytes(a.key, b.key) < 0);
     }
     this.#records.putRole(Role.create({ name: role.name, keyPermission: permissions }));
@@ -321,7 +322,7 @@ export class AuthStore {
     this.#commitAddition();
   }
 
-  /** Commits a change that takes no permission away from any user. */
+  /** Increments the auth revision after a change that takes no permission away from any user. */
   #commitAddition(): void {
     this.#records.raiseRevision();
     this.access.setRecords(this.#records);

@@ -27,8 +27,8 @@ class PermittedKeys {
 
   constructor(permissions: readonly Permission[]) {
     this.#permissions = permissions;
-    // An old database may contain a permission that can no longer be granted. It covers no key, but still affects the
-    // shape of the `PermissionTree`.
+    // An old database may contain a permission with an empty key or range, which can no longer be granted. It covers no
+    // key, but still affects the shape of the `PermissionTree`.
     const valid = permissions.filter(({ key, rangeEnd }) => isValidPermissionRange(key, rangeEnd));
     // Add the permissions in key order, so that each insertion is at the end of the array.
     for (const { key, rangeEnd } of valid.sort((a, b) => compareBytes(a.key, b.key)))

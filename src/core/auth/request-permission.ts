@@ -118,8 +118,8 @@ export function refuseLeaseWrite(
   for (const key of keys.toCheck(caller, access.revision)) {
     const refusal = access.refusePut(caller, latin1Bytes(key));
     if (refusal !== undefined) {
-      // Do not cache a failure at the first key. It is cheap to repeat, and unrelated users must not be able to grow
-      // the lease's cache.
+      // Do not cache a failure at the first key. That check is cheap to repeat, and users without access to the lease
+      // must not be able to grow its cache of check results (`lease-keys.ts`).
       if (allowed > 0) keys.markRefused(caller, access.revision, key);
       return refusal;
     }
@@ -141,9 +141,9 @@ export function refuseLeaseRenew(
 }
 
 /**
- * The check for time-to-live with keys and for listing leases: read permission on all keys of the given leases. It runs
- * in slices, because 100,000 keys take tens of milliseconds. The caller must verify afterwards that users and roles
- * have not changed.
+ * The check for time-to-live with keys and for listing leases: read permission on all keys of the given leases. It
+ * yields after every `keysPerSlice` keys, because 100,000 keys take tens of milliseconds. The caller must verify
+ * afterwards that users and roles have not changed.
  */
 export function* refuseLeaseRead(
   access: AccessChecks,

@@ -1,5 +1,6 @@
 /**
- * Decides from one sample per second whether a member is catching up, estimates its speed, and decides what to log.
+ * Decides from one sample per second whether a member is catching up, estimates its speed, and decides what to log. The
+ * samples are taken by the leader or by the member itself.
  *
  * Lag is measured in time, so that neither load nor network distance makes a healthy follower appear to lag. A catch-up
  * episode starts when the member is sent a database snapshot, or lacks an entry that was committed 5 s ago. It lasts
@@ -32,14 +33,16 @@ export interface DatabaseTransfer {
 export interface CatchUpSample {
   readonly atMs: number;
   readonly commitIndex: number;
-  /** The log index that the member has reached. Undefined while the observing leader does not know it. */
+  /**
+   * The log index that the member has reached. Undefined if the leader took the sample and does not know the index yet.
+   */
   readonly index: number | undefined;
   /** True if the member and its leader are connected. */
   readonly isConnected: boolean;
   readonly transfer?: DatabaseTransfer | undefined;
   /**
-   * True while the member is opening a received database. Only set if the member observes itself, because the leader
-   * cannot know.
+   * True while the member is opening a received database. Only set in samples that a member takes of itself, because
+   * the leader cannot know this.
    */
   readonly isInstalling?: boolean;
 }

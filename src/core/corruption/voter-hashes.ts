@@ -1,6 +1,6 @@
 /**
- * Verifies one copy of the key space against the voters' hashes. Learners do not count, because their data may have
- * come from the very member under suspicion.
+ * Verifies one copy of the key space (a database) against the voters' hashes. Learners do not count, because their data
+ * may have come from the very member under suspicion.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";

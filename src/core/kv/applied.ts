@@ -8,7 +8,7 @@ import type { ResponseHeaderEncoder } from "./response-header.ts";
 export class Applied {
   /** The encoded response, or undefined if no caller is waiting for one. */
   readonly response: EncodedResponse | undefined;
-  /** Changes in order, for the watch hub. */
+  /** The changes in order, for delivery to watchers. */
   readonly events: Sequence<WatchEvent>;
   /** Revision in the response header. */
   readonly revision: number;

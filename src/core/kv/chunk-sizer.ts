@@ -27,7 +27,8 @@ export class ChunkSizer {
   /** Records the size and duration of the last chunk. */
   took(bytes: number, ms: number): void {
     const growth = Math.min(GROWTH_MAX, this.#chunkMs / ms);
-    // A small chunk, such as the tags between two ranges, lowers the target size only if it was slow.
+    // A small chunk lowers the target size only if it was slow. One example is the chunk with only the protobuf tags
+    // and lengths between two range results of a Txn response.
     const least = growth < 1 ? 1 : this.#bytes;
     this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));
   }

@@ -1,6 +1,7 @@
 /**
- * Lists with one number per key for up to millions of keys, stored in chunks that never move. A plain array copies
- * megabytes in one event-loop iteration when it grows, and all lists of a range would grow at the same key.
+ * A column is a list with one number per key, for up to millions of keys. It is stored in chunks that never move. A
+ * plain array copies megabytes in one event-loop iteration when it grows, and all the lists that a large range fills
+ * would grow in the same iteration.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 

@@ -13,8 +13,8 @@ import type { Store } from "../mvcc/store.ts";
 
 export class Condition implements HitSink {
   /**
-   * The cost of the last {@link holds} call: one per key examined, or {@link KeyEntry.weight} if the key's value was
-   * read.
+   * The cost of the last {@link holds} call: one per key examined, or more for a key whose large value was read
+   * ({@link KeyEntry.weight}).
    */
   weight: number;
   readonly #store: Store;

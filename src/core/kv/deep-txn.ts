@@ -1,8 +1,8 @@
 /**
  * Handles a transaction nested more deeply than `NESTING_MAX`. An etcd member accepts up to 4998 levels if its
  * --max-txn-ops allows it, and all members must then apply the entry. Recursion would overflow the stack, so the
- * transaction is decoded level by level and flattened. Flattening changes the response's shape, but no caller on this
- * member can be waiting for it.
+ * transaction is decoded level by level and flattened. Flattening changes the response's shape, which is harmless: this
+ * server rejects such a request from its own clients, so no caller here is waiting for the response.
  */
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Reader } from "../../proto/reader.ts";

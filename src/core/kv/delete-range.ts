@@ -92,8 +92,8 @@ export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerSt
 }
 
 /**
- * The total `KeyEntry.weight` of the range's keys, exact up to `keysPerStep`. Returns Infinity if the range contains
- * too many deleted keys to scan in one step.
+ * The cost of deleting the range's keys: one per key, and more for large values (`KeyEntry.weight`). The result is
+ * exact up to `keysPerStep`. Returns Infinity if the range contains too many already deleted keys to scan in one step.
  */
 export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPerStep: number): number {
   const key = latin1(request.key);

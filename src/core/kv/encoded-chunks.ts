@@ -42,7 +42,7 @@ export class EncodedChunks {
     return this.chunks.filter((chunk) => chunk instanceof UnreadList);
   }
 
-  /** Closes the range results in this response whose values have not been read yet. */
+  /** Closes the range results in this response whose values were to be read only when sent (`unread-list.ts`). */
   close(): void {
     for (const list of this.unreadLists) list.close();
   }

@@ -11,7 +11,10 @@ import { fetchLimit } from "./range.ts";
 const FEW = 32;
 /** Maximum number of index entries that one estimate may examine. */
 const ENTRIES_MAX = 4 * FEW;
-/** The largest total `KeyEntry.weight` of a short response: about one HTTP/2 frame. */
+/**
+ * The limit of a short response, about one HTTP/2 frame. Each key counts as 1, or more if its value is large
+ * (`KeyEntry.weight`).
+ */
 const SHORT_WEIGHT = 8;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The keys that a large range found in the index, with the metadata needed to sort and encode them. Stored in columns,
- * at 16 to 40 bytes per key.
+ * The "hits" of a large range: the keys that it found in the index, with the metadata needed to sort and encode them.
+ * Stored in columns (one list of numbers per field, `column.ts`), at 16 to 40 bytes per key.
  */
 import { assert } from "../../base/assert.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
@@ -51,11 +51,9 @@ export class LargeRangeHits implements HitSink {
   readonly #sizes: Column;
   readonly #createds: Column;
   readonly #versions: Column;
-  /**
-   * The index blocks that hold the keys. `#places` stores each key's location: its block's position in this array times
-   * {@link BLOCK_KEYS_MAX}, plus its slot in the block.
-   */
+  /** The blocks of the key index (`key-block.ts`) that hold the keys. */
   readonly #blocks: KeyBlock[] = [];
+  /** Each key's location: its block's index in `#blocks` times {@link BLOCK_KEYS_MAX}, plus its slot in the block. */
   readonly #places: Column;
   readonly #leases: ListedLeases;
   readonly #kv: KeyValueReader = new KeyValueReader();
@@ -116,7 +114,7 @@ export class LargeRangeHits implements HitSink {
 
   /**
    * Records the lease of the key being added. Returns the size of its KeyValue, or -1 if the lease must be read later.
-   * In that case the sub revision is stored in place of the lease.
+   * In that case the key's sub revision, which that read needs, is stored in place of the lease.
    */
   #noteLease(entry: KeyEntry, found: FoundRevision): number {
     const store = this.#store;

@@ -1,10 +1,10 @@
 /**
- * A range that is too large for one event-loop iteration. It is prepared in slices: collect the keys from the index,
- * count, sort, and compute sizes. Its RangeResponse is then encoded in chunks from a pinned reader. It needs memory
- * only for per-key metadata (`large-range-hits.ts`) and one chunk.
+ * A range that is too large for one event-loop iteration. It is prepared in slices, one per iteration: collect the keys
+ * from the index, count, sort, and compute sizes. Its RangeResponse is then encoded in chunks from a pinned reader (a
+ * backend snapshot). It needs memory only for per-key metadata (`large-range-hits.ts`) and one chunk.
  *
- * The revision is held against compaction from construction until the keys, count and leases are known. The reader for
- * the values must be pinned after construction.
+ * The revision is held (protected from compaction, see `Store.hold`) from construction until the keys, count and leases
+ * are known. The reader for the values must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";
@@ -145,7 +145,8 @@ export class LargeRange implements LargeResponse {
   }
 
   #indexDone(): void {
-    // Keep the hold while leases remain to be read from the backend, because the reader may not be pinned.
+    // Keep holding the revision while leases remain to be read from the backend. The reader of a keys-only range may
+    // not be pinned, so a compaction could delete those KeyValues.
     if (!this.#hits.hasUnreadLeases) this.#releaseRevision();
     this.#count += this.#hits.found;
     const { limit, sortTarget } = this.#request;
@@ -219,7 +220,7 @@ export class LargeRange implements LargeResponse {
     return false;
   }
 
-  /** Maps the response's n-th KeyValue to its position in the hits. */
+  /** Maps the response's n-th KeyValue to its position among the keys found, which are in key order. */
   #at(n: number): number {
     return this.#order === undefined ? n : this.#order[n]!;
   }

@@ -1,6 +1,7 @@
 /**
- * The server's interface to a large response, which is prepared in slices and encoded in chunks from a pinned reader (a
- * backend snapshot). Implemented by `LargeRange`, `LargeTxn` and `LargeWriteResponse`.
+ * The server's interface to a large response, which is prepared in slices (short steps, between which the event loop
+ * runs) and encoded in chunks from a pinned reader (a backend snapshot). Implemented by `LargeRange`, `LargeTxn` and
+ * `LargeWriteResponse`.
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 
@@ -18,8 +19,8 @@ export interface LargeResponse {
   /** The revision being read, or the oldest one if there are several. */
   readonly atRevision: number;
   /**
-   * True if the response reads no values after preparation, and holds its revision until then. The reader then need not
-   * be pinned.
+   * True if the response reads no values after preparation, and protects its revision from compaction until then. The
+   * reader then need not be pinned.
    */
   readonly isFromIndex: boolean;
   /** True once the last chunk has been returned. */
@@ -46,6 +47,8 @@ export interface LargeResponse {
     bytesMax?: number,
     allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined;
-  /** Releases held revisions and memory. Must be called; repeated calls do nothing. */
+  /**
+   * Frees the memory, and allows the revisions being read to be compacted. Must be called; repeated calls do nothing.
+   */
   close(): void;
 }

@@ -1,6 +1,6 @@
 /**
  * A read-only transaction whose ranges are too large for one event-loop iteration. Each range is a {@link LargeRange}
- * planned at the same store revision, and they are encoded one after another into one message.
+ * that reads at the same store revision, and they are encoded one after another into one message.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
  */
@@ -29,7 +29,7 @@ export class LargeTxn implements LargeResponse {
   /** Index of the range that is being prepared or, later, written. */
   #at: number;
   #isHeadWritten: boolean;
-  /** True once the tags and lengths before the current RangeResponse have been written. */
+  /** True once the protobuf tags and lengths before the current RangeResponse have been written. */
   #isFramed: boolean;
 
   /** Do not call directly: use `planReadonlyTxn`. Throws FutureRev or Compacted. */
@@ -109,7 +109,7 @@ export class LargeTxn implements LargeResponse {
     return head;
   }
 
-  /** Encodes the tags and lengths that precede the current RangeResponse. */
+  /** Encodes the protobuf tags and lengths that precede the current RangeResponse. */
   #frame(allocate: (bytes: number) => Uint8Array): Uint8Array {
     const size = this.#sizes![this.#at]!;
     const bytes = frameSize(size);

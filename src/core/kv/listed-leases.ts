@@ -1,4 +1,7 @@
-/** The leases of the keys in a large keys-only range, by key position. A key without a lease takes no memory here. */
+/**
+ * The leases of the keys in a large keys-only range, by each key's position in the range. A key without a lease takes
+ * no memory here.
+ */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { setWord, signedWord, wordHigh, wordLow } from "../../proto/word.ts";
 import { Column } from "./column.ts";
@@ -9,7 +12,10 @@ export class ListedLeases {
   readonly #positions: Column;
   readonly #lows: Column;
   readonly #highs: Column;
-  /** The row after the last one found, which is tried first because most responses are written in key order. */
+  /**
+   * The index in the columns after that of the last lookup. It is tried first, because most responses are written in
+   * key order.
+   */
   #nextRow = 0;
 
   constructor(memory: SpareMemory) {

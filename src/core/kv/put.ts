@@ -53,7 +53,10 @@ export class PutOpResult {
   readonly revision: number;
   /** The previous KeyValue, as a view of stored bytes. */
   readonly prevKv: Uint8Array | undefined;
-  /** The prev_kv field already encoded, which a staged (multi-step) transaction provides instead of `prevKv`. */
+  /**
+   * The prev_kv field already encoded, which a transaction that spans several event-loop iterations provides instead of
+   * `prevKv`.
+   */
   readonly encoded: EncodedChunks | undefined;
 
   constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedChunks) {

@@ -1,6 +1,6 @@
 /**
- * The keys that a range found in the index, with the metadata needed to sort and filter them. Values are loaded here
- * only to sort by value.
+ * The "hits" of a range: the keys that it found in the index, with the metadata needed to sort and filter them. Values
+ * are loaded here only to sort by value.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { KeyBlock } from "../mvcc/key-block.ts";
@@ -9,7 +9,9 @@ import type { HitSink } from "../mvcc/key-index.ts";
 import { keyValueSize, putIndexedKey, putLease, putRevisions } from "../mvcc/key-value.ts";
 
 export class RangeHit {
-  /** The key stays in the index's block: most responses never need it as a string. */
+  /**
+   * The key is kept as a reference into the index (`key-block.ts`), because most responses never need it as a string.
+   */
   readonly #block: KeyBlock;
   readonly #slot: number;
   #key: string | undefined;

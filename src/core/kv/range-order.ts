@@ -49,8 +49,8 @@ export function signOf(request: RangeRequest): 1 | -1 {
 }
 
 /**
- * Returns a comparator for the request's sort order. Ties stay in key order. To sort by value, the hits' values must be
- * loaded.
+ * Returns a comparator for the request's sort order. Ties stay in key order. To sort by value, the values must already
+ * be loaded.
  */
 export function comparisonOf(request: RangeRequest): (a: RangeHit, b: RangeHit) => number {
   const ascending = ascendingBy(request.sortTarget);

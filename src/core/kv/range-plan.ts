@@ -1,6 +1,7 @@
 /**
- * Plans a range of any size without blocking the event loop. A small range is executed immediately. A large one becomes
- * a {@link LargeRange}, which the server runs in slices on a pinned reader.
+ * Plans a range, that is, decides how to execute it without blocking the event loop. A small range is executed
+ * immediately. A large one becomes a {@link LargeRange}, which the server runs in slices (short steps) on a pinned
+ * reader (a backend snapshot).
  *
  *     const plan = planRange(store, request);
  *     if (plan.large === undefined) return call.reply(encodeRangeResponse(plan.result, header));
@@ -29,7 +30,7 @@ export const SMALL: RangeSlice = { keys: 2000, bytes: 1024 * 1024, entries: 5000
 export interface RangePlan {
   /** The result of a small range. */
   readonly result: RangeResult | undefined;
-  /** The plan of a large range. Exactly one of `result` and `large` is set. */
+  /** The large range that the caller must run. Exactly one of `result` and `large` is set. */
   readonly large: LargeRange | undefined;
 }
 
@@ -81,9 +82,9 @@ function large(store: Store, request: RangeRequest, atRevision: number, slice?: 
 }
 
 /**
- * Whether the hits' values are small in total and fast to read. The index knows only the sizes of newest versions. The
- * values are read here in order to detect a slow disk: a few hundred keys on as many uncached pages once took a second,
- * and the other members elected a new leader.
+ * Whether the values of the keys found are small in total and fast to read. The index knows only the sizes of newest
+ * versions. The values are read here in order to detect a slow disk: a few hundred keys on as many uncached pages once
+ * blocked the event loop for a second, and the other members elected a new leader.
  */
 function isSmall(store: Store, hits: readonly RangeHit[], bytesMax: number, isFromIndex: boolean): boolean {
   const { backend } = store;

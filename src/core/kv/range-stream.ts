@@ -2,7 +2,7 @@
  * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`) returns a range in chunks. Each chunk is a
  * RangeResponse with only `kvs`, and the last also has the header, `more` and `count`. The first chunk has ten keys.
  * The number doubles after a chunk under half the target size, and halves after one over twice that size. All chunks
- * are read at the revision of the first, and each is built in slices.
+ * are read at the revision of the first, and each is built in slices (short steps, between which the event loop runs).
  */
 import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -39,8 +39,8 @@ export class RangeStream {
   store: Store;
   /**
    * A chunk ends early once it uses more memory than this.
-   * DIVERGES: etcd's chunk has all keys if the limit is negative, and thousands of large values if they follow small
-   * ones (ADR 0063).
+   * DIVERGES: etcd's chunk has all keys if the request's limit is negative, and thousands of large values if they
+   * follow small ones (ADR 0063).
    */
   heldBytesMax: number;
   readonly #request: RangeRequest;
@@ -58,8 +58,8 @@ export class RangeStream {
   readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[];
   #unsortedBytes: number;
   /**
-   * Set while the keys after the last chunk are being counted. The stream's revision is held in `store` during the
-   * count.
+   * Set while the keys after the last chunk are being counted. The stream's revision is protected from compaction in
+   * `store` during the count.
    */
   #rest: { readonly store: Store; readonly cursor: CountCursor } | undefined;
   #sent: number;

@@ -1,7 +1,7 @@
 /**
- * Executes a range (etcd server/etcdserver/txn/range.go): resolves the revision, looks up the index, filters, sorts,
- * applies the limit, and only then reads the stored values. `count` is the number of keys in the range at the revision,
- * regardless of filters and limit. `more` says whether the limit cut off any keys.
+ * Executes a range (etcd server/etcdserver/txn/range.go): resolves the revision, finds the keys in the index (the
+ * "hits"), filters, sorts, applies the limit, and only then reads the stored values. `count` is the number of keys in
+ * the range at the revision, regardless of filters and limit. `more` says whether the limit cut off any keys.
  */
 import { EMPTY_BYTES, keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -41,8 +41,8 @@ export class RangeResult {
   /** Encoded KeyValues. */
   readonly kvs: readonly Uint8Array[];
   /**
-   * The response body already encoded, which a staged (multi-step) transaction provides instead of `count`, `more` and
-   * `kvs`.
+   * The response body already encoded, which a transaction that spans several event-loop iterations provides instead of
+   * `count`, `more` and `kvs`.
    */
   readonly encoded: EncodedChunks | undefined;
 
@@ -164,8 +164,8 @@ export function wireKv(store: Store, request: RangeRequest, hit: RangeHit, hasLe
 
 /**
  * Whether this is a key's newest committed revision, whose lease the lessor knows. For an older revision or a put in
- * the open transaction, the lease must be read from the stored bytes. `storedBytes` comes from
- * `KeyEntry.storedBytesOf`.
+ * the open transaction, the lease must be read from the stored bytes. `storedBytes` is -1 for an older revision
+ * (`KeyEntry.storedBytesOf`).
  */
 export function isCurrent(store: Store, main: number, storedBytes: number): boolean {
   return storedBytes >= 0 && main <= store.revision;
@@ -263,7 +263,8 @@ export function putRangeOp(result: RangeResult, into: Uint8Array, at: number): n
 
 /**
  * Finds a range's first key in the request's sort order, without keeping the other keys in memory. Locks and elections
- * run this query in one event-loop iteration, and their name may be a prefix of all keys (ADR 0063).
+ * run this query in one event-loop iteration, over all keys that start with the lock's or election's name, which could
+ * be every key in the store (ADR 0063).
  */
 class FirstHit implements HitSink {
   /** Number of keys in the range, including those that the request filters out. */

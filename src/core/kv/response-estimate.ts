@@ -22,7 +22,7 @@ import type { Steps } from "../mvcc/staged-write.ts";
 import { metadataBytesMin } from "./large-range-hits.ts";
 import { hasRevisionFilters } from "./range-order.ts";
 
-/** A response with up to this many values always fits. */
+/** A response with up to this many values always fits, because the memory limit for a response is never set lower. */
 export const FEW_VALUES = 4;
 /** The minimum size of a KeyValue's tag and length. */
 const FIELD_BYTES = 2;

@@ -47,8 +47,9 @@ export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_M
 }
 
 /**
- * Like {@link refuseResponse}, for a write, which is applied even if its response is rejected. The `unread` range
- * results in the response count only with their per-key metadata, because their values are not in memory.
+ * Like {@link refuseResponse}, for a write, which is applied even if its response is rejected. `unread` lists the
+ * response's range results whose values are read only when sent (`unread-list.ts`). Only their per-key metadata counts
+ * as memory.
  * DIVERGES: etcd builds such a response even if it runs out of memory doing so (ADR 0053).
  */
 export function refuseWriteResponse(
@@ -66,8 +67,8 @@ function writeResponseBytesMax(store: Store): number {
 }
 
 /**
- * The memory budget for the response of one staged (multi-step) write. Once it is exceeded, operations only count their
- * response bytes and no longer keep them.
+ * The memory budget for the response of one write that spans several event-loop iterations. Once it is exceeded,
+ * operations only count their response bytes and no longer keep them.
  */
 export class ResponseBudget {
   readonly #bytesMax: number;
@@ -80,7 +81,7 @@ export class ResponseBudget {
 
   /**
    * The memory that the next range may use to collect and sort its keys: the rest of this budget, plus the equally
-   * large budget for watch events, which are encoded later.
+   * large budget for the write's watch events. That one is still unused, because the events are encoded later.
    */
   get metadataBytesMax(): number {
     return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), RANGE_METADATA_BYTES_MIN);

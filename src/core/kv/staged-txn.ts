@@ -1,7 +1,8 @@
 /**
  * Executes a transaction that is too large for one event-loop iteration (`txn-weight.ts`), operation by operation, on a
- * {@link StagedWrite}. Views of stored bytes expire at the end of an iteration, so whatever the response needs is
- * encoded immediately. A large range result only records where its values are stored (`unread-list.ts`).
+ * {@link StagedWrite}: a write transaction that spans several iterations, one step in each. Views of stored bytes
+ * expire at the end of an iteration, so whatever the response needs is encoded immediately. A large range result only
+ * records where its values are stored (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
@@ -21,7 +22,7 @@ import { replacedWeight } from "./txn-weight.ts";
 import { UnreadList } from "./unread-list.ts";
 
 const BYTES_PER_KEY = 512;
-/** Target time that encoding one chunk waits for the disk. */
+/** Chunks of a range result are sized so that encoding one waits about this long for the disk. */
 const CHUNK_WAIT_MS = 2;
 
 export class StagedTxn {
@@ -94,7 +95,8 @@ export class StagedTxn {
       yield;
     }
     const { heldBytes } = range;
-    // The size of an abandoned range is unknown. Use the size of its per-key metadata, which alone exceeds the limit.
+    // If the range was abandoned for using too much memory, its response size is unknown. Use the size of its per-key
+    // metadata, which alone exceeds the limit.
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedChunks();
     // Keep whichever is smaller: the encoded result, or the metadata with which it can be read later.

@@ -1,6 +1,6 @@
 /**
- * Decides when a step of a transaction must yield: when its keys reach a total weight (`KeyEntry.weight`), or it has
- * waited too long for the disk.
+ * Decides when a step of a transaction must yield: when its keys reach a total weight (one per key, and more for large
+ * values: `KeyEntry.weight`), or it has waited too long for the disk.
  */
 import { type Backend, WAIT_MS_MAX } from "../mvcc/backend.ts";
 

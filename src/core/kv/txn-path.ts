@@ -1,7 +1,8 @@
 /**
  * A transaction's path is the branch that it takes, plus the branches that its nested transactions take. All compares
- * see the state before the transaction. A compare may cover a million keys, so the path is evaluated in slices.
- * Concurrent writes do not affect the result, but the revision being read must not be compacted.
+ * see the state before the transaction. A compare may cover a million keys, so the path is evaluated in slices, over
+ * several event-loop iterations. Concurrent writes do not affect the result, but the revision being read must not be
+ * compacted.
  */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
@@ -10,8 +11,8 @@ import { Condition } from "./compare.ts";
 import { StepBudget } from "./step-budget.ts";
 
 /**
- * Number of keys examined between two checks of the step's budget. It is small because each value may need a slow disk
- * read.
+ * Number of keys examined between two checks of whether the slice must end. It is small because each value may need a
+ * slow disk read.
  */
 const KEYS_AT_ONCE = 16;
 

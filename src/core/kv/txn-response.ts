@@ -42,7 +42,7 @@ function hasEncoded(op: OpResult): boolean {
   return op instanceof TxnResult ? op.hasEncoded : op?.encoded !== undefined;
 }
 
-/** The range results, at any depth, whose values have not been read yet. */
+/** The range results, at any depth, whose values are read only when they are sent (`unread-list.ts`). */
 export function unreadListsOf(op: OpResult): UnreadList[] {
   return op instanceof TxnResult ? op.ops.flatMap(unreadListsOf) : (op?.encoded?.unreadLists ?? []);
 }

@@ -30,8 +30,9 @@ function branchCount(ops: readonly RequestOp[]): number {
 }
 
 /**
- * Applies the operation limit of `checkTxnRequest` to an encoded transaction, because decoding a million empty
- * operations takes a fifth of a second. Returns false for malformed bytes, which the decoder reports later.
+ * Whether an encoded transaction exceeds the operation limit of `checkTxnRequest`. This is checked before decoding,
+ * because decoding a million empty operations takes a fifth of a second. Returns false for malformed bytes, which the
+ * decoder reports later.
  */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {

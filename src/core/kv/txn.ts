@@ -131,13 +131,16 @@ export class TxnInSteps implements WriteInSteps {
 export interface ReadonlyTxnPlan {
   /** The encoded response of a small transaction. */
   readonly response: Uint8Array | undefined;
-  /** The plan of a large transaction. Exactly one of `response` and `large` is set. */
+  /**
+   * A large transaction, which the caller must run in short steps (`large-response.ts`). Exactly one of `response` and
+   * `large` is set.
+   */
   readonly large: LargeResponse | undefined;
 }
 
 /**
- * Plans a transaction for which {@link isTxnReadonly} is true. `slice` overrides the limits that all ranges of a small
- * transaction share. Throws FutureRev or Compacted.
+ * Executes a transaction for which {@link isTxnReadonly} is true if it is small, and otherwise sets it up to be run in
+ * steps. `slice` overrides the limits that all ranges of a small transaction share. Throws FutureRev or Compacted.
  */
 export function planReadonlyTxn(
   store: Store,

@@ -1,7 +1,7 @@
 /**
- * A large range result in the response of a write. Its keys, their order and their sizes are determined within the
- * transaction, but its values are read only when they are sent (ADR 0050). That is safe because a stored revision never
- * changes, and only a compaction removes it.
+ * An "unread list" is a large range result in the response of a write. Its keys, their order and their sizes are
+ * determined within the transaction, but its values are read only when they are sent (ADR 0050). That is safe because a
+ * stored revision never changes, and only a compaction removes it.
  */
 import { assert } from "../../base/assert.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
@@ -12,14 +12,17 @@ export class UnreadList {
   /** The size of the RangeResponse without its header. */
   readonly length: number;
   /**
-   * A compaction above this revision may remove some of the result's values, because later operations of the same
-   * transaction may have overwritten them.
+   * The oldest revision that the result needs. A compaction above it may remove some of the result's values, because
+   * later operations of the same transaction may have overwritten them.
    */
   readonly oldestRevision: number;
   readonly #store: Store;
   readonly #list: LargeResponse;
 
-  /** Call before the transaction ends. `list` must be prepared, and this object takes ownership of it. */
+  /**
+   * Call before the transaction ends. `list.prepare` must have returned true, and this object takes ownership of
+   * `list`.
+   */
   constructor(store: Store, list: LargeResponse, length: number) {
     this.length = length;
     this.oldestRevision = Math.min(list.atRevision, store.revision);

@@ -20,7 +20,7 @@ const WINDOW_BYTES_MIN = 16;
 const WINDOW_GROWTH = 4;
 /** Windows grow only while all windows of a group of tied values fit into this many bytes. */
 const WINDOWS_BYTES = 8 << 20;
-/** Bytes of records that one slice compares. */
+/** Bytes of records that one slice (the work done in one event-loop iteration) compares. */
 const COMPARED_BYTES = 96 << 10;
 /** Number of positions in the sort order that one slice initializes or scans. */
 const POSITIONS_PER_SLICE = 1 << 15;
@@ -37,7 +37,7 @@ export interface SortedValues {
   valueAt(position: number): Uint8Array;
 }
 
-/** Each step reads at most one value, and yields the fraction of a slice's budget that it used. */
+/** Each step reads at most one value, and yields the fraction of one slice's work limit that it used. */
 export type SortSteps<Result> = Generator<number, Result, void>;
 
 export class ValueSort {

@@ -1,7 +1,7 @@
 /**
  * Throttles background disk work: decides how long it pauses between steps, as a multiple of the last step's duration.
- * There is no pause while no client writes. Otherwise the pause doubles whenever WAL fsyncs are slower than they are
- * without background work.
+ * There is no pause while no client writes. While clients write, the pause doubles whenever WAL fsyncs are slower than
+ * they are without background work.
  */
 
 const REST_MIN = 1;

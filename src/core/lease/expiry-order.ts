@@ -1,10 +1,11 @@
 /**
- * Sorts leases by expiry time. The work is done in slices, because a member may have hundreds of thousands of leases.
+ * Sorts leases by expiry time. The work is done in slices (short steps, between which the event loop runs), because a
+ * member may have hundreds of thousands of leases.
  */
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { Lease } from "./lease.ts";
 
-/** A slice does this many sort steps per lease in its budget, because a sort step is cheap. */
+/** A slice's work limit is given in leases. Sort steps are cheap, so this many of them count as one lease. */
 const MOVES_PER_LEASE = 4;
 
 /** Reads each lease's expiry once and sorts by that value, even if the lease is renewed during the sort. */

@@ -1,12 +1,12 @@
 /**
  * Spreads out leases that would expire together after a leader change, so that expirations stay within 3/4 of the
- * revocations that the primary can perform per second (etcd server/lease/lessor.go Promote).
+ * revocations that the primary (the Raft leader) can perform per second (etcd server/lease/lessor.go Promote).
  */
 import type { Lease } from "./lease.ts";
 
 interface SpreadOptions {
   readonly nowMs: number;
-  /** The extension that every lease has already received at the promotion. */
+  /** The extension that every lease has already received when this member became the primary. */
   readonly extendMs: number;
   readonly revokesPerSecond: number;
 }
@@ -40,8 +40,8 @@ export class ExpirySpread {
     }
     this.#expires++;
     if (this.#expires <= this.#target) return lease.expiryMs;
-    // Subtract the lease's offset into the window, so that the window grows only by its excess of leases, not by excess
-    // plus offset.
+    // Each expiration takes 1/target of a second, counted from the window's start. The lease already expires some way
+    // into the window, so subtract that offset from its delay.
     const delayMs = 1000 * (this.#expires / this.#target) - (remainingMs - this.#baseMs);
     this.#nextMs = this.#baseMs + delayMs;
     return this.#nowMs + delayMs + this.#extendMs + lease.effectiveTtlSeconds * 1000;

@@ -12,7 +12,7 @@ export class KeyLeases {
     return table.size > 0 && table.seek(key) ? table.block.values.get(table.slot) : 0n;
   }
 
-  /** See `LeaseHooks.hasKeysIn`. */
+  /** Whether any key in [key, end) has a lease. See `LeaseHooks.hasKeysIn`. */
   hasKeysIn(key: string, end: string): boolean {
     const { blocks } = this.#table;
     for (let at = this.#table.blockIndexOf(key); at < blocks.length; at++) {
@@ -40,12 +40,12 @@ export class KeyLeases {
     if (this.#table.size > 0) this.#table.delete(key);
   }
 
-  /** See {@link KeyTable.weigh}. */
+  /** Estimates the map's memory in bytes. See {@link KeyTable.weigh}. */
   weigh(): Generator<void, number, void> {
     return this.#table.weigh((ids) => ids.heldBytes);
   }
 
-  /** See {@link KeyTable.release}. */
+  /** Frees the map's memory. See {@link KeyTable.release}. */
   release(): void {
     this.#table.release();
   }

@@ -1,6 +1,7 @@
 /**
  * Lease checkpoints periodically replicate the remaining TTL of long leases, so that a new leader does not reset them
- * to their full TTL. The primary proposes them (feature gate LeaseCheckpoint), and they take effect when applied.
+ * to their full TTL. The primary (the Raft leader) proposes them (feature gate LeaseCheckpoint), and they take effect
+ * when applied.
  */
 import type { LeaseCheckpoint } from "../../proto/generated/rpc.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
@@ -66,8 +67,8 @@ export class LeaseCheckpoints {
       if (remainingTTL <= 0) {
         this.#timers.remove(timer);
       } else {
-        // Check again after one interval. Applying the checkpoint resets the timer. A lease that was just renewed has
-        // nothing to record yet.
+        // Check again after one interval, unless applying the checkpoint resets the timer first. A lease that still has
+        // its full TTL needs no checkpoint.
         this.#timers.set(timer, nowMs + this.#intervalMs);
         if (remainingTTL >= lease.ttlSeconds) continue;
         lease.proposedCheckpoints++;

@@ -1,6 +1,6 @@
 /**
  * The clock for lease expiry: monotonic time minus pauses of the process, such as SIGSTOP or a VM migration. Renewals
- * wait in the sockets during a pause, so their leases must not expire.
+ * wait in the sockets during a pause, so the pause must not count against their leases.
  * DIVERGES: etcd counts pauses too (ADR 0031).
  *
  * A running member reads this clock at least every {@link LEASE_TICK_MS}. A gap of more than two ticks is treated as a

@@ -24,7 +24,7 @@ export class LeaseKeys extends KeySet {
 
   override add(key: string): void {
     if (this.#users !== undefined) this.#since.push(key);
-    // Bound the list: it would grow forever if keys keep being attached and detached while a cached user is never
+    // Bound the list: it would grow forever if keys keep being attached and detached while a user in the cache is never
     // checked again.
     if (this.#since.length > this.size + 1) this.#forget();
     super.add(key);

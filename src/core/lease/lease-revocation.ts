@@ -1,6 +1,6 @@
 /**
- * Revokes a lease, deleting its keys in key order in one revision. With very many keys or large values, this takes
- * several event-loop iterations.
+ * Revokes a lease, deleting its keys in key order in one revision. With very many keys or large values, the revocation
+ * takes several event-loop iterations.
  */
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";

@@ -1,6 +1,7 @@
 /**
  * Encodes the LeaseTimeToLive response. A lease may have 100,000 keys, and creating an object for each would take a
- * third of a second. So the keys are kept encoded, as the tail of the message, and are measured and encoded in slices.
+ * third of a second. So the keys are kept encoded, as the tail of the message, and are measured and encoded in slices,
+ * over several event-loop iterations.
  *
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */
@@ -17,8 +18,9 @@ const KEYS_PER_SLICE = 5000;
 
 export interface LeaseTime {
   readonly id: bigint;
-  /** The remaining TTL in seconds. `grantedTTL` is the TTL that the lease was granted with. */
+  /** The remaining TTL in seconds. */
   readonly ttl: number;
+  /** The TTL that the lease was granted with. */
   readonly grantedTTL: number;
   /** The encoded `keys` fields of the response. Empty unless the request asked for keys. */
   readonly keys: Uint8Array;

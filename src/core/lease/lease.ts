@@ -11,8 +11,9 @@ export interface RevocationWaiter {
 }
 
 /**
- * State shared by all leases of a member, so that no lease has to be updated when the member is promoted to primary or
- * demoted. Updating 200,000 leases would block the event loop for a tenth of a second.
+ * A term is a period in which this member is, or is not, the primary (the Raft leader). All leases share this object,
+ * so that none has to be updated when the member is promoted to primary or demoted. Updating 200,000 leases would block
+ * the event loop for a tenth of a second.
  */
 export class PrimaryTerm {
   /** Incremented at each promotion and demotion. */
@@ -37,11 +38,9 @@ export class Lease {
   readonly ttlSeconds: number;
   /** The remaining TTL at the last checkpoint, or 0 if there is none and the full TTL applies. */
   remainingTtlSeconds: number;
-  /**
-   * The number of checkpoints that this member has proposed for the lease. `clearedCheckpoints` counts those that an
-   * applied `CheckpointClearing` has cancelled.
-   */
+  /** The number of checkpoints that this member has proposed for the lease. */
   proposedCheckpoints: number;
+  /** How many of the proposed checkpoints an applied `CheckpointClearing` has cancelled. */
   clearedCheckpoints: number;
   /** The `PrimaryTerm.number` at the time when `#expiryMs` was set. */
   #expiryTerm: number;

@@ -8,7 +8,8 @@
  * - An expired lease exists until its revocation is applied. Renewals of it wait for the revocation.
  * - The key-to-lease map and the leases' key sets agree, except for the keys of a lease that is being revoked.
  *
- * Times are milliseconds of a monotonic clock. IDs are signed 64-bit.
+ * Times are milliseconds of a monotonic clock. IDs are signed 64-bit. Work "in slices" is done in short steps, between
+ * which the event loop runs.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -48,7 +49,7 @@ export interface LessorOptions {
  * - renewed: `ttlSeconds` is the granted TTL.
  * - notFound, notPrimary: as etcd's errors.
  * - expired: wait with {@link Lessor.awaitRevocation}. Then treat "revoked" as notFound and "demoted" as notPrimary.
- * - checkpointed: apply a `CheckpointClearing` first, then renew again.
+ * - checkpointed: the lease has a checkpoint. Clear it through Raft (`CheckpointClearing`), then renew again.
  */
 export type RenewResult =
   | { readonly kind: "renewed"; readonly ttlSeconds: number }
@@ -175,8 +176,8 @@ export class Lessor implements LeaseHooks {
   checkpoint(id: bigint, remainingTtlSeconds: number, nowMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
-    // A lease without a timer yet derives its expiry from the remaining TTL. Fix the expiry first, so that the
-    // checkpoint does not move it.
+    // After a promotion, a lease whose timer is not scheduled yet derives its expiry from the remaining TTL. Store the
+    // expiry first, so that the checkpoint does not move it.
     if (this.#primary && lease.expiryTimer.heap !== this.#expiries) this.#expireAt(lease, lease.expiryMs);
     // The remaining TTL is only stored here. The next promotion computes an expiry from it.
     lease.remainingTtlSeconds = remainingTtlSeconds;
@@ -190,11 +191,12 @@ export class Lessor implements LeaseHooks {
     const lease = this.#leases.get(id);
     if (lease === undefined) return NOT_FOUND;
     if (lease.expired(nowMs)) return EXPIRED;
-    // DIVERGES: etcd clears the checkpoint only if its own feature gate is on. Otherwise each renewal gives just the
-    // TTL that remained at the last checkpoint. A checkpoint still in flight counts here too, because it would expire
-    // the lease early under the next leader.
+    // DIVERGES: etcd clears the checkpoint only if its own LeaseCheckpoint feature gate is on. With the gate off, each
+    // renewal in etcd gives just the TTL that remained at the last checkpoint. Here a checkpoint that is proposed but
+    // not applied must be cleared too, because it would expire the lease early under the next leader.
     if (lease.hasCheckpoint) return CHECKPOINTED;
-    // DIVERGES: a renewal keeps the extension that the promotion added. In etcd, a renewal drops it.
+    // DIVERGES: a renewal keeps the extra time that every lease received when this member became the primary. In etcd,
+    // a renewal drops it.
     this.#expireAt(lease, Math.max(nowMs, this.#overlapEndMs) + lease.ttlSeconds * 1000);
     this.#renewedTotal++;
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds };
@@ -234,7 +236,7 @@ export class Lessor implements LeaseHooks {
     return this.#leaseOfKey.hasKeysIn(key, end);
   }
 
-  /** See {@link KeyLeases.entries}. */
+  /** Iterates over the attached keys and their lease IDs. See {@link KeyLeases.entries}. */
   attachedKeys(): Iterable<[key: string, lease: bigint]> {
     return this.#leaseOfKey.entries();
   }

@@ -52,8 +52,8 @@ export type KeyReader = Pick<BackendReader, "get">;
 export const WAIT_MS_MAX = 3;
 
 /**
- * A read-only snapshot of the backend, unaffected by later writes. Holding it costs file space, because its pages
- * cannot be reused.
+ * A "pinned reader": a read-only snapshot of the backend, unaffected by later writes. Holding it costs file space,
+ * because its pages cannot be reused.
  */
 export interface PinnedReader extends BackendReader {
   release(): void;

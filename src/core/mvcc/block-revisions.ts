@@ -1,7 +1,7 @@
 /**
  * The revisions of the keys in one block of the index (etcd server/storage/mvcc/key_index.go), and the number of those
- * keys that exist. A key is addressed by its slot in the block, and its history is one ascending list. After put, put,
- * delete, put:
+ * keys that exist. A key is addressed by its slot (its number in the block, see `key-block.ts`), and its history is one
+ * ascending list. After put, put, delete, put:
  *
  *   main.sub   2.0   3.0   4.0         6.0
  *   created    2     2     0           6
@@ -23,7 +23,8 @@ export const TOMBSTONE = -1;
 /** A special newest version that marks a key whose revisions have all been compacted away. */
 const FULLY_COMPACTED = -2;
 /**
- * Maximum number of dropped revisions recorded per key. It bounds the time to compact a key with millions of revisions.
+ * Maximum number of dropped revisions that a compaction records per key (`revision-fates.ts`). It bounds the time to
+ * compact a key with millions of revisions.
  */
 const RECORDED_REVISIONS_MAX = 128;
 
@@ -220,8 +221,9 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
 
   /**
    * Drops the key's revisions that no read at or after `revision` can see. Returns true if a revision at or before
-   * `revision` remains: a put, or a tombstone exactly at `revision`. If none remains at all ({@link isFullyCompacted}),
-   * the caller removes the key. The kept put and the newest dropped revisions are recorded in `fates`.
+   * `revision` remains: a put, or a tombstone exactly at `revision`. If the key has no revision left at all
+   * ({@link isFullyCompacted}), the caller removes the key. The kept put and the newest dropped revisions are recorded
+   * in `fates`, which saves the backend scan from looking them up.
    */
   compact(slot: number, revision: number, fates?: RevisionFates): boolean {
     const i = this.#compactionPoint(slot, revision);

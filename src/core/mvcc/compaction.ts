@@ -22,7 +22,10 @@ import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
 /** What the caller must do after a step. */
 export const CompactionStep = {
-  /** The job cannot run yet, because an older job is running or an older revision is held. Retry a little later. */
+  /**
+   * The job cannot run yet, because an older job is running or a read still needs an older revision (`Store.hold`).
+   * Retry a little later.
+   */
   Waiting: "waiting",
   /** Part of the index remains. Call `step` again, now or in a later event-loop iteration. */
   Again: "again",
@@ -76,16 +79,17 @@ export class CompactionJob {
   };
   #indexKey: string | undefined;
   #indexStarted: boolean;
-  /**
-   * The number of entries seen since the last deletion batch. `#keysToDelete` holds the backend keys to delete among
-   * them.
-   */
+  /** The number of entries seen since the last deletion batch. */
   #batchEntries: number;
+  /** The backend keys of the entries that the next deletion batch removes. */
   readonly #keysToDelete: Uint8Array[];
   #deleted: number;
   /** Bytes scanned since {@link beginSpan}, counted from the first entry that is to be deleted. */
   #spanBytes: number;
-  /** True once the scan has seen an entry that HashKV counts as kept. */
+  /**
+   * True once the scan has seen a put that survives this compaction. Until then the hash is ambiguous
+   * (`KeyValueHash.isAmbiguous`).
+   */
   #keepsAny: boolean;
   #hash: KeyValueHash | undefined;
 
@@ -156,9 +160,9 @@ export class CompactionJob {
   }
 
   /**
-   * True if the caller should commit the deletions so far and release its reader before adding more entries. A commit
-   * copies every page that loses an entry, so small deletions between large values could otherwise double the file's
-   * size.
+   * True if the caller should commit the deletions so far and release its pinned reader (backend snapshot) before
+   * adding more entries, and then call {@link beginSpan}. A commit copies every page that loses an entry, so small
+   * deletions between large values could otherwise double the file's size.
    */
   get isSpanFull(): boolean {
     return this.#spanBytes >= this.#store.compactionSpanBytes;
@@ -241,7 +245,8 @@ export class CompactionJob {
     }
     const entry = fate === Fate.Dropped ? undefined : this.#store.index.get(this.#kv.key);
     if (entry?.retains(main, subOf(key)) !== true) {
-      // A restore ignores entries at revision 0, so the usage counts never included them.
+      // A restore ignores entries at revision 0, so the per-prefix usage counts (`resource-usage.ts`) never included
+      // them.
       if (main > 0) this.#store.usage.drop(entry?.key ?? this.#kv.key, valueBytes);
       return false;
     }

@@ -25,9 +25,10 @@ export interface KeyValueHash {
   readonly compactRevision: number;
   readonly revision: number;
   /**
-   * True if no key is kept at the revision and there was an earlier compaction. As in etcd, HashKV then covers what
-   * that compaction left, but the hash computed by a compaction at the revision does not. A member may respond with
-   * either, so a mismatch does not indicate corruption. Set only on hashes that this member computed.
+   * True if a compaction at the hashed revision would keep no key, and there was an earlier compaction. As in etcd,
+   * HashKV then covers what the earlier compaction left, but the hash computed by a compaction at the revision does
+   * not. A member may respond with either, so a mismatch does not indicate corruption. Set only on hashes that this
+   * member computed.
    */
   readonly isAmbiguous?: boolean;
 }
@@ -88,7 +89,7 @@ export interface HashedStore {
 
 /**
  * One HashKV request. No later compaction starts until the job is closed, because one at or below the hashed revision
- * could delete entries that belong to the hash before the reader is pinned.
+ * could delete entries that belong to the hash before the reader (a backend snapshot) is pinned.
  *
  *     const job = store.startHash(0);
  *     const reader = await backend.pin();
@@ -104,13 +105,14 @@ export class HashJob {
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
   /**
-   * A filter that avoids index lookups. Undefined before the first compaction, and while a compaction is unfinished,
-   * because the backend may then hold entries that the index has dropped.
+   * Identifies keys with a single revision, which need no index lookup (`history-filter.ts`). Undefined before the
+   * first compaction, and while a compaction is unfinished, because the backend may then hold entries that the index
+   * has dropped.
    */
   readonly #history: HistoryFilter | undefined;
   /**
    * The key at which `prepare` resumes its index scan, or undefined when the scan is done. The scan fills the history
-   * filter and finds out whether any key is kept.
+   * filter and finds out whether a compaction at the hashed revision would keep any key.
    */
   #searchFrom: string | undefined;
   #keepsAny: boolean;

@@ -1,11 +1,11 @@
 /**
- * A Bloom filter, with one hash function, of the keys that have a tombstone or more than one revision. A backend scan
- * checks it before looking a key up in the index, which costs a string allocation and several CPU cache misses. Most
- * keys of a large store do not change between two compactions (ADR 0010).
+ * A Bloom filter, with one hash function, of the keys that have a tombstone or more than one revision. The backend scan
+ * of a compaction or a hash checks it before looking a key up in the index, which costs a string allocation and several
+ * CPU cache misses. Most keys of a large store do not change between two compactions (ADR 0010).
  *
  * The filter is correct only if it has seen every entry of an index that contains all puts in the backend. The index
- * does, except during an unfinished compaction. A wrong result could keep garbage and change a hash, but never causes a
- * deletion.
+ * does, except during an unfinished compaction. A wrong result could keep an obsolete revision and change a hash, but
+ * never causes a deletion.
  */
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyValueReader } from "./key-value.ts";
@@ -24,7 +24,7 @@ export class HistoryFilter {
     this.#bits = new Uint8Array(2 ** (32 - this.#shift) / 8);
   }
 
-  /** Adds the entry's key if it has a history. Call this before the entry is compacted. */
+  /** Adds the entry's key if it has a tombstone or more than one revision. Call this before the entry is compacted. */
   note(entry: KeyEntry): void {
     if (!entry.hasHistory) return;
     const bit = hashOfKey(entry.block.keyTail(entry.slot, HASHED_BYTES_MAX)) >>> this.#shift;

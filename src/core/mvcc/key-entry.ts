@@ -1,8 +1,8 @@
 /**
  * A handle to one key of the index. The index keeps no object per key: it creates a handle for each lookup or visit.
  *
- * A handle always shows the key's current state, and follows the key when it moves to another block. Once a compaction
- * has removed the key, only the handle's `key` may be read.
+ * A handle always shows the key's current state, and follows the key when it moves to another block of the index
+ * (`key-block.ts`). Once a compaction has removed the key, only the handle's `key` may be read.
  */
 import { assert } from "../../base/assert.ts";
 import type { BlockRevisions, KeyRevision } from "./block-revisions.ts";

@@ -61,7 +61,7 @@ export class KeyIndex {
     if (!wasLive) this.#liveKeys++;
   }
 
-  /** Records a deletion; false when the key does not exist. */
+  /** Records a deletion. Returns false if the key does not exist. */
   tombstone(entry: KeyEntry, main: number, sub: number): boolean {
     if (!entry.isLive) return false;
     entry.locate().tombstone(entry.slot, main, sub);
@@ -159,18 +159,18 @@ export class KeyIndex {
     return this.#table.blocks.map((block, at) => ({ block, bound: this.#table.bounds[at]! }));
   }
 
-  /** See {@link KeyTable.appendBlock}. */
+  /** Appends a block of keys that sort after all existing keys. See {@link KeyTable.appendBlock}. */
   appendBlock(block: KeyBlock<BlockRevisions>, bound: string): void {
     this.#table.appendBlock(block, bound);
     this.#liveKeys += block.values.live;
   }
 
-  /** See {@link KeyTable.weigh}. */
+  /** Estimates the index's memory in bytes. See {@link KeyTable.weigh}. */
   weigh(): Generator<void, number, void> {
     return this.#table.weigh((revisions) => revisions.heldBytes);
   }
 
-  /** See {@link KeyTable.release}. */
+  /** Frees the index's memory. See {@link KeyTable.release}. */
   release(): void {
     this.#table.release();
   }

@@ -1,14 +1,14 @@
 /**
- * A map for up to millions of store keys, sharded over 64 Maps. V8 copies a whole Map when it grows, and again after as
- * many entries have been added and deleted as it holds. With 600,000 keys in one Map, that blocks the event loop for
- * 0.1 to 0.2 s.
+ * A map for up to millions of store keys, sharded over 64 Maps. V8 copies a whole Map when it grows, and also once the
+ * number of entries added and deleted since the last copy reaches its size. With 600,000 keys in one Map, that blocks
+ * the event loop for 0.1 to 0.2 s.
  */
 import { isLongKey, LongKeys } from "./long-keys.ts";
 
 const SHARD_BITS = 6;
 /**
- * Only the last this many bytes of a key are hashed. A million keys sharing such a suffix would already take a
- * gigabyte.
+ * Only the last this many bytes of a key are hashed. Keys that share such a suffix fall into one shard, but a million
+ * of them would already take a gigabyte.
  */
 const HASHED_BYTES_MAX = 1024;
 

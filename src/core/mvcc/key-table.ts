@@ -7,7 +7,7 @@
  *
  * Block i holds the keys from bound i up to bound i + 1. There is always at least one block, and a block may be empty
  * only if it is the only one. To split, merge or shrink blocks, or to shorten a prefix, the table copies the keys to
- * new blocks and retires the old ones.
+ * new blocks and retires (stops using) the old ones.
  */
 import { assert } from "../../base/assert.ts";
 import { latin1, latin1Bytes } from "../../base/bytes.ts";
@@ -31,13 +31,16 @@ const BLOCK_OBJECTS_BYTES = 1000;
 /** Number of blocks that `weigh` measures per step. */
 const WEIGHED_BLOCKS_MAX = 4096;
 
-/** The data that a table's user stores for each slot of a block. */
+/**
+ * The data that a table's user stores for each slot of a block. A slot is a key's number within its block
+ * (`key-block.ts`).
+ */
 export interface BlockValues<Self> {
   /** Fills the next slot from a block that is about to be retired. */
   pushFrom(source: Self, slot: number): void;
 }
 
-/** A subset of one block's keys, in key order. */
+/** A "run": a subset of one block's keys, in key order. */
 interface Run<Values> {
   readonly block: KeyBlock<Values>;
   readonly slots: Uint8Array;

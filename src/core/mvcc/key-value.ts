@@ -93,7 +93,7 @@ export function putIndexedKey(out: Uint8Array, at: number, block: KeyBlock, slot
   return at;
 }
 
-/** Encodes a KeyValue. The memory comes from `slab` if one is given. */
+/** Encodes a KeyValue. The memory comes from `slab`, an allocator that cuts up larger buffers, if one is given. */
 export function encodeKeyValue(
   slab: ByteSlab | undefined,
   key: Uint8Array,

@@ -12,7 +12,7 @@ export interface LeaseHooks {
   leaseOf(key: string): bigint;
   /** Whether a key with key <= k < end is attached to a lease. An `end` of "\0" means all keys from `key` on. */
   hasKeysIn(key: string, end: string): boolean;
-  /** Attaches a key; false when there is no such lease. */
+  /** Attaches a key. Returns false if there is no such lease. */
   attach(lease: bigint, key: string): boolean;
   /** Detaches a key; nothing happens when there is no such lease. */
   detach(lease: bigint, key: string): void;

@@ -1,6 +1,6 @@
 /**
- * Iterates over the index entries of live keys in byte order, in slices, as input for `StagedWrite.delete`. No other
- * key may be created or deleted between slices.
+ * Iterates over the index entries of live keys in byte order, in slices (one per event-loop iteration), as input for
+ * `StagedWrite.delete`. No other key may be created or deleted between slices.
  *
  * A slice ends when the total {@link KeyEntry.weight} of its keys reaches `perSlice`. Large values count more, because
  * the response or a watcher may need them.
@@ -13,8 +13,8 @@ import type { KeyIndex } from "./key-index.ts";
 export type EntrySlice = readonly KeyEntry[];
 
 /**
- * A slice may examine this many index entries per live key in its budget, because skipping a deleted key costs a fifth
- * as much.
+ * A slice may examine this many times `perSlice` index entries, because skipping a deleted key costs a fifth as much as
+ * deleting a live one.
  */
 export const SCANNED_PER_LIVE_KEY = 5;
 

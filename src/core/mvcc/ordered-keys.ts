@@ -1,7 +1,7 @@
 /**
- * Scans, counts and compacts the index in key order. Each block stores how many of its keys are live and when that last
- * changed, so a count visits blocks, not keys. etcd walks the whole range to compute the `count` of every page of a
- * list (ADR 0010).
+ * Scans, counts and compacts the index in key order. The index consists of blocks of adjacent keys (`key-block.ts`).
+ * Each block stores how many of its keys are live and when that last changed, so a count visits blocks, not keys. etcd
+ * walks the whole range to compute the `count` of every page of a list (ADR 0010).
  *
  *   blocks     [a c d e h j]   [k l o p r s]   [t u x y]
  *   live       6               5 (p deleted)   4

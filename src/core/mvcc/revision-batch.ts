@@ -1,7 +1,7 @@
 /**
- * Buffers the revisions that a restore has read but not yet inserted into the index. They are drained in key order, so
- * that an index block receives many of them while it is in the CPU cache. In database order, almost every revision of
- * scattered keys would cause several cache misses. Each buffered row has this layout:
+ * Buffers the revisions that the startup scan (`store-restore.ts`) has read but not yet inserted into the index. They
+ * are drained in key order, so that an index block receives many of them while it is in the CPU cache. In database
+ * order, almost every revision of scattered keys would cause several cache misses. Each buffered row has this layout:
  *
  *   offset 0  main, sub, created, version   f64 each
  *         32  stored bytes, key length      u32 each
@@ -17,8 +17,8 @@ const KEY_AT = 40;
 const USUAL_KEY_BYTES = 64;
 const WORD_BYTES = 4;
 /**
- * A rank is a sort key that packs four bytes of the key, the number of key bytes left, and the row number. The byte
- * count is capped at this value, which means that the key continues past those four bytes.
+ * A rank is a sort key that packs four bytes of the key, the number of key bytes left, and the row number. The number
+ * of bytes left is capped at this value, which means that the key continues past those four bytes.
  */
 const KEY_CONTINUES = WORD_BYTES + 1;
 const LENGTHS = 8;

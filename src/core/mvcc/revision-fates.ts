@@ -1,7 +1,8 @@
 /**
- * Records which recent revisions the index compaction dropped, and which puts it kept. It uses two bits per main
- * revision, and covers only sub revision 0. The backend scan visits revisions in order, so it reads these bits
- * sequentially, whereas an index lookup costs several CPU cache misses (ADR 0010).
+ * A compaction first compacts the index, and then scans the backend for entries to delete. This table records which
+ * recent revisions the first phase dropped, and which puts it kept. It uses two bits per main revision, and covers only
+ * sub revision 0. The backend scan visits revisions in order, so it reads these bits sequentially, whereas an index
+ * lookup costs several CPU cache misses (ADR 0010).
  *
  * A revision that was not recorded, or is not covered, is `Unknown`. The scan then looks it up in the index.
  */
@@ -22,7 +23,7 @@ export class RevisionFates {
     this.#bits = new Uint8Array(Math.ceil(Math.min(Math.max(target, 0), REVISIONS_MAX) / 4));
   }
 
-  /** Records a revision's fate. Call at most once per revision. */
+  /** Records whether a revision was dropped or kept. Call at most once per revision. */
   note(main: number, sub: number, fate: Fate): void {
     const age = this.#target - main;
     if (this.#covers(age, sub)) this.#bits[age >>> 2]! |= fate << (2 * (age & 3));

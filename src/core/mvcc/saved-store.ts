@@ -1,6 +1,7 @@
 /**
  * Saves and loads the state that `store-restore.ts` would otherwise rebuild from all backend entries at the next start
- * (ADR 0064): the revision, the usage per resource, the key index and the keys' leases.
+ * (ADR 0064): the revision, the key and byte counts per key prefix (`resource-usage.ts`), the key index and the keys'
+ * leases.
  *
  * A store can be saved only while its index matches its backend. That is not so during a multi-step (staged) write or a
  * compaction, which both change the index before the backend.
@@ -35,7 +36,8 @@ export function* writeStore(store: Store, out: RecordWriter): ChunkSteps {
 }
 
 /**
- * Writes each key in `attached` with its lease, in key order. These records must start a new chunk, and must come last.
+ * Writes each key in `attached` with its lease, in key order. These records must start a new chunk of the saved file,
+ * and must come last.
  */
 export function* writeLeases(attached: Iterable<readonly [string, bigint]>, out: RecordWriter): ChunkSteps {
   for (const [key, lease] of attached) {

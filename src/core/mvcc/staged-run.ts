@@ -1,5 +1,6 @@
 /**
- * Runs the steps of one {@link StagedWrite} to completion: a large deletion, a large transaction or a lease revocation.
+ * Runs the steps of one {@link StagedWrite}, a write transaction that spans several event-loop iterations: a large
+ * deletion, a large transaction or a lease revocation.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -25,7 +26,7 @@ export class StagedRun<Result> {
     return this.#lastStep.done === true;
   }
 
-  /** See {@link StagedWrite.takeNewEvents}. */
+  /** Returns the changes made since the last call. See {@link StagedWrite.takeNewEvents}. */
   takeNewEvents(): readonly WatchEvent[] {
     return this.#write.takeNewEvents();
   }

@@ -73,8 +73,8 @@ export class StagedWrite {
   }
 
   /**
-   * Deletes one slice of keys per step, and returns the number deleted. `endingLease` is the lease being revoked, if
-   * any.
+   * Deletes one list of keys from `live-entries.ts` per step, and returns the number deleted. `endingLease` is the
+   * lease being revoked, if any.
    */
   *delete(toDelete: Iterable<EntrySlice>, endingLease: bigint = 0n): Steps<number> {
     let deleted = 0;

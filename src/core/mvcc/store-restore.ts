@@ -28,8 +28,8 @@ import type { StoredEntry } from "./stored-entry.ts";
 import { StoredRevisions } from "./stored-revisions.ts";
 
 /**
- * Minimum batch capacity relative to the number of keys in the index, so that each index block receives a dozen or more
- * revisions per batch.
+ * Minimum capacity of a sorted batch of revisions (`revision-batch.ts`), relative to the number of keys in the index,
+ * so that each index block receives a dozen or more revisions per batch.
  */
 const BATCH_SHARE = 1 / 12;
 
@@ -42,7 +42,8 @@ export interface OrphanedKey {
 export interface RestoredStore {
   readonly store: Store;
   /**
-   * The interrupted compaction, whose steps the caller must run. Its scheduled marker is in the backend's open batch.
+   * The interrupted compaction, whose steps the caller must run. Its target revision has been written to the backend
+   * again, but is not committed yet.
    */
   readonly resumed: CompactionJob | undefined;
   readonly orphans: readonly OrphanedKey[];

@@ -41,7 +41,9 @@ export interface StoreParts {
   readonly crc32c: Crc32c;
   /** Memory limit for the response of one write. Unlimited by default. It does not affect what is written. */
   readonly responseBytesMax?: number;
-  /** Key prefixes whose live bytes are tracked, in addition to the usage per resource. */
+  /**
+   * Key prefixes whose live bytes are tracked, in addition to the prefixes that `resource-usage.ts` tracks by itself.
+   */
   readonly watchedPrefixes?: readonly string[];
 }
 
@@ -63,7 +65,9 @@ export class Store {
   readonly hashes: HashHistory = new HashHistory();
   readonly counts: StoreCounts = new StoreCounts();
   readonly usage: ResourceUsage;
-  /** See {@link CompactionJob.isSpanFull}. */
+  /**
+   * How many bytes a compaction may scan before it should commit its deletions. See {@link CompactionJob.isSpanFull}.
+   */
   compactionSpanBytes: number = Number.POSITIVE_INFINITY;
   /** A buffer pool for the per-key metadata of large ranges. */
   readonly rangeMemory: SpareMemory = new SpareMemory(uncountedMemory);
@@ -154,8 +158,9 @@ export class Store {
 
   /**
    * Returns a key's stored KeyValue as of `revision`, as a view that is valid only in this event-loop iteration.
-   * Returns undefined if the key did not exist then, or the revision is compacted. Watchers read an event's prev_kv
-   * this way, at its mod revision - 1. `floor` may be as low as {@link retainedRevision}.
+   * Returns undefined if the key did not exist then, or the revision is below `floor`. Watchers read an event's prev_kv
+   * this way, at its mod revision - 1. `floor` defaults to the compact revision, and may be as low as
+   * {@link retainedRevision}.
    */
   valueAt(key: string, revision: number, floor: number = this.#compactRevision): Uint8Array | undefined {
     return revision < floor ? undefined : this.get(key, revision);
@@ -359,10 +364,10 @@ export class Store {
   // --- Hashing -------------------------------------------------------------------------------------------------------
 
   /**
-   * Starts hashing the state at a revision (0 means the newest). Run the job on a reader pinned after this call, then
-   * `close` it. Throws Compacted or FutureRev. Check `hashes` first, which keeps the hashes of compacted revisions. If
-   * `compactRevision` is later than the store's own, the result is the hash of a store compacted at that revision, and
-   * the caller must hold the revision.
+   * Starts hashing the state at a revision (0 means the newest). Run the job on a backend snapshot (`Backend.pin`)
+   * taken after this call, then `close` it. Throws Compacted or FutureRev. Check `hashes` first, which keeps the hashes
+   * that compactions computed. If `compactRevision` is later than the store's own, the result is the hash of a store
+   * compacted at that revision, and the caller must hold the revision.
    */
   startHash(revision: number, compactRevision: number = this.#compactRevision): HashJob {
     if (revision > 0 && revision < this.#compactRevision) throw etcdError("Compacted");

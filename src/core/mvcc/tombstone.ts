@@ -16,7 +16,7 @@ import { markTombstone, TOMBSTONE_KEY_BYTES, writeRevisionKey } from "./revision
 import type { WatchEvent } from "./watch-event.ts";
 
 export class Tombstone implements WatchEvent, LazyEntry {
-  /** The index block that holds, or once held, the key. */
+  /** The block of the key index (`key-block.ts`) that holds, or once held, the key. */
   readonly block: KeyBlock;
   readonly slot: number;
   readonly modRevision: number;
@@ -63,7 +63,10 @@ export class Tombstone implements WatchEvent, LazyEntry {
     writeTombstone(into, at, this.key);
   }
 
-  /** Records the deletion in the index and the usage counts. `entry` is the key's index entry. */
+  /**
+   * Records the deletion in the index and the per-prefix usage counts (`resource-usage.ts`). `entry` is the key's index
+   * entry.
+   */
   record({ index, usage }: { readonly index: KeyIndex; readonly usage: ResourceUsage }, entry: KeyEntry): void {
     usage.tombstone(this.key, this.valueBytes, entry.newestBytes);
     assert(index.tombstone(entry, this.modRevision, this.subRevision), "a live key takes a tombstone");

@@ -31,8 +31,8 @@ export interface DoubtOptions {
    */
   readonly patienceTimeouts: number;
   /**
-   * True if the node's storage is an older copy. It is then expected, and no sign of a faulty disk, that the leader
-   * believes the node has entries that it lacks.
+   * True if the node's storage is a copy of its data directory, and so may be outdated. It is then expected, and no
+   * sign of a faulty disk, that the leader believes the node has entries that it lacks.
    */
   readonly isCopy: boolean;
 }
@@ -93,10 +93,10 @@ export class Doubt {
   }
 
   /**
-   * Forces a leader change. The current leader's match index for this node is too high, so it would never resend the
-   * lost entries, while a new leader probes from scratch. Requests a leadership transfer to another voter. If the
-   * leader and this node are the only voters, the leader steps down because this node stops responding. Returns false
-   * if neither is possible, as for a learner in a cluster with one voter.
+   * Forces a leader change, and returns true if one can be expected. The current leader's match index for this node is
+   * too high, so it would never resend the lost entries, while a new leader probes from scratch. Requests a leadership
+   * transfer to another voter. If the leader and this node are the only voters, the leader steps down because this node
+   * stops responding. Returns false if neither is possible, as for a learner in a cluster with one voter.
    */
   replaceLeader(leader: bigint): boolean {
     const node = this.#node;

@@ -8,7 +8,10 @@
 import type { Entry } from "./types.ts";
 
 export interface OlderEntries {
-  /** The leader sends a follower no more of these entries while at least this many bytes are in flight to it. */
+  /**
+   * The leader sends a follower no more entries from before `Storage.firstIndex()` while at least this many bytes are
+   * in flight to it.
+   */
   readonly inflightBytesMax: number;
   /**
    * Returns the term of the entry before index `next`, or "snapshot" if the follower should get a snapshot instead of

@@ -227,7 +227,10 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Commits up to an index on which a quorum agrees, if its entry is of the given term (Raft paper, 5.4.2). */
+  /**
+   * Commits up to an index on which a quorum agrees, if its entry is of the given term (Raft paper, 5.4.2). Returns
+   * true if the commit index advanced.
+   */
   maybeCommit(index: number, term: number): boolean {
     if (term === 0 || index <= this.committed || !this.matchTerm(index, term)) return false;
     this.commitTo(index);

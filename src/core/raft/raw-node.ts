@@ -395,7 +395,8 @@ export class RawNode {
     const raft = this.#raft;
     if (raft.state !== StateType.StateCandidate) return false;
     const ticks = graceTicks + 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
-    // Advance the timer instead of shortening the timeout, because a pre-candidate would keep the shorter timeout.
+    // Advance the timer instead of shortening the timeout, because the timeout is not chosen again when the node
+    // becomes a pre-candidate, and would stay short.
     raft.electionElapsed += Math.max(0, raft.randomizedElectionTimeout - ticks);
     return true;
   }

@@ -69,7 +69,10 @@ function send(raft: RaftState, progress: Progress, prevTerm: number, entries: En
   progress.sentCommit = log.committed;
 }
 
-/** Resumes replication to the followers that were waiting for older entries to be loaded. */
+/**
+ * Resumes replication to the followers that were waiting for entries before the storage's first index to be loaded
+ * (`older-entries.ts`).
+ */
 export function resumeReplication(raft: RaftState): void {
   const firstIndex = raft.log.firstIndex();
   for (const progress of raft.tracker.members)
@@ -79,8 +82,8 @@ export function resumeReplication(raft: RaftState): void {
 function maybeSendSnapshot(raft: RaftState, progress: Progress): boolean {
   const to = progress.id.toString(16);
   // The follower has acknowledged more entries than this leader has. DIVERGES: etcd panics with "need non-empty
-  // snapshot". If etcd has a snapshot it continues, and counts the follower as having stored new entries that the
-  // follower ignores.
+  // snapshot". If etcd has a snapshot it continues instead. The follower then ignores new entries at the indexes that
+  // it already has, while the leader counts them as stored.
   if (progress.match > raft.log.lastIndex())
     throw new StaleLeaderLogError(to, { committed: progress.match, lastIndex: raft.log.lastIndex() });
   if (!progress.recentActive) {

@@ -138,8 +138,8 @@ export function handleAppend(raft: RaftState, message: Message): void {
 export function handleHeartbeat(raft: RaftState, message: Message): void {
   const { doubt, log } = raft;
   if (doubt?.isCopy !== true) log.commitTo(message.commit);
-  // The leader assumes that the logs match up to the commit index it sends. Storage that is an older copy may have
-  // other entries there, so check the term.
+  // The leader assumes that the logs match up to the commit index it sends. A node that was started from an older copy
+  // of its data (`doubt.ts`) may have other entries there, so check the term.
   else if (message.commit <= log.lastIndex()) log.maybeCommit(message.commit, message.term);
   else if (doubt.replaceLeader(message.from)) return;
   else log.commitTo(message.commit);

@@ -1,7 +1,8 @@
 /**
- * Admission control: checks a write against the quota guard and the prefix quotas before it is proposed. It covers
- * gRPC, the gateway, locks and elections. The apply path never calls it, so members with different views or settings
- * cannot diverge.
+ * Admission control: checks a write before it is proposed, against the prefix quotas (`prefix-quota.ts`) and the quota
+ * guard. Once the database is at its quota, the guard rejects writes to the key prefixes that filled it, and lets
+ * others use a "reserve" of extra space (`quota-guard.ts`). It covers gRPC, the gateway, locks and elections. The apply
+ * path never calls it, so members with different views or settings cannot diverge.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS, EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -31,7 +32,7 @@ export interface Write {
   readonly request: Uint8Array;
   /**
    * Whether auth permits the caller to make the request. An unauthorized caller must not learn sizes from the error, or
-   * use up a {@link CleanupAllowance}.
+   * use up the writes that the guard still allows for deleting Kubernetes objects ({@link CleanupAllowance}).
    */
   isPermitted(txn: TxnRequest): boolean;
 }

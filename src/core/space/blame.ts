@@ -1,7 +1,11 @@
 /**
  * A `Blame` lists the culprits: the resources (key prefixes) whose writes the quota guard rejects while the database is
  * at its quota (`quota-guard.ts`). It is immutable plain data, so that a member can keep it across restarts and
- * snapshots. Resources are identified by prefix, because a Resource object is discarded with its last entry.
+ * snapshots. Resources are identified by prefix, because a Resource object is discarded when its last stored revision
+ * is compacted.
+ *
+ * A "root" is a Kubernetes API server's `--etcd-prefix`. Finding a new one can split a resource into several
+ * (`key-layout.ts`).
  */
 import { culpritsAtQuota, drainsReserve, type Growth, outweighsSize } from "./culprits.ts";
 import { overlaps } from "./key-layout.ts";
@@ -32,8 +36,8 @@ export interface Blame {
   /** An upper bound on the size, when the quota was reached, of every resource that `start` does not list. */
   readonly unlistedBytes: number;
   /**
-   * Absent if the blame was saved by a release that counted all keys below a deep root (`key-layout.ts`) as one
-   * resource.
+   * Absent if the blame was saved by a release that counted all keys below a root with extra segments, such as
+   * `/registry/prod/`, as one resource.
    */
   readonly knowsDeepRoots?: boolean;
 }
@@ -62,8 +66,8 @@ export function blameAtQuota(resources: readonly Resource[], growth: Growth): Bl
 }
 
 /**
- * Adds to the culprits the resources that are using up the reserve above the quota. Returns the same object if there
- * are none.
+ * Adds to the culprits the resources that are using up the reserve, the extra space above the quota. Returns the same
+ * object if there are none.
  */
 export function widenBlame(
   blame: Blame,

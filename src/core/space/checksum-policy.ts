@@ -1,6 +1,6 @@
 /**
- * Decides when a member defragments a database that another program wrote last, so that its pages get checksums (ADR
- * 0057).
+ * Decides when a member defragments a database that another program, such as etcd, wrote last. Such a file lacks this
+ * server's page checksums, and the defragmented copy has them (ADR 0057).
  */
 import { type DefragmentationNeed, isWellBelowQuota, type SpaceUsage } from "./space-policy.ts";
 

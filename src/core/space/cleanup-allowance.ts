@@ -1,7 +1,8 @@
 /**
- * Allows a limited number of cleanup updates: puts to a resource that the quota guard rejects, which are needed to
- * delete its objects. Kubernetes first marks an object with finalizers as deleted, and then removes each finalizer.
- * These are all puts, which add history until the next compaction.
+ * Allows a limited number of cleanup updates: puts that are needed to delete Kubernetes objects under a key prefix that
+ * has filled the quota, and whose writes are otherwise rejected (`quota-guard.ts`). To delete an object that has
+ * finalizers, Kubernetes first marks it as terminating, and then removes each finalizer. These are all puts, which add
+ * history until the next compaction.
  *
  * Updates of terminating objects and updates that shrink an object have separate allowances, so that a runaway writer
  * of one kind cannot starve the other.
@@ -9,8 +10,8 @@
 import { isSmallUnreadableUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
 
 /**
- * Each member grants this share of the reserve (the space above the quota) to each kind of update, even if the reserve
- * is mostly used.
+ * Each kind of update may always use this share of the reserve (the space above the quota) on each member, even if the
+ * reserve is mostly used.
  */
 const ASSURED_SHARE = 1 / 32;
 /**
@@ -30,8 +31,9 @@ export interface ReserveState {
 class Allowance {
   readonly #reserveShare: number;
   readonly #updatesPerKey: number;
-  /** `#updates` (per key) and `#spentBytes` count the admitted updates whose history is not compacted yet. */
+  /** The number of admitted updates per key, among those whose history is not compacted yet. */
   readonly #updates = new Map<string, number>();
+  /** The bytes of the admitted updates whose history is not compacted yet. */
   #spentBytes = 0;
   #lastRevision = 0;
 

@@ -17,7 +17,10 @@ const CULPRIT_QUOTA_SHARE_MIN = 0.05;
  * The top-ranked resource is a culprit, and so is each resource with at least this share of the total growth or size.
  */
 const BLAME_SHARE_MIN = 0.25;
-/** A resource also becomes a culprit if it grows by this share of the reserve above the quota. */
+/**
+ * A resource also becomes a culprit if it grows by this share of the reserve, the extra space above the quota
+ * (`quota-guard.ts`).
+ */
 const RESERVE_SHARE_MAX = 1 / 3;
 
 export interface Growth {
@@ -57,7 +60,10 @@ export function drainsReserve(resource: Resource, gain: { gainedBytes: number; r
   return weight(resource) * gain.gainedBytes >= RESERVE_SHARE_MAX * gain.reserveBytes;
 }
 
-/** Heartbeats (Kubernetes leases) count half: the cluster stops without them, but they can also grow out of control. */
+/**
+ * Kubernetes leases (heartbeats) count half in the ranking. The cluster stops if their writes are rejected, but they
+ * are not exempt, because they too can fill the database.
+ */
 function weight({ role }: Resource): number {
   return role === "heartbeats" ? 0.5 : 1;
 }

@@ -1,12 +1,12 @@
 /**
- * Tracks the roots of the Kubernetes API servers that use a store, and maps a key below them to its resource. A root is
- * a value of `--etcd-prefix`.
+ * Tracks the roots of the Kubernetes API servers that use a store, and maps a key below them to its resource, the key
+ * prefix under which its size is counted (`resource-usage.ts`). A root is a value of `--etcd-prefix`.
  *
  * A root is detected by its "landmark", the key `ROOT/namespaces/kube-system`, which every cluster has and cannot
  * delete. For most roots, the rule in `resource-prefix.ts` is enough. Below a "deep" root such as `/registry/prod/`,
- * resource prefixes have more segments, so keys that were already counted must be moved to their new resources
- * (`root-discovery.ts`). A move proceeds in key order, and a key belongs to its new resource once the cursor has passed
- * it. Each key is thus counted in exactly one resource at all times.
+ * resource prefixes have more segments, so keys that were already counted must be "moved": their counts go to their new
+ * resources (`root-discovery.ts`). A move proceeds in key order, and a key belongs to its new resource once the cursor
+ * has passed it. Each key is thus counted in exactly one resource at all times.
  */
 import { hashOfPrefix, isEvents, isHeartbeats, isInnermost, resourcePrefixLength } from "./resource-prefix.ts";
 
@@ -17,8 +17,8 @@ const LANDMARK_END = LANDMARK.charCodeAt(LANDMARK.length - 1);
 const SLASH = 0x2f;
 
 /**
- * The quota guard rejects Kubernetes events first. It spares heartbeats (leases) where it can, because a cluster stops
- * without them.
+ * Marks the resources that get special treatment when a full database rejects writes (`quota-guard.ts`). Kubernetes
+ * events are rejected first. Heartbeats (leases) are spared where possible, because a cluster stops without them.
  */
 export type ResourceRole = "events" | "heartbeats" | undefined;
 

@@ -13,10 +13,7 @@ import type { Store } from "../mvcc/store.ts";
 export interface KeyUpdate {
   readonly key: string;
   readonly value: Uint8Array;
-  /**
-   * Returns the value, decompressed on first use if it has a compression frame. Undefined if it is encrypted or
-   * unreadable.
-   */
+  /** Returns the value, decompressed on first use if it is compressed. Undefined if it is encrypted or unreadable. */
   readonly contents: () => Uint8Array | undefined;
   readonly isNew: boolean;
   /** The change in the key's live bytes. Negative if the value shrinks. */

@@ -19,7 +19,10 @@ import type { Resource } from "./resource-usage.ts";
 import { ALARM_MS_MIN, isWellBelowQuota, type SpaceUsage } from "./space-policy.ts";
 import type { UsageTrend } from "./usage-trend.ts";
 
-/** Between periodic reviews, the culprits are also recomputed whenever the store grows by this share of the reserve. */
+/**
+ * Between the periodic calls of `review`, the culprits are also recomputed whenever the store grows by this share of
+ * the reserve.
+ */
 const REVIEW_RESERVE_SHARE = 1 / 16;
 /** Once the file has reached half the quota, one commit of a compaction may copy at most this share of the reserve. */
 const COMPACTION_RESERVE_SHARE = 1 / 16;
@@ -50,7 +53,10 @@ interface Restriction {
   blame: Blame;
   readonly allowance: CleanupAllowance;
   reviewedBytes: number;
-  /** How many entries of `KeyLayout.deepRoots` were known when the culprits were last checked. */
+  /**
+   * How many entries of `KeyLayout.deepRoots` were known when the culprits were last checked. Each is a Kubernetes API
+   * server's key prefix, and a new one can split a resource into several.
+   */
   deepRoots: number;
   /** The peak file size and stored bytes since the file last shrank. */
   peak: { readonly sizeBytes: number; readonly storedBytes: number };
@@ -196,7 +202,8 @@ export class QuotaGuard {
     const { reserveBytes } = this;
     const usedBytes = Math.max(backend.dataBytes, usage.storedBytes) - quotaBytes;
     const reserve = { reserveBytes, usedBytes, revision, compactRevision };
-    // An update admitted by the {@link CleanupAllowance} must fit in the reserve, so that it never raises the alarm.
+    // An update that is admitted because it helps to delete a Kubernetes object ({@link CleanupAllowance}) must fit in
+    // the reserve, so that it never raises the alarm.
     const fits = this.hasSpace(costBytes);
     const refused = updates.find(
       (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
@@ -239,7 +246,10 @@ export class QuotaGuard {
     };
   }
 
-  /** Recomputes the culprits if a newly found API server root splits a large resource that the blame lists. */
+  /**
+   * Recomputes the culprits if a newly found API server prefix (`key-layout.ts`) splits a resource that was large when
+   * the quota was reached.
+   */
   #followLayout(restriction: Restriction): void {
     const { usage } = this.#store;
     const { deepRoots } = usage.layout;

@@ -26,8 +26,8 @@ const EVENTS = /^\/[^/]+\/(?:registry\/)?events\/$/;
 const HEARTBEATS = /^\/[^/]+\/(?:registry\/)?(?:master)?leases\/$/;
 
 /**
- * kube-apiserver records its compactions in this key. Its presence shows that old revisions may be compacted. The
- * server must never write it.
+ * kube-apiserver records its compactions in this key. Its presence shows that the store's clients expect old revisions
+ * to be compacted. This server must never write it.
  */
 export const COMPACT_REV_KEY = "compact_rev_key";
 

@@ -51,7 +51,10 @@ export interface WatchedPrefix {
 
 /** The JSON form of all counts that are derived from the stored entries. */
 export interface SavedUsage {
-  /** The API servers' roots. Deep roots (`key-layout.ts`) come first, in the order in which they were found. */
+  /**
+   * The Kubernetes API servers' roots (`--etcd-prefix` values). Those with extra segments ("deep" roots,
+   * `key-layout.ts`) come first, in the order in which they were found.
+   */
   readonly roots: readonly string[];
   readonly candidates: readonly string[];
   /** One tuple per resource. The prefix is null for the sum of the untracked resources. */
@@ -82,11 +85,12 @@ export class ResourceUsage {
   /** The number of tracked resources: non-Kubernetes at index 0, Kubernetes at index 1. */
   readonly #tracked = [0, 0];
   /**
-   * Counts the entries in `other`, bucketed by the hash of their prefix. Tracking of a prefix can only start while its
-   * bucket is empty, so all entries of a resource are always counted in one place.
+   * Counts the entries in `other`, bucketed by the hash of their prefix. These are hash buckets, not database buckets.
+   * Tracking of a prefix can only start while its hash bucket is empty, so all entries of a resource are always counted
+   * in one place.
    */
   readonly #untracked = new Float64Array(2 * UNTRACKED_BUCKETS);
-  /** The `#untracked` bucket of the last key for which `#find` found no tracked resource. */
+  /** The `#untracked` hash bucket of the last key for which `#find` found no tracked resource. */
   #bucket = 0;
   /**
    * A cache of the last resource found that has no nested resources. Consecutive revisions often share it, which saves
@@ -125,8 +129,8 @@ export class ResourceUsage {
   }
 
   /**
-   * Loads saved counts into a new instance. Returns false if this instance watches a prefix for which no count was
-   * saved.
+   * Loads saved counts into a new instance. Returns false if this instance was constructed with a prefix for which no
+   * count was saved.
    */
   load(saved: SavedUsage): boolean {
     const { layout } = this;
@@ -197,15 +201,15 @@ export class ResourceUsage {
     this.#unstore(key, bytes);
   }
 
-  /** Calls {@link KeyLayout.accept}, and clears the cache of the last resource. */
+  /** Accepts an API server root ({@link KeyLayout.accept}), and clears the cache of the last resource. */
   acceptRoot(root: string): void {
     this.layout.accept(root);
     this.#last = undefined;
   }
 
   /**
-   * Moves one key's counts to its new resource, and advances the move's cursor past the key. `sizes` covers all of the
-   * key's entries.
+   * Moves one key's counts to its new resource after an API server root was found (`key-layout.ts`), and advances that
+   * move's cursor past the key. `sizes` covers all of the key's entries.
    */
   moveKey(key: string, sizes: { liveBytes: number | undefined; historyBytes: readonly number[] }): void {
     const { liveBytes, historyBytes } = sizes;

@@ -1,6 +1,6 @@
 /**
  * Verifies the API server roots (`--etcd-prefix` values) that `key-layout.ts` has detected, and moves the counts of
- * their keys to the right resources.
+ * their keys to the right resources (the key prefixes by which `resource-usage.ts` counts).
  */
 import { assert } from "../../base/assert.ts";
 import { Bucket } from "../mvcc/backend.ts";
@@ -34,8 +34,8 @@ export function* discoverAllRoots(store: Store): Generator<void, void, void> {
 
 /**
  * Whether a candidate really is an API server's root. Below another root, a ConfigMap named `kube-system` in a
- * namespace named `namespaces` also looks like a root's landmark key. So a nested root must also have namespaced
- * objects, whose keys are deeper than any of the outer API server's.
+ * namespace named `namespaces` also has a key of the form `ROOT/namespaces/kube-system`, by which roots are detected.
+ * So a nested root must also have namespaced objects, whose keys are deeper than any of the outer API server's.
  */
 function isRoot({ index, usage }: Store, root: string): boolean {
   if (![...usage.layout.roots].some((outer) => root.startsWith(outer))) return true;
@@ -51,7 +51,8 @@ function moveSome(store: Store, move: Move): boolean {
   let weight = 0;
   let isBlocked = false;
   const rest = store.index.scan(move.cursor, endOf(move.root), STEP_WEIGHT_MAX, (entry) => {
-    // Wait if a staged (multi-step) write has changed this key in the index, but not yet in the backend.
+    // Wait if an unfinished multi-step write (`staged-write.ts`) has changed this key in the index, but not yet in the
+    // backend.
     isBlocked = entry.modMain > store.revision;
     if (isBlocked) return false;
     const historyBytes = historySizes(store, entry);

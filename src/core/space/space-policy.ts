@@ -1,7 +1,8 @@
 /**
  * Decides when a member defragments, runs an emergency compaction, and clears its NOSPACE alarm
- * (docs/guide/self-repair.md). A "restriction" is a period in which the quota guard rejects some resources, and the
- * "reserve" is the space above the quota that the others may use (`quota-guard.ts`).
+ * (docs/guide/self-repair.md). A "restriction" is a period in which the quota guard rejects writes to the resources
+ * (key prefixes) that filled the quota, and the "reserve" is the space above the quota that the others may use
+ * (`quota-guard.ts`).
  */
 
 /** Below this share of the quota, the database file counts as having enough free space. */
@@ -12,8 +13,8 @@ const ROUTINE_FREE_RATIO = 0.45;
 const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
 /**
- * During a restriction, an emergency compaction runs only if the expired history is at least this share of the quota.
- * Less is left to the next regular compaction.
+ * During a restriction, an emergency compaction runs only if the expired history (revisions older than the retention
+ * period) is at least this share of the quota. Less is left to the next regular compaction.
  */
 const RESCUE_RATIO = 0.025;
 /**
@@ -22,8 +23,8 @@ const RESCUE_RATIO = 0.025;
  */
 const RELIEF_FREE_RATIO = 0.02;
 /**
- * A share of the reserve. It is both the space kept free for a compaction's next commit, and the minimum growth between
- * two urgent defragmentations.
+ * A share of the reserve, with two uses. An urgent defragmentation starts when less than this is free, which leaves
+ * space for a compaction's next commit. The file must also have grown by this much since the last defragmentation.
  */
 const RESERVE_MARGIN_SHARE = 1 / 4;
 

@@ -1,4 +1,7 @@
-/** How fast each resource grows, from periodic samples of its stored bytes (live data and history). */
+/**
+ * How fast each resource (a key prefix, see `resource-prefix.ts`) grows, from periodic samples of its stored bytes
+ * (live data and history).
+ */
 import type { Resource, ResourceUsage } from "./resource-usage.ts";
 import type { SpaceUsage } from "./space-policy.ts";
 
@@ -71,7 +74,8 @@ export class UsageTrend {
     const resource = this.#usage
       .resources()
       .reduce((a, b) => (this.bytesPerSecond(b, nowMs) > this.bytesPerSecond(a, nowMs) ? b : a));
-    // Scale the rate by the page overhead. In a small database most overhead is fixed, so the factor is capped at 2.
+    // The rate counts KeyValue bytes, but the quota counts pages, so scale the rate by the page overhead. In a small
+    // database most overhead is fixed, so the factor is capped at 2.
     const overhead = Math.min(2, Math.max(1, inUseBytes / this.#usage.storedBytes));
     return { seconds: Math.max(0, quotaBytes - inUseBytes) / (rate * overhead), resource };
   }

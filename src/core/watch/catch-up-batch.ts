@@ -1,7 +1,7 @@
 /**
  * A batch of up to 512 unsynced watchers that catch up with one shared scan of the history (etcd
- * mvcc/watchable_store.go syncWatchers). The scan runs in slices and keeps its position between them, so a watcher that
- * is 500,000 revisions behind costs a single pass.
+ * mvcc/watchable_store.go syncWatchers). The scan runs in slices (short steps, between which the event loop runs) and
+ * keeps its position between them, so a watcher that is 500,000 revisions behind costs a single pass.
  *
  * During a slice, each watcher collects its events in one open response. The response is queued when the slice ends. If
  * the slice ended in the middle of the response's last revision, the response stays open: a revision is never split.
@@ -25,13 +25,13 @@ const CHANGES_PER_SLICE_MIN = 8;
 /**
  * DIVERGES: a response above this size takes no further revision, whereas etcd puts a thousand revisions into one. gRPC
  * clients other than clientv3 reject messages above 4 MiB by default, and would request the same events forever. The
- * last revision can add twice 1.5 MiB with previous values, and the total still stays below 4 MiB.
+ * last revision can add 1.5 MiB of values and as much again of previous values, and the total still stays below 4 MiB.
  */
 const RESPONSE_BYTES_MAX = 512 * 1024;
 
 /**
- * An open response with more events than this has its short events merged into blocks after each slice. Sending the
- * response visits each of its parts within one event-loop iteration.
+ * An open response with more events than this has its short events merged into larger buffers after each slice. That
+ * keeps the number of buffers low, because sending the response visits them all in one event-loop iteration.
  */
 const SEPARATE_EVENTS_MAX = 1000;
 
@@ -119,9 +119,9 @@ export class CatchUpBatch implements EventVisitor {
   }
 
   /**
-   * Scans one slice of the history from `floor` at the earliest up to `revision`, and queues the collected responses.
-   * Returns the watchers that left the batch because their stream is full. The batch is done when `position.revision`
-   * exceeds `revision`.
+   * Scans one slice of the history up to `revision`, and queues the collected responses. `floor` is the oldest revision
+   * that may be read. Returns the watchers that left the batch because their stream is full. The batch is done when
+   * `position.revision` exceeds `revision`.
    */
   slice(revision: number, floor: number, changesMax: number): readonly Watcher[] {
     const { position } = this;

@@ -1,7 +1,11 @@
 /**
  * A run is a sequence of consecutive changes in a large transaction that match the same watchers. Events are a repeated
- * protobuf field, so their encodings can be concatenated into blocks. A million deletions become a few thousand blocks,
- * which are encoded before the event-loop iteration in which the deletions become visible.
+ * protobuf field, so their encodings can be concatenated into blocks (buffers of several events). A million deletions
+ * become a few thousand blocks, which are encoded before the event-loop iteration in which the deletions become
+ * visible.
+ *
+ * A group is the watchers of one key or range, and a bundle is those of a group with the same stream and options
+ * (`watcher-group.ts`).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -119,8 +123,8 @@ function isSame<T>(a: readonly T[], b: readonly T[]): boolean {
 }
 
 /**
- * Replaces the short events of `revision` at the end of each list with merged blocks. Lists that shared these events
- * share the blocks.
+ * Each list holds the encoded events of one response. Replaces the short events of `revision` at the end of each list
+ * with merged blocks. Lists that shared these events share the blocks.
  */
 export function joinShortTails(lists: readonly EncodedEvent[][], revision: number): void {
   const stays = ({ count, bytes, modRevision }: EncodedEvent): boolean =>

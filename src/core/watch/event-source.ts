@@ -14,12 +14,12 @@ export interface EventSource {
   readonly compactRevision: number;
   /** Revision of the last compaction that has started deleting. Changes from this revision on can still be scanned. */
   readonly retainedRevision: number;
-  /** See `scanEvents` of `core/mvcc/event-scan.ts`. */
+  /** Visits the stored changes from `position` on, and advances it. See `scanEvents` in `event-scan.ts`. */
   scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void;
   /**
    * The stored KeyValue bytes of a key as of `revision`, or undefined when it did not exist then or the revision is
-   * compacted. The hub copies what it keeps. With `retainedRevision` as `floor`, it also reads what is compacted but
-   * still stored.
+   * compacted. The hub copies what it keeps. `floor` is the oldest revision to read, by default `compactRevision`. Pass
+   * `retainedRevision` to also read versions that are compacted but not yet deleted.
    */
   valueAt(key: string, revision: number, floor?: number): Uint8Array | undefined;
 }

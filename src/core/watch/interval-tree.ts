@@ -71,7 +71,7 @@ export class IntervalTree<T> {
     this.#size++;
   }
 
-  /** Removes an interval; false when it was not there. */
+  /** Removes an interval. Returns false if it was not in the tree. */
   remove(start: string, end: string): boolean {
     if (this.find(start, end) === undefined) return false;
     this.#root = removeNode(this.#root, start, end);

@@ -52,7 +52,7 @@ export function writeResponse(
   copyHeader(into, at, headerField);
 }
 
-/** Returns all events of a response in one buffer, which is built once for all recipients. */
+/** Returns all events of a response in one buffer, which is built once for all watchers that receive the response. */
 function sharedBody(response: WatchResponse): Uint8Array {
   if (response.body !== undefined) return response.body;
   const { events } = response;

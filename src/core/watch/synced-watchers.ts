@@ -5,9 +5,9 @@
  *
  * Notifying costs the number of changes times the number of matching range watchers. This work is counted in "looks":
  * one look matches one change against one bundle (the watchers of one stream with the same range and options). If a
- * write exceeds `looksMax`, range watchers become unsynced too. They are removed from the index before any event of the
- * revision is queued, so they later get the whole revision. A single-key watcher sees at most one change per revision,
- * and stays synced.
+ * write exceeds `looksMax`, range watchers become unsynced too. They are removed from the watcher index
+ * (`watcher-index.ts`) before any event of the revision is queued, so they later get the whole revision. A single-key
+ * watcher sees at most one change per revision, and stays synced.
  */
 import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -21,9 +21,9 @@ import { WatcherIndex } from "./watcher-index.ts";
 export interface SyncedWatchersOptions {
   /** Random seed for the interval tree (`interval-tree.ts`). */
   readonly secret: number | undefined;
-  /** See {@link WatchHubOptions.looksMax}. */
+  /** The limit on looks per event-loop iteration. See {@link WatchHubOptions.looksMax}. */
   readonly looksMax: number;
-  /** See {@link WatchHubOptions.revisionBytesMax}. */
+  /** The memory limit for the encoded events of one revision. See {@link WatchHubOptions.revisionBytesMax}. */
   readonly revisionBytesMax: () => number;
 }
 
@@ -36,8 +36,8 @@ export class SyncedWatchers {
   /** Work counted against `looksMax` in the current event-loop iteration. */
   #looks: number;
   /**
-   * The matching groups of all changes being notified, concatenated. The groups of change `e` start at
-   * `#groupsFrom[e]`.
+   * The matching groups of all changes being notified, concatenated. A group is the watchers of one key or range. The
+   * groups of change `e` start at `#groupsFrom[e]`.
    */
   readonly #groups: WatcherGroup[];
   readonly #groupsFrom: number[];
@@ -45,13 +45,16 @@ export class SyncedWatchers {
   readonly #lagging: WatcherBundle[];
   /** Watchers removed from the index to limit the work. They become unsynced when the next transaction is notified. */
   readonly #evicted: Set<Watcher>;
-  /** The changes of the next transaction that were encoded in advance, in order. */
+  /**
+   * The changes of the next transaction that were encoded in advance ("prepared"), in order. Each run is consecutive
+   * changes that match the same watchers (`event-run.ts`).
+   */
   #prepared: EventRun[];
   /** The work that queueing the prepared runs will take, counted against `looksMax`. */
   #preparedLooks: number;
-  /** Total size of the prepared runs' encoded blocks. */
+  /** Total size of the prepared runs' encoded events. */
   #preparedBytes: number;
-  /** True if the prepared blocks exceeded the memory limit and were dropped. */
+  /** True if the prepared runs' encoded events exceeded the memory limit and were dropped. */
   #isOverfull: boolean;
   /** Number of events queued by the current {@link notify} call. */
   #queuedEvents: number;
@@ -92,7 +95,7 @@ export class SyncedWatchers {
     else this.#index.remove(watcher);
   }
 
-  /** See {@link WatchHub.prepare}. */
+  /** Encodes changes of the next transaction in advance. See {@link WatchHub.prepare}. */
   prepare(events: Sequence<WatchEvent>): void {
     this.#index.newGroups ??= [];
     this.#looks = 0;
@@ -160,7 +163,7 @@ export class SyncedWatchers {
       if (isSpent) this.#evict(group);
       else looks += countPer === "group" ? 1 : group.bundles.length;
     }
-    // The first look is not counted: it is cheaper than applying the change was.
+    // A change's first look is not counted, because it costs less than applying the change did.
     if (looks > 1) this.#looks += looks - 1;
   }
 
@@ -192,8 +195,8 @@ export class SyncedWatchers {
   }
 
   /**
-   * Marks bundles as lagging if some of their events were not encoded in advance. Encoding them here could mean
-   * visiting a million changes and reading previous values.
+   * Marks bundles as lagging, so that they read this transaction from the store later, if some of their events were not
+   * encoded in advance. Encoding them here could mean visiting a million changes and reading previous values.
    */
   #markUnpreparedLagging(runs: readonly EventRun[], revision: number): void {
     let { lowestKey, highestKey } = runs[0]!;

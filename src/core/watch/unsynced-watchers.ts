@@ -1,7 +1,8 @@
 /**
  * Watchers that lag behind the current revision (etcd's `unsynced`). They wait until their stream's queue has space,
- * and then read the history in slices, up to 512 watchers per scan (`catch-up-batch.ts`). A watcher returns to the hub
- * when it has caught up or its history was compacted.
+ * and then read the history in slices (short steps), in batches of up to 512 watchers that share one scan
+ * (`catch-up-batch.ts`). A watcher returns to the owner (`watch-hub.ts`) when it has caught up or its history was
+ * compacted.
  *
  * Watchers fall into distance classes by their lag: up to 64 revisions, 256, 1024, and so on. Each class runs one scan
  * at a time. So a watch that starts right after a list request does not wait for watchers that are far behind, and
@@ -19,13 +20,16 @@ import { type Watcher, WatcherState } from "./watcher.ts";
 const SLICE_CHANGES_MAX = 500;
 /** A batch must scan this many changes for each newly written one, or it would never reach the current revision. */
 const SCANNED_PER_CHANGE = 2;
-/** Caps the backlog of scan work, so that one deletion of a million keys does not speed up the scans for long. */
+/**
+ * Caps the backlog of scan work. While there is a backlog, extra slices run in each event-loop iteration, and one
+ * deletion of a million keys must not cause that for long.
+ */
 const SCAN_BACKLOG_MAX = 100 * SLICE_CHANGES_MAX;
 const NEAREST_CLASS_REVISIONS = 64;
 const CLASS_FACTOR = 4;
 /**
- * All waiting watchers are reclassified after this many slices. Their distance class changes as the history grows, so a
- * scan that cannot keep up with writers does not block them forever.
+ * All waiting watchers are reclassified after this many slices. Their distance class changes as the history grows, so
+ * they do not wait forever for their old class's scan if it cannot keep up with the writers.
  */
 const SLICES_PER_SEARCH = 16;
 
@@ -54,7 +58,7 @@ export interface UnsyncedWatchersOwner {
   caughtUp(watcher: Watcher): void;
   /** Changes that the watcher still needs were compacted. */
   historyGone(watcher: Watcher, compactRevision: number): void;
-  /** See `WatchHubOptions.revisionBytesMax`. */
+  /** The memory limit for the encoded events of one revision. See `WatchHubOptions.revisionBytesMax`. */
   revisionBytesMax(): number;
   /** The watcher's events of a single revision exceed `revisionBytesMax`. The owner must remove the watcher. */
   oversized(watcher: Watcher, bytesMax: number): void;
@@ -72,7 +76,7 @@ export class UnsyncedWatchers {
    * they need.
    */
   readonly #formerlySynced: Set<Watcher>;
-  /** Streams that have waiting watchers and free space in their queue. */
+  /** The "eligible" streams: those that have waiting watchers and free space in their queue. */
   readonly #eligible: Set<WatchStream>;
   /** The streams that became eligible, or gained a waiting watcher, since the last slice. */
   readonly #newlyEligible: Set<WatchStream>;

@@ -10,8 +10,8 @@
  * - Every change up to the hub's revision has been queued for a synced watcher. So a progress response, which is queued
  *   after those events, never overtakes one.
  * - `notify` never waits, and buffers nothing for a stream whose queue is full. That stream's watchers become unsynced
- *   and read the history later in slices (`catchUp`), up to 512 per scan. The same happens to range watchers when a
- *   write has too many changes (`synced-watchers.ts`).
+ *   and read the history later in slices (short steps, one per `catchUp` call), up to 512 per scan. The same happens to
+ *   range watchers when a write has too many changes (`synced-watchers.ts`).
  *
  * `notify` must be called once per write transaction, in revision order, before control returns to the event loop.
  */
@@ -46,14 +46,20 @@ const JOIN_FROM = 128;
  */
 export const LOOKS_MAX = 250_000;
 
-/** Number of closed streams' watchers to remove from the index per slice, which takes a millisecond or two. */
+/**
+ * Number of closed streams' watchers to remove from the watcher index per `catchUp` call, which takes a millisecond or
+ * two.
+ */
 const DETACHED_PER_SLICE = 1000;
 
 /** Error messages of etcd's mvcc package. Clients see them in cancel_reason. */
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
-/** DIVERGES: etcd builds the response even if it runs out of memory doing so (ADR 0063). */
+/**
+ * The cancel reason for a watcher whose events of one revision exceed the memory limit.
+ * DIVERGES: etcd builds the response even if it runs out of memory doing so (ADR 0063).
+ */
 function oversizedReason(revision: number, bytesMax: number): string {
   return `etcdserver: the events of revision ${revision} exceed the member's free memory (${bytesMax} bytes); read the keys again, and watch from there`;
 }
@@ -296,9 +302,9 @@ export class WatchHub {
   }
 
   /**
-   * Queues a progress notification for each synced watcher, then a marker response, which is returned. The caller
-   * closes the stream on reaching the marker. The client then resumes from the current revision instead of its last
-   * event, which may be compacted.
+   * Prepares a stream for being closed by the server. Queues a progress notification for each synced watcher, then a
+   * marker response, which is returned. The caller closes the stream on reaching the marker. The client then resumes
+   * from the current revision instead of its last event, which may be compacted.
    */
   interrupt(stream: WatchStream): WatchResponse {
     for (const watcher of stream.watchers.values())

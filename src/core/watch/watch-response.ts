@@ -1,8 +1,9 @@
 /**
  * A response in a watch stream's queue. `response-bytes.ts` encodes it.
  *
- * A response stands for one message, or for one message per recipient, with the same events and different watch IDs. In
- * that case the stream returns the same object once per recipient, with `watchId` and `watcher` updated each time.
+ * A response stands for one message, or for one message per recipient (a watcher of the stream), with the same events
+ * and different watch IDs. In that case the stream returns the same object once per recipient, with `watchId` and
+ * `watcher` updated each time.
  */
 import type { EncodedEvent } from "./event-bytes.ts";
 import type { Watcher } from "./watcher.ts";
@@ -25,7 +26,7 @@ export class WatchResponse {
   cancelReason: string;
   /** The watcher that receives the events. Undefined in control responses, which have no events. */
   watcher: Watcher | undefined;
-  /** Each element is one encoded event or a block of several. */
+  /** Each element is one encoded event or a buffer of several. */
   readonly events: EncodedEvent[];
   eventCount: number;
   /** Bytes of all encoded events. */
@@ -33,15 +34,19 @@ export class WatchResponse {
   /** What this response counts against the stream's queue limits. */
   chargedBytes: number;
   chargedEvents: number;
-  /** The bundle of watchers that this response was queued for, until its first message is taken. */
+  /**
+   * The bundle (watchers with the same stream, range and options) that this response was queued for, until its first
+   * message is taken.
+   */
   bundle: WatcherBundle | undefined;
   /** The watchers that receive this response, one after another. Empty if only `watcher` receives it. */
   recipients: readonly Watcher[];
   /** Number of recipients that have received this response. */
   deliveredCount: number;
   /**
-   * The stream's barrier count when this response was queued. Later revisions are merged into the response only while
-   * that count is unchanged (see `watch-stream.ts`).
+   * The stream's barrier count when this response was queued. A barrier is a control or catch-up response, which later
+   * events must not overtake. Later revisions are merged into this response only while the count is unchanged (see
+   * `watch-stream.ts`).
    */
   barriers: number;
   /** All events in one buffer. `response-bytes.ts` builds it for the first recipient, and reuses it for the others. */

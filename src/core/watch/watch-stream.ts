@@ -12,8 +12,8 @@
  * become unsynced, and they catch up from the store once the queue is less than half full.
  *
  * Accounting: each entry is charged a constant. An event shared by consecutive entries is charged its bytes once per
- * stream. The event count works the same way, and a block of events counts as one. The count is limited because the
- * objects of a 30-byte event take 370 bytes of heap.
+ * stream. The event count works the same way, and a block (one buffer of several events) counts as one. The count is
+ * limited because the objects of a 30-byte event take 370 bytes of heap.
  */
 import { filledArray } from "../../base/collections/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
@@ -42,11 +42,9 @@ const JOINED_EVENTS_MAX = 200;
 const JOINED_BYTES_MAX = 12 * 1024;
 /** One stream's queue limit while {@link WatchStreamOptions.totalBytesMax} is exceeded. */
 const SHARE_BYTES = 64 * 1024;
-/**
- * One stream's event limit (8 MB of objects), and its lower limit while {@link WatchStreamOptions.totalEventsMax} is
- * exceeded.
- */
+/** The limit on one stream's queued events, whose objects then take 8 MB. */
 const QUEUED_EVENTS_MAX = 20_000;
+/** Replaces `QUEUED_EVENTS_MAX` while {@link WatchStreamOptions.totalEventsMax} is exceeded. */
 const SHARE_EVENTS = 1000;
 /**
  * Replaces `SHARE_EVENTS` while the client is not reading. 300 such streams with 1000 events each filled a 96 MB heap.
@@ -184,7 +182,10 @@ export class WatchStream {
     return this.#nextId++;
   }
 
-  /** Creates a response for one watcher's events. It is charged to the stream but not queued yet. */
+  /**
+   * Creates an "open" response, in which a catch-up collects one watcher's events. It is charged to the stream but not
+   * queued yet.
+   */
   openResponse(watcher: Watcher, headerRevision: number, first: EncodedEvent): WatchResponse {
     const response = new WatchResponse(watcher.id, headerRevision, watcher, [first]);
     response.eventCount = first.count;

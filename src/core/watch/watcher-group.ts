@@ -1,6 +1,7 @@
 /**
  * A group holds the watchers of one key or range. Within a group, a bundle holds the watchers that have the same stream
- * and options. The hub handles a change once per bundle, not once per watcher.
+ * and options. The hub handles a change once per bundle, not once per watcher. Groups are kept in an index, which finds
+ * them by key (`watcher-index.ts`).
  *
  * ```
  *   WatcherGroup "k"

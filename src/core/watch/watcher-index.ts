@@ -1,6 +1,6 @@
 /**
- * Finds the watchers of a key, using a Map for single keys and an interval tree for ranges and very long keys. A
- * watcher is in at most one index at a time.
+ * Finds the watchers of a key, using a Map for single keys and an interval tree for ranges and very long keys. Watchers
+ * of the same key or range form a group (`watcher-group.ts`). A watcher is in at most one index at a time.
  */
 import { assert } from "../../base/assert.ts";
 import { isLongKey } from "../mvcc/long-keys.ts";

@@ -66,12 +66,19 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
   };
 }
 
-/** Heap size of a watcher, including its bundle and its map entries (`test/memory/client-memory.test.ts`). */
+/**
+ * Heap size of a watcher, including its bundle (`watcher-group.ts`) and its map entries
+ * (`test/memory/client-memory.test.ts`).
+ */
 const WATCHER_BYTES = 384;
-/** Heap size of a watcher group, excluding the key strings: for a single key, and for a range with its tree node. */
+/** Heap size of the group object for the watchers of a single key, excluding the key string. */
 const KEY_GROUP_BYTES = 160;
+/** Heap size of the group object for a range, with its interval tree node and without its key strings. */
 const RANGE_GROUP_BYTES = 240;
-/** Strings longer than this leave up to a third of V8's heap pages unused. */
+/**
+ * Strings longer than this pack poorly into V8's heap pages and leave up to a third of them unused, so they are charged
+ * extra.
+ */
 const PACKED_BYTES_MAX = 16 << 10;
 
 /**
@@ -106,10 +113,13 @@ export class Watcher {
    * updated and only marks a future start revision.
    */
   minRevision: number;
-  /** The watcher's bundle in an index, and (`slot`) its position in that bundle. The bundle sets both. */
+  /**
+   * The bundle that holds the watcher while it is in an index: the watchers with the same stream, range and options.
+   */
   bundle: WatcherBundle | undefined;
+  /** The watcher's position in `bundle`. The bundle sets both fields. */
   slot: number;
-  /** The response that a catch-up is building for this watcher. It is not queued yet. */
+  /** The "open" response, which a catch-up is building for this watcher. It is not queued yet. */
   open: WatchResponse | undefined;
   openLastRevision: number;
   batch: CatchUpBatch | undefined;
@@ -159,7 +169,7 @@ export class Watcher {
   set progressDue(isSet: boolean) {
     this.#flags = withFlag(this.#flags, Flag.ProgressDue, isSet);
   }
-  /** True if the open response was carried over from the previous catch-up slice. */
+  /** True if the open response was carried over from the previous step of the catch-up scan (`catch-up-batch.ts`). */
   get openCarried(): boolean {
     return (this.#flags & Flag.OpenCarried) !== 0;
   }
@@ -190,7 +200,8 @@ export class Watcher {
   shareKey(): void {
     const { bundle } = this;
     if (bundle === undefined || bundle.group.bundles.length + bundle.watchers.length === 2) return;
-    // A long key is charged to every watcher, because the first watcher, which was charged for it, may be cancelled.
+    // Do not share a long key, so that every watcher is charged for it. Otherwise no one would be charged once the
+    // first watcher is cancelled.
     if (this.key.length + (this.end?.length ?? 0) > KEY_GROUP_BYTES) return;
     this.key = bundle.group.key;
     this.end = bundle.group.end;
