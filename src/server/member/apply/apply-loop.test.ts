@@ -171,7 +171,7 @@ test("a leader promotes its lessor at the first entry of its own term, not of an
 
 test("watches are rechecked once after a permission may have been revoked, not at every later write", (t) => {
   const check = t.mock.fn();
-  const auth = { withdrawals: 0 };
+  const auth = { permissionReductions: 0 };
   const member = {
     logger: SILENT_LOGGER,
     state: { auth, cluster: {} },
@@ -179,7 +179,7 @@ test("watches are rechecked once after a permission may have been revoked, not a
     onAuthChange: new Set([check]),
   } as unknown as MemberHost;
   const effects = new MemberEffects(member, {} as ConstructorParameters<typeof MemberEffects>[1]);
-  auth.withdrawals++;
+  auth.permissionReductions++;
   for (const revision of [2, 3]) effects.notify([], revision);
   assert.equal(check.mock.callCount(), 1);
 });
