@@ -164,7 +164,7 @@ export class ConnectionPool {
   }
 
   /** Makes this channel the next in round-robin order, if it is still in the pool. */
-  setNext(channel: GrpcChannel): void {
+  turnTo(channel: GrpcChannel): void {
     const at = this.#connections.findIndex((connection) => connection.channel === channel);
     if (at >= 0) this.#next = at;
   }
