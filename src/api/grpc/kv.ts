@@ -2,9 +2,9 @@
  * The etcdserverpb.KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact (etcd
  * server/etcdserver/api/v3rpc/key.go and v3_server.go).
  *
- * This is the hot path. A put is validated in its encoded form and proposed without re-encoding. A range response is
- * built from the stored bytes (kv-reads.ts). Each write allocates one small object that waits for the result, and no
- * promise is awaited.
+ * This is the hot path. A put is validated in its encoded form and normally proposed without re-encoding. A range
+ * response is built from the stored bytes (kv-reads.ts). Each write allocates one small object that waits for the
+ * result, and no promise is awaited.
  */
 
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";

@@ -4,8 +4,8 @@
  * stored KeyValue messages.
  *
  * Nothing is kept per key, and a put to a known resource does not allocate. At most {@link RESOURCES_MAX} Kubernetes
- * resources and as many non-Kubernetes ones are tracked, plus some for each API server. Any further resources are
- * summed in {@link ResourceUsage.other}. A resource is dropped when its last entry is deleted.
+ * resources and as many non-Kubernetes ones are tracked, plus {@link RESOURCES_PER_ROOT} for each API server. Any
+ * further resources are summed in {@link ResourceUsage.other}. A resource is dropped when its last entry is deleted.
  */
 import { KeyLayout, overlaps, type ResourceRole } from "./key-layout.ts";
 import { hashOfPrefix, isKubernetesPrefix, prefixText } from "./resource-prefix.ts";
@@ -52,8 +52,8 @@ export interface WatchedPrefix {
 /** The JSON form of all counts that are derived from the stored entries. */
 export interface SavedUsage {
   /**
-   * The Kubernetes API servers' roots (`--etcd-prefix` values). Those with extra segments ("deep" roots,
-   * `key-layout.ts`) come first, in the order in which they were found.
+   * The Kubernetes API servers' roots (`--etcd-prefix` values). "Deep" roots such as `/registry/prod/`
+   * (`key-layout.ts`) come first, in the order in which they were found.
    */
   readonly roots: readonly string[];
   readonly candidates: readonly string[];
@@ -208,8 +208,9 @@ export class ResourceUsage {
   }
 
   /**
-   * Moves one key's counts to its new resource after an API server root was found (`key-layout.ts`), and advances that
-   * move's cursor past the key. `sizes` covers all of the key's entries.
+   * Moves one key's counts to the resource that it now belongs to. When a new API server prefix is found, all keys
+   * under it are recounted in key order (`layout.move`, see `key-layout.ts`). This is one step of that recount, and
+   * advances its cursor past the key. `sizes` covers all of the key's entries.
    */
   moveKey(key: string, sizes: { liveBytes: number | undefined; historyBytes: readonly number[] }): void {
     const { liveBytes, historyBytes } = sizes;

@@ -88,7 +88,9 @@ export interface MemberHost {
   /** The ID of the leader, or NONE if no leader is known. */
   readonly leader: bigint;
   readonly isLeader: boolean;
-  /** `confirm()` resolves to whether this member still leads. It asks a quorum if the member may have been replaced. */
+  /**
+   * `confirm()` resolves to whether this member still leads. If another leader may have been elected, it asks a quorum.
+   */
   readonly leadership: { confirm(): Promise<boolean> };
   /** Proposes requests to Raft, and reports their results. */
   readonly proposer: Proposer;
@@ -118,7 +120,7 @@ export interface MemberHost {
 
   /** Known damage of this member's database or WAL. */
   readonly damage: MemberDamage;
-  /** What this member, while it is damaged, knows about the disks of the other voters. */
+  /** Whether the other voters' disks are intact, so that a damaged member can refer clients or leadership to them. */
   readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
   /** True while the disk is too full for the WAL or the database. */
   readonly outOfSpace: boolean;
@@ -136,6 +138,6 @@ export interface MemberHost {
   readonly isStopping: boolean;
   /** Reports a fatal error: logs it, stops Raft and the apply loop, and calls `end()`. */
   fail(error: unknown): void;
-  /** Asks the member's owner to stop the member. */
+  /** Asks the code that runs this member (`member-loop.ts`) to stop it. */
   end(reason: Error): void;
 }

@@ -4,7 +4,9 @@
  *
  * Marker files are small files that etcd-ts keeps in the data directory (`markers.ts`). One is the WAL mark, which
  * records how far the WAL has reached, so that a start can detect lost entries. The survey is the read-only examination
- * of the data directory on which the decision was based.
+ * of the data directory on which the decision was based. With --join or --initial-cluster-state=auto, an empty member
+ * first searches for its cluster (`cluster-search.ts`): it adds itself to a running cluster, or agrees with the other
+ * initial members on a new one.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -45,7 +47,10 @@ const COPY_WAIT_ELECTION_TIMEOUTS = 5;
 export interface LaunchPlan {
   /** The configuration, with the initial cluster state and cluster token that this start has determined. */
   readonly config: MemberConfig & { readonly givenClusterToken?: string };
-  /** Wraps the member's usual network operations, so that they reuse what this start has already found out. */
+  /**
+   * Wraps the requests with which an empty member finds its cluster, so that a cluster that this start has already
+   * joined is not queried again.
+   */
   network(usual: MemberNetwork): MemberNetwork;
   readonly stored: StoredData | undefined;
   readonly repairs: readonly Repair[];
@@ -91,7 +96,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
     config: searchesForCluster(config) ? { ...config, ...state } : { ...config, ...identity },
     network: (usual) => ({
       ...usual,
-      // The search for the cluster has already made the checks of a first start.
+      // Skip the usual check of the initial cluster settings: this member has searched for its cluster instead.
       ...(searchesForCluster(config) ? { verifyFirstStart: async () => config.initialCluster } : {}),
       async joinExisting(planned) {
         const cluster = joined ?? (await usual.joinExisting(planned));
@@ -150,8 +155,8 @@ function doubtOf(
   const { index, term, members } = survey.database;
   const isCopy = found.origin === "copied";
   // A copied data directory that runs at a different peer URL may be a clone of a member that still exists. So it does
-  // not get `isCopy`, which would excuse the entries that it lacks: it must not force its way into the cluster while
-  // the real member is down.
+  // not get `isCopy`, which makes Raft tolerate missing entries (`core/raft/doubt.ts`): a clone must not force its way
+  // into the cluster while the real member is down.
   const isElsewhere = members.some((each) => each.id === found.mark?.memberId && !hasOwnUrl(environment, each));
   const doubt = { applied: { index, term }, isCopy: isCopy && !isElsewhere };
   if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
@@ -202,8 +207,9 @@ function createAttach(
 }
 
 /**
- * Logs and removes damaged marker files, which the start's decision has already taken into account. Four are kept:
- * `walMark`, `incarnation` and `follow` will be rewritten, and `origin` remains as evidence that a member has run here.
+ * Logs and removes damaged marker files, which the start's decision has already taken into account. Four are kept. The
+ * WAL mark and the records of --join-incarnation and --follow will be rewritten. The record of the backup that the data
+ * came from (`origin`) remains as evidence that a member has run here.
  */
 async function dropFaultyMarkers(environment: RepairEnvironment, markers: Markers): Promise<void> {
   for (const name of Object.keys(markers) as (keyof MarkerValues)[]) {

@@ -174,6 +174,10 @@ export class MemberLoop implements EtcdServer {
     }
   }
 
+  /**
+   * Runs the member until it stops. Returns what the next round must know if the member can be repaired or restarted
+   * in this process, and otherwise throws the error that stopped it.
+   */
   async #runLaunched({ run, attach, repairs }: Launched): Promise<StartMemory> {
     const environment = this.#environment;
     const { fileSystem, dirs } = environment;
@@ -201,6 +205,7 @@ export class MemberLoop implements EtcdServer {
       failure = error as Error;
     }
     closing.signal.removeEventListener("abort", abort);
+    // Without a failure so far, the member serves clients. Wait until it stops.
     const hasServed = failure === undefined;
     if (failure === undefined) {
       this.#lastRun = run;

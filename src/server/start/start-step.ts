@@ -20,6 +20,7 @@ import { refusalOf, repairHint, unusableFilesError } from "./refusal.ts";
 import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
 
+/** Questions that may wait for peers indefinitely. An operator may restore the data directory in the meantime. */
 const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings"];
 const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored", "earlier"];
 
@@ -69,6 +70,7 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   throw await (last.action === "refuse" ? refusalOf(last.row, inquiry) : unusableFilesError(inquiry));
 }
 
+/** Turns --force-new-cluster off, with a warning, if it was left in the configuration by mistake. */
 function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
   const { config, logger } = environment;
   const leftover = config.forceNewCluster ? leftoverForce(survey) : undefined;
@@ -89,6 +91,10 @@ function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): R
   return { ...environment, config: { ...config, forceNewCluster: false } };
 }
 
+/**
+ * A member whose --initial-cluster lists only itself must not found a second cluster once it is rejoining or was
+ * removed. In that case it behaves as with --initial-cluster-state=auto.
+ */
 function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: StartMemory): RepairEnvironment {
   const { config } = environment;
   const isRemoved = memory.isRemoved === true || survey.database.removedIds.has(survey.log.owner?.memberId ?? 0n);

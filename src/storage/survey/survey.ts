@@ -38,7 +38,7 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   // If the database that was received for the WAL's newest snapshot still exists under its own name, its installation
   // was interrupted. The index in `db` is unreliable then: etcd writes the new index into its old database, and a power
   // loss can undo the rename. In either case the WAL continues from the received database, so use that one unless `db`
-  // is past `reach`.
+  // is newer than both it and the WAL.
   const receivedName = databaseFileName(log.snapshot.index);
   if (snapNames?.includes(receivedName) === true) {
     const received = await databaseAt(`${dirs.snap}/${receivedName}`);

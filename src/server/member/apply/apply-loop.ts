@@ -254,7 +254,8 @@ export class ApplyLoop {
       }
       job.next++;
       // Check the time after every request, because a single one may be slow: a put with a lease checks the user's
-      // permission for all keys of that lease.
+      // permission for all keys of that lease. Requests update `#appliedMs`; read the clock too in case entries have
+      // none.
       const nowMs = (++applied & 31) === 0 ? this.#clock.now() : this.#appliedMs;
       if (nowMs - startMs > SLICE_MS) break;
     }
