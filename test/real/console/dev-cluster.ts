@@ -55,7 +55,7 @@ async function killLeader(ui: ConsolePage): Promise<string> {
   await ui.button(`Stop ${leader}`).click();
   await ui.sees(new RegExp(`(?!${leader})dev-\\d`), "Leader");
   await ui.sees("0 failures", "Can still take");
-  await ui.sees("--join-replace", "Doctor");
+  await ui.sees("it rejoins by itself", "Doctor");
   await ui.sees("became the leader", "Events");
   await ui.audit("overview-member-down");
   return leader!;
