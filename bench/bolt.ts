@@ -145,7 +145,7 @@ async function stalls(backend: BoltBackend, size: number, batch: number, rounds:
   histogram.enable();
   const start = performance.now();
   for (let round = 0; round < rounds; round++) {
-    for (let i = 0; i < batch; ) {
+    for (let i = 0; i < batch;) {
       for (let j = 0; j < perTurn && i < batch; j++, i++) backend.put("key", key(next++), values[i & 7]!);
       backend.endBatch();
       await new Promise((resolve) => setImmediate(resolve));

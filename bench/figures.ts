@@ -71,3 +71,9 @@ export function memoryMiB({ child }: { readonly child: ChildProcess }): { reside
 export function forgetPeak({ child }: { readonly child: ChildProcess }): void {
   writeFileSync(`/proc/${child.pid}/clear_refs`, "5");
 }
+
+/** The first row has the titles. All columns but the first are aligned to the right. */
+export function markdownTable([titles, ...rows]: readonly (readonly string[])[]): string {
+  const alignments = titles!.map((_, at) => (at === 0 ? "---" : "---:"));
+  return [titles!, alignments, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}

@@ -81,8 +81,8 @@ async function until(goal: string, isReached: () => boolean | Promise<boolean>):
   return (performance.now() - startMs) / 1000;
 }
 
-async function startFollower(name: string, flags: readonly string[]): Promise<Follower> {
-  const server = await start(name, [...OURS, ...flags], port + 6);
+async function startFollower(name: string, flags: readonly string[], alsoTls = false): Promise<Follower> {
+  const server = await start(name, [...OURS, ...flags], port + 6, { alsoTls });
   const client = new EtcdClient({ endpoints: [`127.0.0.1:${server.port}`], timeoutMs: WAIT_MS_MAX });
   const status = async (): Promise<FollowStatus> => (await client.maintenance.followStatus())!;
   await until("it follows", async () => (await status()).state === "following");
@@ -148,11 +148,11 @@ async function measureLoad(): Promise<void> {
   const atSource = arrivals(source);
   const without = await window();
   const tlsFlags = [
-    `--join-cacert=${file("ca.crt")}`,
-    `--join-cert=${file("member.crt")}`,
-    `--join-key=${file("member.key")}`,
+    `--trusted-ca-file=${file("ca.crt")}`,
+    `--cert-file=${file("member.crt")}`,
+    `--key-file=${file("member.key")}`,
   ];
-  const follower = await startFollower("follower", [`--follow=${urls.join(",")}`, ...tlsFlags]);
+  const follower = await startFollower("follower", [`--follow=${urls.join(",")}`, ...tlsFlags], true);
   const atFollower = arrivals(follower.client);
   await catchUp(follower, await revisionOf(source));
   await until("the last window is due", async () => (await revisionOf(source)) > steadyTo - rate * (seconds + 5));

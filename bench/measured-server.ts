@@ -100,7 +100,11 @@ export async function start(
   name: string,
   command: readonly string[],
   port: number,
-  { quotaBytes = 8 * 2 ** 30, waitMs = 200_000 }: { quotaBytes?: number; waitMs?: number } = {},
+  {
+    quotaBytes = 8 * 2 ** 30,
+    waitMs = 200_000,
+    alsoTls = false,
+  }: { quotaBytes?: number; waitMs?: number; alsoTls?: boolean } = {},
 ): Promise<Server> {
   const client = `http://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${port + 1}`;
@@ -114,7 +118,7 @@ export async function start(
         "--data-dir",
         join(work, name),
         "--listen-client-urls",
-        client,
+        alsoTls ? `${client},https://127.0.0.1:${port}` : client,
         "--advertise-client-urls",
         client,
         "--listen-peer-urls",

@@ -11,9 +11,10 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { EtcdClient, op } from "../src/client/index.ts";
+import { EtcdClient } from "../src/client/index.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../test/real/process-cluster.ts";
 import { quantile, recordFigures } from "./figures.ts";
+import { fill } from "./rented/fill.ts";
 import { RentedNetwork } from "./rented/rented-network.ts";
 
 const { values: options } = parseArgs({
@@ -29,23 +30,10 @@ const MACHINES = {
   distance: { title: "30 ms between members", roundTripMs: 30 },
 };
 const VALUE = randomBytes(1024);
-const BATCH = 100;
 const PUT_EVERY_MS = 10;
 const PATIENCE_MS = 300_000;
 
-async function load(client: EtcdClient): Promise<void> {
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < Number(options.keys)) {
-      const puts = Array.from({ length: BATCH }, () => op.put(`key/${next++}`, VALUE));
-      await client
-        .txn()
-        .then(...puts)
-        .commit();
-    }
-  };
-  await Promise.all(Array.from({ length: 4 }, worker));
-}
+const load = (client: EtcdClient): Promise<void> => fill(client, Number(options.keys), VALUE);
 
 /** Sorted, of the puts that are sent on schedule until `work` ends. One that fails counts with its time until then. */
 async function putsDuring(client: EtcdClient, work: () => Promise<unknown>): Promise<number[]> {

@@ -42,7 +42,7 @@ function range(server: Server, request: Partial<RangeRequest>): Promise<Uint8Arr
 async function listInPages(server: Server): Promise<void> {
   for (let folder = 0; folder < 256; folder++) {
     const prefix = `/registry/pods/${folder.toString(16).padStart(2, "0")}`;
-    for (let key = utf8(prefix); ; ) {
+    for (let key = utf8(prefix); ;) {
       const page = RangeResponse.decode(await range(server, { key, rangeEnd: utf8(`${prefix}~`), limit: 500 }));
       if (!page.more) break;
       key = keyAfter(page.kvs.at(-1)!.key);

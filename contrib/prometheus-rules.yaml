@@ -49,6 +49,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports that member {{ $labels.member }} is behind and not gaining: run etcdctl doctor."
           runbook: docs/guide/runbook.md#a-member-is-catching-up
+      - alert: EtcdMemberSick
+        expr: max by (namespace, member, cause) (max_over_time(etcd_ts_member_sick{job="etcd",cause!="unreachable"}[1m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "etcd member {{ $labels.member }} is sick ({{ $labels.cause }}): run etcdctl doctor."
+          runbook: docs/guide/runbook.md#everything-is-slow
       - alert: EtcdSpaceLow
         expr: etcd_mvcc_db_total_size_in_bytes{job="etcd"} / etcd_server_quota_backend_bytes{job="etcd"} > 0.85
         for: 10m
@@ -196,6 +203,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The backup cannot restore the last five minutes. Unless a standby lags, look for 'backup failed' in the members' logs."
+          runbook: docs/guide/runbook.md#the-backup-has-a-problem
+      - alert: EtcdBackupEnded
+        expr: etcd_ts_backup_ended{job="etcd"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has backed up before, but now has no --backup-url. Run etcdctl doctor."
           runbook: docs/guide/runbook.md#the-backup-has-a-problem
       - alert: EtcdBackupFails
         expr: increase(etcd_ts_backup_failures_total{job="etcd"}[15m]) > 0

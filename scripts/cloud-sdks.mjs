@@ -45,7 +45,8 @@ async function bundleSdk([name, exports]) {
     // The single executable cannot run import().
     supported: { "dynamic-import": false },
     // Azure's SDK needs some file's URL to require Node's own modules. The single executable has no __filename.
-    define: { "import.meta.url": "programUrl" },
+    // It also compares each body with FormData, which would load Node's fetch(), and that fails under --jitless.
+    define: { "import.meta.url": "programUrl", FormData: "undefined" },
     banner: { js: '"use strict"; const programUrl = require("node:url").pathToFileURL(process.execPath).href;' },
     metafile: true,
     logLevel: "warning",

@@ -2,6 +2,8 @@
  * Installs the real programs of test/real/programs.ts, unless they are up to date. Exits with 1 if a group failed.
  *
  *     npm run setup:real -- [GROUP...]
+ *
+ * "compiled" stands for the default groups that Go compiles, and "downloaded" for the other default groups.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -10,6 +12,7 @@ import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import {
   APPLICATION_GROUPS,
+  BENCHMARK_GROUPS,
   CLUSTER_GROUPS,
   exposePrograms,
   findProgram,
@@ -117,9 +120,14 @@ async function installInTurn(names: readonly string[]): Promise<void> {
   }
 }
 
-const onRequest = [...CLUSTER_GROUPS, ...APPLICATION_GROUPS, ...RELEASE_GROUPS];
+const isCompiled = (name: string): boolean => PROGRAMS[name]!.from === "go";
+const onRequest = [...CLUSTER_GROUPS, ...APPLICATION_GROUPS, ...RELEASE_GROUPS, ...BENCHMARK_GROUPS];
 const defaults = Object.keys(PROGRAMS).filter((name) => !onRequest.includes(name));
-const wanted = process.argv.length > 2 ? process.argv.slice(2) : defaults;
+const SETS = new Map([
+  ["compiled", defaults.filter(isCompiled)],
+  ["downloaded", defaults.filter((name) => !isCompiled(name))],
+]);
+const wanted = process.argv.length > 2 ? process.argv.slice(2).flatMap((name) => SETS.get(name) ?? name) : defaults;
 const unknown = wanted.find((name) => !Object.hasOwn(PROGRAMS, name));
 if (unknown !== undefined) {
   console.error(`unknown group "${unknown}"; the groups are ${Object.keys(PROGRAMS).join(", ")}`);
@@ -127,5 +135,4 @@ if (unknown !== undefined) {
 }
 exposePrograms();
 // Downloads overlap with the Go compiler.
-const isCompiled = (name: string): boolean => PROGRAMS[name]!.from === "go";
 await Promise.all([wanted.filter(isCompiled), wanted.filter((name) => !isCompiled(name))].map(installInTurn));

@@ -1,13 +1,25 @@
 // Runs one task per core, and a few more while cores are idle: many test files mostly wait for timers.
 // A higher fixed concurrency would starve the tests that have deadlines whenever several CPU-bound files meet.
-import { availableParallelism, cpus } from "node:os";
+import { availableParallelism, cpus, getPriority } from "node:os";
 
 const BASE_TASKS = Math.min(availableParallelism(), 8);
 const EXTRA_TASKS = 2;
 const SAMPLE_MS = 500;
 const IDLE_CORES_MIN = 0.7;
 
-const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+/** Processes of a lower priority give way at once, so their time counts as idle. */
+const NICE_WEIGHT = getPriority() <= 0 ? 1 : 0;
+
+const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle + NICE_WEIGHT * times.nice, 0);
+
+/** Calls `task` for each item, in order, with one call per core at a time. */
+export async function runOnEachCore(items, task) {
+  const queue = items.values();
+  const work = async () => {
+    for (const item of queue) await task(item);
+  };
+  await Promise.all(Array.from({ length: BASE_TASKS }, work));
+}
 
 /** Calls `task` for each item, in order, and resolves when all calls have. */
 export async function runConcurrently(items, task) {

@@ -2,11 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
-import { text as readText } from "node:stream/consumers";
-import { runConcurrently } from "./run-concurrently.mjs";
+import { constants, setPriority } from "node:os";
+import { runConcurrently, runOnEachCore } from "./run-concurrently.mjs";
 
-/** A test that hangs is named in place of holding up everything. */
-const TEST_TIMEOUT_MS = 900_000;
+/** A file that hangs is named in place of holding up everything. */
+const FILE_TIMEOUT_MS = 900_000;
+/** A file in the background gets almost no CPU for as long as the others use all cores. */
+const BACKGROUND_TIMEOUT_MS = 2_700_000;
+const STDERR_CHARACTERS_MAX = 4000;
 /** Skip reasons that mean a missing program, unlike those that name a limit of the machine, such as no IPv6. */
 const MISSING_PROGRAM = /\bnot (built|installed)\b/;
 /** Collects the beginning of each file's failures. Runners inside tests do not inherit it. */
@@ -16,28 +19,30 @@ const NPM_RUN = /^npm_(command$|lifecycle_|package_|config_(loglevel|local_prefi
 
 /**
  * Prints a line for each file with its failures, then what was skipped and "N passed, N failed". Sets the exit code.
- * `files` are relative to `root`. Those whose path contains a part in `alone` run last, one at a time.
+ * `files` are relative to `root`. Those that `isAlone` selects run after the others, one at a time. Those that
+ * `isBackground` selects run beside both kinds at the lowest priority, and so use the CPU time that these leave.
  */
-export async function runTestFiles(root, files, alone = []) {
+export async function runTestFiles(root, files, { isAlone = () => false, isBackground = () => false } = {}) {
   const results = [];
   const runAndReport = async (file) => {
-    const result = await run(root, file);
+    const result = await run(root, file, isBackground(file));
     results.push(result);
     const position = String(results.length).padStart(String(files.length).length);
     const seconds = result.seconds.toFixed(1).padStart(5);
     const source = file.replace(/^build\/(.*)\.js$/, "$1.ts");
     console.log(`[${position}/${files.length}] ${statusOf(result)} ${seconds} s  ${source}`);
     if (result.failed === 0) return;
-    const details = failures(result.tap) || result.tap;
+    const details = (failures(result.tap) || result.tap) + result.stderr.slice(-STDERR_CHARACTERS_MAX);
     process.stdout.write(details);
     if (FAILURE_LOG !== undefined) appendFileSync(FAILURE_LOG, `${source}\n${details.slice(0, 1000)}\n`);
   };
-  const runsAlone = (file) => alone.some((part) => file.includes(part));
+  const background = runOnEachCore(files.filter(isBackground), runAndReport);
   await runConcurrently(
-    files.filter((file) => !runsAlone(file)),
+    files.filter((file) => !isAlone(file) && !isBackground(file)),
     runAndReport,
   );
-  for (const file of files.filter(runsAlone)) await runAndReport(file);
+  for (const file of files.filter(isAlone)) await runAndReport(file);
+  await background;
   summarize(results);
 }
 
@@ -62,16 +67,36 @@ function summarize(results) {
   process.exitCode = failed > 0 || passed === 0 ? 1 : 0;
 }
 
-async function run(root, file) {
+/** Runs the file itself. `node --test` would only start it in a second process. */
+async function run(root, file, isBackground) {
   const startMs = performance.now();
-  const args = ["--test", "--test-reporter=tap", `--test-timeout=${TEST_TIMEOUT_MS}`, file];
-  const child = spawn(process.execPath, args, {
-    cwd: root,
-    env: testEnvironment(),
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const [tap, [code]] = await Promise.all([readText(child.stdout), once(child, "close")]);
-  return { ...parseTap(tap, code), tap, seconds: (performance.now() - startMs) / 1000 };
+  const child = spawn(process.execPath, ["--test-reporter=tap", file], { cwd: root, env: testEnvironment() });
+  if (isBackground) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  let [tap, stderr] = ["", ""];
+  child.stdout.setEncoding("utf8").on("data", (text) => (tap += text));
+  child.stderr.setEncoding("utf8").on("data", (text) => (stderr += text));
+  const timeoutMs = isBackground ? BACKGROUND_TIMEOUT_MS : FILE_TIMEOUT_MS;
+  let problem;
+  const timeout = setTimeout(() => {
+    problem = `timed out after ${timeoutMs / 1000} s`;
+    child.kill("SIGKILL");
+    // The processes that it started may hold these pipes open.
+    for (const stream of child.stdio) stream.destroy();
+  }, timeoutMs);
+  const [code, signal] = await once(child, "close");
+  clearTimeout(timeout);
+  if (code !== 0 && failures(tap) === "") problem ??= `exited with ${code ?? signal}`;
+  if (problem !== undefined) {
+    // An error outside any test is a comment near the end.
+    const lastLines = tap.split("\n").slice(-20);
+    tap += `\nnot ok 0 - ${file} ${problem}\n${lastLines.map((line) => `  | ${line}\n`).join("")}`;
+  }
+  return {
+    ...parseTap(tap, problem === undefined ? code : 1),
+    tap,
+    stderr,
+    seconds: (performance.now() - startMs) / 1000,
+  };
 }
 
 /** In CI, a test that was skipped for a missing program has failed. */

@@ -5,9 +5,9 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`etcd-ts needs Node.js 20.19 or newer; this is ${process.version}`);
+// The bundles load ES modules with require().
+if (!process.features.require_module) {
+  console.error(`etcd-ts needs Node.js 20 from 20.19, or 22.12 or newer; this is ${process.version}`);
   process.exit(1);
 }
 const lock = join(root, "package-lock.json");

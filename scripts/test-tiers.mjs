@@ -23,6 +23,7 @@ export const LONG = [
   "test/api/audit-log.test.ts",
   "test/api/client-pings.test.ts",
   "test/api/large-list.test.ts",
+  "test/backup/ended-backup.test.ts",
   "test/backup/lineage.test.ts",
   "test/backup/listing.test.ts",
   "test/backup/merging.test.ts",
@@ -30,18 +31,22 @@ export const LONG = [
   "test/cli/check-datascale.test.ts",
   "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
+  "test/cli/old-data.test.ts",
   "test/cli/etcdctl.test.ts",
   "test/cli/failed-connections.test.ts",
   "test/cli/failed-starts.test.ts",
+  "test/cli/default-restore.test.ts",
   "test/cli/one-step-restore.test.ts",
   "test/cli/own-archive-restore.test.ts",
   "test/cli/member-activity.test.ts",
   "test/cli/operator-commands.test.ts",
+  "test/cli/printed-credentials.test.ts",
   "test/cli/quotas.test.ts",
   "test/cli/saved-credentials.test.ts",
   "test/client/client-survival.test.ts",
   "test/client/lagging-endpoint.test.ts",
   "test/client/refusing-endpoint.test.ts",
+  "test/client/shedding-member.test.ts",
   "test/cluster/auto-cluster.test.ts",
   "test/cluster/corruption-checks.test.ts",
   "test/cluster/discovery",
@@ -56,7 +61,10 @@ export const LONG = [
   "test/console/follower.test.ts",
   "test/console/writes.test.ts",
   "test/http/gateway-lists.test.ts",
+  "test/inspect/backed-source.test.ts",
   "test/inspect/commands.test.ts",
+  "test/inspect/limits.test.ts",
+  "test/inspect/selection-commands.test.ts",
   "test/memory/",
   "test/process/descriptor-limit.test.ts",
   "test/process/service.test.ts",
@@ -68,6 +76,10 @@ export const LONG = [
   "test/proxy/proxy-memory.test.ts",
   "test/raft/safety.test.ts",
   "test/security/empty-authorities.test.ts",
+  "test/security/ended-grants.test.ts",
+  "test/security/peer-repair.test.ts",
+  "test/security/planted-secrets.test.ts",
+  "test/security/standby-users.test.ts",
   "test/sim/auth.test.ts",
   "test/sim/catch-up-reports.test.ts",
   "test/sim/cluster",
@@ -76,6 +88,7 @@ export const LONG = [
   "test/sim/damaged-member.test.ts",
   "test/sim/disaster.test.ts",
   "test/sim/disk-",
+  "test/sim/sick-leader.test.ts",
   "test/sim/dying-disk.test.ts",
   "test/sim/follow/",
   "test/sim/lasting-harm.test.ts",
@@ -88,6 +101,7 @@ export const LONG = [
   "test/sim/repair/damage.test.ts",
   "test/sim/repair/false-quorum.test.ts",
   "test/sim/repair/fault-pairs.test.ts",
+  "test/sim/repair/interrupted-actions.test.ts",
   "test/sim/repair/long-log.test.ts",
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
@@ -97,6 +111,8 @@ export const LONG = [
   "test/sim/repair/runaway-restart.test.ts",
   "test/sim/repair/runaway.test.ts",
   "test/sim/repair/second-day.test.ts",
+  "test/sim/repair/state-proof.test.ts",
+  "test/sim/repair/vote-evidence.test.ts",
   "test/sim/saved-index.test.ts",
   "test/sim/shipping-",
   "test/sim/single-member.test.ts",
@@ -118,6 +134,8 @@ export const CLUSTER = ["test/cluster/chart", "test/cluster/kubeadm", "test/clus
 export const DRILLS = [
   "test/applications/patroni.test.ts",
   "test/real/kubernetes/quota-drill.test.ts",
+  "test/real/kubernetes/stalled-disk-drill.test.ts",
+  "test/real/kubernetes/undelete-drill.test.ts",
   "test/upgrade/upgrade.test.ts",
 ];
 
@@ -131,6 +149,12 @@ export const ALONE = [
   // Remounts a file system, which stays shut down while another test's mount namespace holds it.
   "test/real/crash.test",
 ];
+
+/**
+ * Path prefixes of the files that only compute, on a simulated clock or none. They run at the lowest priority, so
+ * nothing in them may have a deadline in real time.
+ */
+export const BACKGROUND = ["src/core/", "src/storage/bolt/backend-", "test/raft/", "test/sim/"];
 
 export function tierOf(file) {
   if (DRILLS.includes(file) || file.startsWith(RELEASE)) return "drill";

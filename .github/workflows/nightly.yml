@@ -23,6 +23,8 @@ jobs:
             command: npm run test:conformance
           - name: CI with its slow variants
             command: ETCD_TS_NIGHTLY=1 .ci/run
+          - name: undelete under Kubernetes
+            command: npm run setup:real -- kubernetes kubernetes-1.38 && npm run test:file -- test/real/kubernetes/undelete-drill.test.ts
           - name: applications
             command: npm run test:applications
           - name: upgrades and rollbacks

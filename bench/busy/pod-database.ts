@@ -59,6 +59,7 @@ export async function restorePods(path: string, member: ProcessMember, among: re
   await run(program!, [
     ...script,
     ...["snapshot", "restore", path, "--skip-hash-check", `--name=${member.name}`, `--data-dir=${member.dataDir}`],
+    "--bump-revision=0",
     `--initial-advertise-peer-urls=${member.address.peerUrl}`,
     `--initial-cluster=${among.map(({ name, address }) => `${name}=${address.peerUrl}`).join()}`,
   ]);

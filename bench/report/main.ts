@@ -1,10 +1,10 @@
 /**
  * Measures the figures of docs/reference/performance.md and the README, with Node 26 beside etcd.
  *
- *     npm run bench -- report [SECTION...] [--write] [--minutes 15] [--saved] [--smoke]
+ *     npm run bench -- report [SECTION...] [--write] [--minutes 27] [--saved] [--smoke]
  *
- * Run it as root on an idle machine with control groups of version 1, which two of the rented machines need. It prints
- * the page. --write updates the page, the README and its chart instead.
+ * Run it as root on an idle machine with control groups of version 1, which the rented machines and the sick member
+ * need. It prints the page. --write updates the page, the README and its chart instead.
  *
  * Each section saves its result and its log in .tmp/report/ when it ends. One that fails is marked so on the page, the
  * others still run, and the exit code is 1. A section is stopped after three times its expected duration, or when the
@@ -12,10 +12,13 @@
  * come from the same machine, versions and build. --saved measures nothing, and uses the saved results. --smoke tries
  * the sections at tiny sizes, and cannot be combined with --write.
  *
- * Sections: kubernetes, rented-iops, rented-cpu, rented-distance, one-member, three-members, restart, large-operations,
- * backup, index, etcdctl, follower.
+ * Figures without a result are removed from the pages. On the same machine and versions, sick-member is an exception:
+ * measuring only that section keeps all other figures, and measuring only others keeps its figures.
  *
- * Programs: etcd kubeload node-26
+ * Sections: kubernetes, rented-iops, rented-cpu, rented-distance, one-member, three-members, restart, large-operations,
+ * backup, index, etcdctl, follower, sick-member.
+ *
+ * Programs: etcd kubeload sickload namespaces iptables node-26
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -38,7 +41,7 @@ const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
   options: {
     write: { type: "boolean", default: false },
-    minutes: { type: "string", default: "15" },
+    minutes: { type: "string", default: "27" },
     saved: { type: "boolean", default: false },
     smoke: { type: "boolean", default: false },
   },
@@ -106,8 +109,8 @@ function writePages(results: readonly Result[]): void {
   for (const path of [PAGE, "README.md"])
     writeFileSync(join(repository, path), renderPage(readRepositoryFile(path), results));
   const chart = renderChart(results);
-  if (chart === undefined) rmSync(join(repository, CHART_PATH), { force: true });
-  else writeFileSync(join(repository, CHART_PATH), chart);
+  if (chart !== undefined) writeFileSync(join(repository, CHART_PATH), chart);
+  else if (!readRepositoryFile("README.md").includes(CHART_PATH)) rmSync(join(repository, CHART_PATH), { force: true });
 }
 
 const known = SECTIONS.map(({ name }) => name);
@@ -130,5 +133,5 @@ if (options.write) writePages(results);
 else console.log(renderPage(readRepositoryFile(PAGE), results));
 
 const lacking = known.filter((name) => !results.some((result) => result.section === name && "samples" in result));
-if (lacking.length > 0) console.error(`without figures: ${lacking.join(" ")}`);
+if (lacking.length > 0) console.error(`without results: ${lacking.join(" ")}`);
 if (chosen.some(({ name }) => lacking.includes(name))) process.exitCode = 1;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { repository } from "../../test/support/repository.ts";
 import { comparable, missingFigures, type Result, type Run, renderChart, renderPage, type Sample } from "./render.ts";
 import { SECTIONS } from "./sections.ts";
-import { PAGE_TABLES, README_TABLES } from "./tables.ts";
+import { PAGE_TABLES, README_TABLES, sectionFigures } from "./tables.ts";
 
 const RUN: Run = {
   setup: { processor: "Some CPU", cores: 2, memoryGiB: 8, node: "26.1.0", etcd: "3.7.5", build: "a" },
@@ -20,11 +20,9 @@ function resultOf(
   section: string,
   { etcd = [], ours }: { etcd?: Rounds; ours: Rounds },
 ): Result & { samples: Sample[] } {
-  const rows = Object.values(PAGE_TABLES)
-    .flat()
-    .filter((row) => row.section === section);
+  const figures = sectionFigures(section);
   const samplesOf = (server: Sample["server"], rounds: Rounds): Sample[] =>
-    rounds.map((value) => ({ server, figures: Object.fromEntries(rows.map(({ figure }) => [figure, value])) }));
+    rounds.map((value) => ({ server, figures: Object.fromEntries(figures.map((figure) => [figure, value])) }));
   return { section, run: RUN, samples: [...samplesOf("etcd", etcd), ...samplesOf("ours", ours)] };
 }
 
@@ -60,6 +58,23 @@ test("a section that is missing or failed loses its old figures, and the text ar
     renderPage(old, [failed]),
     pageOf("Command line", "\n**Not measured:** `etcdctl` exited with code 1.\n\n"),
   );
+});
+
+test("the sick member's table has the slow and the failed requests of each client, and their ratio", () => {
+  const lines = block("Sick member", [resultOf("sick-member", { etcd: [2000], ours: [0] })]);
+  assert.equal(lines[0], "| fault | pinned: etcd | etcd-ts | ratio | spread: etcd | etcd-ts | ratio |");
+  assert.equal(lines[2], "| the leader is killed | 2,000 (2,000) | 0 | 0.00 | 2,000 (2,000) | 0 | 0.00 |");
+});
+
+test("the sick member and the other sections keep each other's figures, unless the machine differs", () => {
+  const [sick, other] = [resultOf("sick-member", { etcd: [1], ours: [2] }), resultOf("etcdctl", { ours: [3] })];
+  const empty = ["Machine", "Command line", "Sick member"].map((name) => pageOf(name, "")).join("");
+  const whole = renderPage(empty, [sick, other]);
+  assert.doesNotMatch(whole, /Not measured/);
+  assert.equal(renderPage(renderPage(empty, [other]), [sick]), whole);
+  assert.equal(renderPage(renderPage(empty, [sick]), [other]), whole);
+  const elsewhere = { ...sick, run: { ...RUN, setup: { ...RUN.setup, cores: 4 } } };
+  assert.match(renderPage(whole, [elsewhere]), /Not measured yet:\*\* `etcdctl`/);
 });
 
 test("a table of several sections keeps the rows that were measured", () => {

@@ -2,12 +2,13 @@
  * Turns the results of sections into the blocks of a page, and into the chart. Pure.
  *
  * A block lies between the lines `<!-- figures: NAME -->` and `<!-- end of figures -->`. Every block is rendered anew,
- * so one whose section has no result loses its earlier figures.
+ * so one whose section has no result loses its earlier figures. The exception is in {@link renderPage}.
  */
-import { quantile } from "../figures.ts";
+import { markdownTable, quantile } from "../figures.ts";
 import { kubeloadBars, ratioChart } from "../kubeload/ratio-chart.ts";
+import { SICK_TABLES } from "../sick-member/tables.ts";
 import { commandOf, SECTIONS } from "./sections.ts";
-import { PAGE_TABLES, README_TABLES, type Row } from "./tables.ts";
+import { PAGE_TABLES, README_TABLES, type Row, SICK_SECTION, sectionFigures } from "./tables.ts";
 
 /** Results belong on one page only if all of this is equal. */
 export interface Setup {
@@ -51,15 +52,20 @@ export function comparable(results: readonly Result[]): Result[] {
 /** The figures that the tables need from a section, and that its samples lack. */
 export function missingFigures(section: string, samples: readonly Sample[]): string[] {
   const servers = [...new Set(["ours" as const, ...samples.map(({ server }) => server)])];
-  return Object.values(PAGE_TABLES)
-    .flat()
-    .filter((row) => row.section === section && servers.some((server) => valuesOf(samples, server, row).length === 0))
-    .map(({ figure }) => figure);
+  return sectionFigures(section).filter((figure) =>
+    servers.some((server) => valuesOf(samples, server, { figure }).length === 0),
+  );
 }
 
-/** Throws on a block with an unknown name. */
+/**
+ * A page has two parts that share no table: the sick member, and the rest. A part without any result stays as it is,
+ * if the page names the machine and the versions of the results. Throws on a block with an unknown name.
+ */
 export function renderPage(page: string, results: readonly Result[]): string {
-  return page.replace(BLOCK, (_block, start: string, name: string, end: string) => {
+  const isSameMachine = results.some(({ run }) => page.includes(machineText(run.setup)));
+  return page.replace(BLOCK, (block, start: string, name: string, end: string) => {
+    const hasResult = results.some(({ section }) => (section === SICK_SECTION) === name in SICK_TABLES);
+    if (isSameMachine && !hasResult && name !== "Commands") return block;
     return `${start}\n${renderBlock(name, results)}\n\n${end}`;
   });
 }
@@ -82,11 +88,23 @@ function renderBlock(name: string, results: readonly Result[]): string {
     const image = `![The benchmark's figures as bars relative to etcd](${CHART_PATH})`;
     return renderChart(results) === undefined ? "The chart is not measured yet." : image;
   }
+  if (name in SICK_TABLES) return sickTable(name, results);
   const rows = PAGE_TABLES[name] ?? README_TABLES[name];
   if (rows === undefined) throw new Error(`there is no block of figures named "${name}"`);
   return [table(measure(rows, results), { withRounds: name in PAGE_TABLES }), ...gaps(rows, results)]
     .filter((part) => part !== "")
     .join("\n\n");
+}
+
+function sickTable(name: string, results: readonly Result[]): string {
+  const result = results.find(({ section }) => section === SICK_SECTION);
+  if (result === undefined || "failure" in result) return gaps([{ section: SICK_SECTION }], results).join();
+  const figuresOf = (server: Sample["server"]): Sample["figures"] =>
+    result.samples.find((sample) => sample.server === server)?.figures ?? {};
+  return SICK_TABLES[name]!([
+    { title: "etcd", figures: figuresOf("etcd") },
+    { title: "etcd-ts", figures: figuresOf("ours") },
+  ]);
 }
 
 function machineText({ processor, cores, memoryGiB, node, etcd }: Setup): string {
@@ -105,7 +123,7 @@ interface Measured extends Row {
   readonly ours: readonly number[];
 }
 
-function valuesOf(samples: readonly Sample[], server: Sample["server"], { figure }: Row): number[] {
+function valuesOf(samples: readonly Sample[], server: Sample["server"], { figure }: Pick<Row, "figure">): number[] {
   return samples
     .filter((sample) => sample.server === server && figure in sample.figures)
     .map(({ figures }) => figures[figure] ?? Number.NaN);
@@ -120,7 +138,7 @@ function measure(rows: readonly Row[], results: readonly Result[]): Measured[] {
   });
 }
 
-function gaps(rows: readonly Row[], results: readonly Result[]): string[] {
+function gaps(rows: readonly Pick<Row, "section">[], results: readonly Result[]): string[] {
   return [...new Set(rows.map(({ section }) => section))].flatMap((name) => {
     const result = results.find(({ section }) => section === name);
     if (result === undefined) return [`**Not measured yet:** \`${name}\`.`];
@@ -164,13 +182,7 @@ function table(rows: readonly Measured[], { withRounds }: { withRounds: boolean 
     "single rounds": (row) => (withRounds ? roundsText(row) : ""),
   };
   const columns = Object.entries(all).filter(([, cell]) => rows.some((row) => cell(row) !== ""));
-  return [
-    columns.map(([title]) => title),
-    columns.map((_, at) => (at === 0 ? "---" : "---:")),
-    ...rows.map((row) => columns.map(([, cell]) => cell(row))),
-  ]
-    .map((cells) => `| ${cells.join(" | ")} |`)
-    .join("\n");
+  return markdownTable([columns.map(([title]) => title), ...rows.map((row) => columns.map(([, cell]) => cell(row)))]);
 }
 
 function isEtcdBetter({ figure, etcd, ours }: Measured): boolean {

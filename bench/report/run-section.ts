@@ -9,6 +9,9 @@ import { repository } from "../../test/support/repository.ts";
 import { missingFigures, type Sample } from "./render.ts";
 import type { Section } from "./sections.ts";
 
+/** For a benchmark that is stopped to remove its mounts, namespaces and control groups. */
+const CLEANUP_MS = 8000;
+
 export interface SectionOptions {
   /** Runs the benchmark, and through it the servers. */
   readonly node: string;
@@ -35,18 +38,23 @@ export async function runSection(
   });
   closeSync(log);
   let isLate = false;
-  const killGroup = (): void => {
+  const killGroup = (by: NodeJS.Signals): void => {
     try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+      if (child.pid !== undefined) process.kill(-child.pid, by);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
   };
+  let killTimer: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    killGroup("SIGTERM");
+    killTimer ??= setTimeout(killGroup, CLEANUP_MS, "SIGKILL");
+  };
   const timer = setTimeout(() => {
     isLate = true;
-    killGroup();
+    stop();
   }, 1000 * limitSeconds);
-  signal.addEventListener("abort", killGroup);
+  signal.addEventListener("abort", stop);
   try {
     const [code, endedBy] = (await once(child, "exit")) as [number | null, string | null];
     if (signal.aborted) return { failure: "was interrupted" };
@@ -58,8 +66,9 @@ export async function runSection(
     return missing === undefined ? { samples } : { failure: `did not report "${missing}"` };
   } finally {
     clearTimeout(timer);
-    signal.removeEventListener("abort", killGroup);
-    killGroup();
+    clearTimeout(killTimer);
+    signal.removeEventListener("abort", stop);
+    killGroup("SIGKILL");
     // Killed servers must release their ports and files before the next section starts.
     await sleep(500);
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });

@@ -89,6 +89,14 @@ export const SECTIONS: readonly Section[] = [
     smokeArgs: words("--pods 300 --seconds 2"),
     expectedSeconds: 85,
   },
+  {
+    name: "sick-member",
+    file: "sick-member/main.ts",
+    args: [],
+    smokeArgs: words("--seconds 0.2 --warm-up-seconds 0"),
+    expectedSeconds: 660,
+    ignoresExitCode: true,
+  },
 ];
 
 /** The command that runs the section's benchmark by itself. */

@@ -1,4 +1,5 @@
 /** The tables of the performance page and the README, by the name in their marker. */
+import { SICK_FIGURES } from "../sick-member/tables.ts";
 
 export interface Row {
   readonly label: string;
@@ -135,3 +136,14 @@ export const README_TABLES: Readonly<Record<string, readonly Row[]>> = {
   "Kubernetes headline": HEADLINE.map((name) => KUBERNETES.find(({ figure }) => figure === name)!),
   "Rented headline": rented(RENTED_PUTS),
 };
+
+/** Its tables have other columns, and are in sick-member/tables.ts. */
+export const SICK_SECTION = "sick-member";
+
+/** The figures that the tables need from a section. */
+export function sectionFigures(section: string): readonly string[] {
+  if (section === SICK_SECTION) return SICK_FIGURES;
+  return Object.values(PAGE_TABLES)
+    .flat()
+    .flatMap((row) => (row.section === section ? [row.figure] : []));
+}

@@ -224,8 +224,10 @@ async function measure(hasStandby: boolean): Promise<Run> {
   await using client = new EtcdClient({ endpoints: URLS, tls: { ca, cert, key }, timeoutMs: 120_000 });
   const { dbSize } = await client.maintenance.status();
   const standbyFlags = [
-    ...[`--follow=${URLS.join(",")}`, "--quota-backend-bytes=8589934592", `--join-cacert=${file("ca.crt")}`],
-    ...[`--join-cert=${file("member.crt")}`, `--join-key=${file("member.key")}`],
+    ...[`--follow=${URLS.join(",")}`, "--quota-backend-bytes=8589934592", `--trusted-ca-file=${file("ca.crt")}`],
+    ...[`--cert-file=${file("member.crt")}`, `--key-file=${file("member.key")}`],
+    "--listen-client-urls=http://localhost:2379,https://localhost:2379",
+    "--advertise-client-urls=http://localhost:2379",
   ];
   const sampler = setInterval(() => run.memory.push({ atMs: Date.now(), mib: anonymousMiB(load.pid!) }), 1000);
   await Promise.all([ended, maintain(run, client), hasStandby && disturb(run, standbyFlags, dbSize / 2 ** 20)]);

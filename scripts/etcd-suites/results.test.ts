@@ -34,6 +34,27 @@ test("the test of metrics is a known failure only for those of Go", () => {
   assert.equal(metrics("go_info").status, "failed", "one subtest failed for another reason");
 });
 
+test("the test of adding users is a known failure only for a refused empty password", () => {
+  const name = "TestUserAdd_Simple";
+  const statusOf = (...failures: [string, string][]) => {
+    const logs = failures.flatMap(([part, log]) => [`=== RUN   ${name}/NoTLS/${part}`, log]);
+    const results = failures.map(([part]) => `    --- FAIL: ${name}/NoTLS/${part} (1s)`);
+    return judge(name, [...logs, `--- FAIL: ${name} (1s)`, ...results, "FAIL"].join("\n")).status;
+  };
+  const [empty, refusal] = ["no_password_without_noPassword_set", "Error: empty password"];
+  assert.equal(statusOf([empty, refusal]), "known failure");
+  assert.equal(statusOf([empty, "context deadline exceeded"]), "failed");
+  assert.equal(statusOf([empty, refusal], ["regular_user_with_password", refusal]), "failed");
+  assert.equal(statusOf(), "failed");
+});
+
+test("the tests of certificate users are known failures only for a refused empty password", () => {
+  const statusOf = (name: string, log: string) => judge(name, `${log}\n--- FAIL: ${name} (1s)\nFAIL`).status;
+  assert.equal(statusOf("TestCtlV3AuthCertCN", "Error: empty password"), "known failure");
+  assert.equal(statusOf("TestCtlV3AuthCertCN", "permission denied"), "failed");
+  assert.equal(statusOf("TestCtlV3AuthCertCNAndUsernameNoPassword", "Error: empty password"), "failed");
+});
+
 test("the summary names reruns, skips and suites that did not run", () => {
   const results = [
     { suite: "e2e", name: "TestA", status: "skipped" },

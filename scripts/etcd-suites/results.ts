@@ -18,6 +18,11 @@ export interface TestResult extends Verdict {
 
 const STATUSES: readonly Status[] = ["passed", "failed", "known failure", "skipped", "left out", "not run"];
 
+/** Tests that add a certificate's user with an empty password, and stop at their first failure. */
+const EMPTY_PASSWORD_TESTS: readonly string[] = ["TestCtlV3AuthCertCN", "TestCtlV3AuthCertCNAndUsername"];
+const EMPTY_PASSWORD_ERROR = "Error: empty password";
+const EMPTY_PASSWORD_FAILURE: Verdict = { status: "known failure", note: "our etcdctl refuses an empty password" };
+
 /**
  * The exit status says nothing: some tests pass and exit with 1, because a server is still stopping. Go also reports a
  * test as passed when all its subtests skipped themselves, or when the pattern matched none of them.
@@ -30,6 +35,12 @@ export function judge(name: string, output: string): Verdict {
   const count = (word: string): number => leaves.filter((leaf) => leaf.word === word).length;
   const own = results.find(({ path }) => path === name)?.word;
   if (own === "FAIL" && name === "TestNoMetricsMissing") return judgeMetrics(output, count("FAIL"));
+  if (own === "FAIL" && name === "TestUserAdd_Simple") {
+    const failures = leaves.filter(({ word }) => word === "FAIL").map(({ path }) => path!);
+    return judgeUserAdd(output, failures);
+  }
+  if (own === "FAIL" && EMPTY_PASSWORD_TESTS.includes(name) && output.includes(EMPTY_PASSWORD_ERROR))
+    return EMPTY_PASSWORD_FAILURE;
   if (own === undefined || own === "FAIL" || !/^PASS$/m.test(output)) return { status: "failed" };
   if (/^testing: warning: no tests to run$/m.test(output)) return { status: "not run", note: "no subtest matches" };
   if (count("PASS") === 0) return { status: "skipped" };
@@ -44,6 +55,16 @@ function judgeMetrics(output: string, failures: number): Verdict {
   if (others.length > 0) return { status: "failed", note: `missing: ${others.join(", ")}` };
   if (lists.length !== failures || !/^FAIL$/m.test(output)) return { status: "failed" };
   return { status: "known failure", note: `only ${missing.length} go_* metrics of the Go runtime are missing` };
+}
+
+/** The failure is known only if each failed subtest adds an empty password, and our etcdctl has refused that. */
+function judgeUserAdd(output: string, failures: readonly string[]): Verdict {
+  const logs = output.split(/^=== (?:RUN|NAME|CONT) +/m);
+  const isRefused = (path: string): boolean =>
+    path.endsWith("/no_password_without_noPassword_set") &&
+    logs.some((log) => log.startsWith(`${path}\n`) && log.includes(EMPTY_PASSWORD_ERROR));
+  if (!failures.every(isRefused) || !/^FAIL$/m.test(output)) return { status: "failed" };
+  return EMPTY_PASSWORD_FAILURE;
 }
 
 export function resultLine({ suite, name, status, note, isRerun }: TestResult): string {

@@ -15,9 +15,11 @@ export async function metricsPage(): Promise<string> {
   }));
   try {
     await (await startEtcd()).close();
-    const rows = spies.flatMap(({ type, spy }) =>
+    const registered = spies.flatMap(({ type, spy }) =>
       spy.calls.map(({ arguments: [name, help] }) => [code(name), type, prose(help)] as const),
     );
+    // Some families are registered for each kind of port.
+    const rows = [...new Map(registered.map((row) => [row[0], row])).values()];
     rows.sort(([a], [b]) => (a < b ? -1 : 1));
     return page("Metrics", [INTRODUCTION, table(["name", "type", "description"], rows)]);
   } finally {

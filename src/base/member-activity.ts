@@ -65,6 +65,20 @@ export interface ActivityReport {
   readonly joinCertificate?: JoinCertificate | undefined;
   /** How long the member has been serving clients. Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;
+  /**
+   * The member list. Present only in the first report of a client port, and only while that member has no leader: no
+   * client can then log in to call MemberList.
+   */
+  readonly memberList?: readonly ListedMember[] | undefined;
+}
+
+export interface ListedMember {
+  readonly id: string;
+  /** The member's name. Empty until the member has started. */
+  readonly name: string;
+  readonly isLearner: boolean;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
 }
 
 const TEXT_LENGTH_MAX = 1000;
@@ -98,7 +112,16 @@ function parseReport(json: unknown): ActivityReport | undefined {
     hasBackupUrl: fields.hasBackupUrl === true,
     joinCertificate: parseCertificate(fields.joinCertificate),
     servingSeconds: numberOf(fields.servingSeconds),
+    ...(Array.isArray(fields.memberList) && { memberList: fields.memberList.flatMap(parseMember) }),
   };
+}
+
+function parseMember(json: unknown): ListedMember[] {
+  const fields = fieldsOf(json);
+  const id = textOf(fields.id);
+  if (id === undefined || !/^[\da-f]{1,16}$/.test(id)) return [];
+  const urls = { peerUrls: textsOf(fields.peerUrls), clientUrls: textsOf(fields.clientUrls) };
+  return [{ id, name: textOf(fields.name) ?? "", isLearner: fields.isLearner === true, ...urls }];
 }
 
 function parseActivity(json: unknown): Activity | undefined {

@@ -9,7 +9,8 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
-import { MARKERS, SET_ASIDE_FOLDER } from "../core/start/markers.ts";
+import { FORMER_ROOT_FILES } from "../core/start/former-markers.ts";
+import { SET_ASIDE_FOLDER } from "../core/start/markers.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { codeOf, fileErrorText } from "../io/node/file-error.ts";
@@ -22,7 +23,7 @@ import { DiscoveryError } from "../server/cluster/discovery/join-cluster.ts";
 import type { ServerConfig } from "../server/config/config.ts";
 import { startEtcdServer } from "../server/start/etcd-server.ts";
 import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/start/next-step.ts";
-import { ForeignDatabaseError, UnusableFilesError } from "../server/start/refusal.ts";
+import { ForeignDatabaseError, RecordedRemovalError, UnusableFilesError } from "../server/start/refusal.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { readDefaultHost } from "./config/default-host.ts";
@@ -39,6 +40,7 @@ import { machineFields, programVersions } from "./program-versions.ts";
 import { prepareProcess } from "./server-process.ts";
 import { exitBySignal, exitsWithTerminal, signalText } from "./signals.ts";
 import { notifySystemd } from "./systemd.ts";
+import { pauseOptimizer } from "./v8-flags.ts";
 import { isNpmStart, printWelcome } from "./welcome.ts";
 
 prepareProcess();
@@ -57,7 +59,7 @@ async function startServer(): Promise<void> {
     versions: programVersions(),
   });
   if (command.kind === "exit") process.exitCode = command.status;
-  else await run({ ...command.config, settingsForm: command.settingsForm }, command.logger);
+  else await run({ ...command.config, configFile: command.configFile }, command.logger);
 }
 
 async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
@@ -73,6 +75,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     random: new NodeRandom(),
     fileSystem: new NodeFileSystem({ log: logger }),
     logger,
+    pauseOptimizer,
   };
   let server: Awaited<ReturnType<typeof startEtcdServer>> | undefined;
   let isStopping = false;
@@ -101,6 +104,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
     server = await startEtcdServer(config, platform);
   } catch (error) {
     if (isStopping) return;
+    logAsEtcd(error, config, logger);
     await exitIfDamaged(error, config, platform);
     exitAfterFailedStart(error, config, logger);
   }
@@ -129,7 +133,7 @@ async function reopenLogs(logger: ServerLogger): Promise<void> {
 
 /**
  * If the error means damaged data or another cluster's database, logs the next step and exits with status 1.
- * DIVERGES: etcd's last log line is "discovery failed", or it panics.
+ * DIVERGES: etcd names no next step, and often panics.
  */
 async function exitIfDamaged(
   error: unknown,
@@ -167,9 +171,10 @@ function exitAfterFailure(reason: unknown, config: ServerConfig, logger: ServerL
   process.exit(1);
 }
 
-/** Logs why the server did not start and what to do about it, then exits with status 1. */
-function exitAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
+/** Logs etcd's lines for a failed start, which scripts wait for. They rarely name the cause, so ours follows them. */
+function logAsEtcd(error: unknown, config: ServerConfig, logger: ServerLogger): void {
   const { discovery } = config;
+  const damage = fatalDamage(error, config);
   if (error instanceof DiscoveryError) {
     logger.warn("failed to bootstrap; discovery token was already used", {
       "discovery-token": discovery.token,
@@ -177,10 +182,17 @@ function exitAfterFailedStart(error: unknown, config: ServerConfig, logger: Serv
       error: error.message,
     });
     logger.warn("do not reuse discovery token; generate a new one to bootstrap a cluster");
-    logger.flushSync();
-    process.exit(1);
-  }
-  if (error instanceof MemberRemovedError) warnOfRemoval(config, logger);
+  } else if (error instanceof MemberRemovedError || error instanceof RecordedRemovalError)
+    warnOfRemoval(config, logger);
+  else if (damage !== undefined)
+    logger.error(damage.part === "wal" ? "failed to read WAL, cannot be repaired" : "failed to open database", {
+      error: reasonOf(error),
+    });
+  else logger.fatal("discovery failed", { error: reasonOf(error) });
+}
+
+/** Logs why the server did not start and what to do about it, then exits with status 1. */
+function exitAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
   const advice = failureAdvice(error, config);
   logger.fatal(advice === undefined ? "failed to start" : `failed to start: ${advice.cause}`, {
     error: reasonOf(error),
@@ -214,7 +226,7 @@ function inspectDataDir(dir: string, logger: ServerLogger): boolean {
     }
   }
   for (const filename of names)
-    if (!["member", "proxy", MARKERS.bootstrap.path, MARKERS.rejoin.path, SET_ASIDE_FOLDER].includes(filename))
+    if (!["member", "proxy", ...FORMER_ROOT_FILES, SET_ASIDE_FOLDER].includes(filename))
       logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
   const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
   if (hasProxy) {

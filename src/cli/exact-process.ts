@@ -39,7 +39,7 @@ export function exactArguments(args: readonly string[], commandLine: () => Uint8
 
 function splitNulTerminated(bytes: Uint8Array): string[] {
   const texts: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = bytes.indexOf(0, at);
     if (end < 0) break;
     texts.push(rawText(bytes.subarray(at, end)));

@@ -3,8 +3,8 @@
  * reporting.
  */
 import { writeFileSync } from "node:fs";
-import { allowEarlyCollections } from "../io/node/dead-buffers.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
+import { allowEarlyCollections } from "../io/node/node-process-memory.ts";
 import { exitOnUncaughtException } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";
 import { prepareNotification } from "./systemd.ts";

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
-import { limitYoungGeneration } from "./v8-flags.ts";
+import { setImmediate } from "node:timers/promises";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInThisContext } from "node:vm";
+import { limitYoungGeneration, pauseOptimizer } from "./v8-flags.ts";
 
 function semiSpaceMiB(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space")!;
@@ -29,4 +31,20 @@ test("the semi-space stops growing at 16 MiB with a small heap, and grows furthe
   const expectedMiB = allowsMore ? 32 : smallMiB;
   const largeMiB = churn(2_000_000);
   assert.ok(largeMiB >= expectedMiB, `${largeMiB} MiB`);
+});
+
+test("a hot function is not optimized during a pause of the optimizer, but after it", async () => {
+  setFlagsFromString("--allow-natives-syntax");
+  const isOptimized = runInThisContext("(f) => %ActiveTierIsTurbofan(f) || %ActiveTierIsMaglev(f)");
+  const hot = (a: number): number => 2 * a + 1;
+  const heat = async (): Promise<boolean> => {
+    // A bound function is not inlined into its caller.
+    Array.from({ length: 50_000 }, hot.bind(undefined, 1));
+    await setImmediate();
+    return isOptimized(hot);
+  };
+  pauseOptimizer(true);
+  for (let round = 0; round < 20; round++) assert.equal(await heat(), false);
+  pauseOptimizer(false);
+  while (!(await heat()));
 });

@@ -7,6 +7,10 @@ const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");
 /** V8's default for how much bytecode a function executes between checks on whether to optimize it. */
 const DEFAULT_INTERRUPT_BUDGET = 67_584;
 const DEFAULT_GROWTH_FACTOR = 2;
+/** V8's optimizing compilers, except those that Node's command line turns off. Node 24 has turned Maglev on. */
+const COMPILERS: readonly string[] = (
+  Number.parseInt(process.versions.node, 10) >= 24 ? ["turbofan", "maglev"] : ["turbofan"]
+).filter((name) => !process.execArgv.includes(`--no-${name}`));
 
 let growthFactor = DEFAULT_GROWTH_FACTOR;
 
@@ -16,6 +20,14 @@ let growthFactor = DEFAULT_GROWTH_FACTOR;
  */
 export function optimizeSooner(): void {
   if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET / 2}`);
+}
+
+/**
+ * Stops or resumes the optimization of functions. Code that is already optimized stays in use, and a function that
+ * became hot during the pause is optimized after it.
+ */
+export function pauseOptimizer(isPaused: boolean): void {
+  for (const name of COMPILERS) setFlagsFromString(isPaused ? `--no-${name}` : `--${name}`);
 }
 
 /**

@@ -22,6 +22,7 @@ import type { CallStatus } from "../net/transport/client/grpc-client-call.ts";
  * - `Conflict`: a software transaction did not commit within the allowed number of attempts.
  * - `ProposalDropped`: the member had no leader to forward the write to, or was transferring its leadership. The client
  *   retries such writes automatically.
+ * - `Stale`: a snapshot is complete, but may lack acknowledged writes.
  * - `Other`: a server error that is not in etcd's table. See `code` and the message.
  */
 export type ClientErrorKind =
@@ -34,6 +35,7 @@ export type ClientErrorKind =
   | "Locked"
   | "Conflict"
   | "ProposalDropped"
+  | "Stale"
   | "Other";
 
 /** All possible values of `EtcdError.kind`. */
@@ -63,13 +65,16 @@ export class EtcdError extends Error {
   }
 }
 
-/** A watch cannot resume, because the revisions before `compactRevision` have been compacted. */
+/**
+ * A watch cannot resume, because the revisions before `compactRevision` have been compacted, or because the cluster's
+ * revision went back. In both cases, read the keys again.
+ */
 export class WatchCompactedError extends EtcdError {
   /** The oldest revision that can still be watched. */
   readonly compactRevision: number;
 
-  constructor(compactRevision: number) {
-    super("Compacted", GrpcCode.OutOfRange, ETCD_ERRORS.Compacted.message, { unprocessed: true });
+  constructor(compactRevision: number, message: string = ETCD_ERRORS.Compacted.message) {
+    super("Compacted", GrpcCode.OutOfRange, message, { unprocessed: true });
     this.compactRevision = compactRevision;
   }
 }

@@ -160,13 +160,13 @@ export class EtcdClient extends KeySpace {
         dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
         keepalive: { intervalMs, timeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS },
         userAgent: "etcd-ts-client",
+        repeatsCalls: (options.attemptsMax ?? ATTEMPTS_MAX) > 2,
         messageBytesMax: options.messageBytesMax ?? undefined,
       },
       parseEndpoints(options.endpoints ?? "127.0.0.1:2379", tlsGiven),
     );
     if (options.machine?.token) pool.setMetadata({ token: options.machine.token });
-    const tokens =
-      options.auth === undefined ? undefined : new TokenKeeper(pool, options.auth, options.machine?.otherPasswords);
+    const tokens = options.auth === undefined ? undefined : new TokenKeeper(pool, options.auth);
     const caller = new Caller({
       clock,
       pool,

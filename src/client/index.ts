@@ -24,6 +24,7 @@ export {
   type HashKVResponse,
   MaintenanceClient,
   type MemberOptions,
+  type SnapshotOptions,
   type StatusResponse,
 } from "./admin/maintenance-client.ts";
 export { type CampaignOptions, Election, Leadership } from "./concurrency/election.ts";

@@ -199,7 +199,7 @@ test("a lock or leadership that could not be released during an outage can be re
     assert.ok(!lock.isHeld);
     etcd = await startEtcd({ dataDir, port });
     // Reconnecting may take longer than one call's timeout.
-    for (const end of ends) for (let done = false; !done; ) done = await end().then(() => true, isLate);
+    for (const end of ends) for (let done = false; !done;) done = await end().then(() => true, isLate);
     assert.equal(await client.count({ prefix: "" }), 0);
   } finally {
     await client.close();

@@ -36,7 +36,7 @@ const LENGTH_BYTES_MAX = 4;
 /** Parses the consecutive elements in `bytes`. Returns undefined if they are not valid DER. */
 export function readDer(bytes: Uint8Array): DerElement[] | undefined {
   const elements: DerElement[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const element = derElementAt(bytes, at);
     if (element === undefined) return undefined;
     elements.push({ tag: element.tag, contents: element.contents });

@@ -24,8 +24,7 @@ const LENGTH_BYTES_MAX = 10;
 export type Inflate = (stream: Uint8Array, bytesMax: number) => Uint8Array | undefined;
 
 export type Unframed =
-  | { readonly ok: true; readonly bytes: Uint8Array }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly bytes: Uint8Array } | { readonly ok: false; readonly reason: string };
 
 export function isFrame(value: Uint8Array): boolean {
   return value[0] === 0 && value[1] === 0x6b && value[2] === 0x38 && value[3] === 0x73;

@@ -6,13 +6,16 @@
 import { type History, listArchive } from "../backup/archive/catalog.ts";
 import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
 import { withOutages } from "../backup/archive/outages.ts";
+import { historiesInLineage } from "../backup/lineage/lineage.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import { originTexts } from "../backup/restore/history-choice.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
+import { findOwnBackup } from "../doctor/own-backup.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
 import { archivedTimes } from "../inspect/archive-times.ts";
+import { BackedSource } from "../inspect/source/backed-source.ts";
 import { ClusterSource, userOf } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
 import type { Source } from "../inspect/source/source.ts";
@@ -52,6 +55,7 @@ export class Backend {
   readonly #options: BackendOptions;
   readonly #moments: MomentCache;
   readonly #connection: Connection | undefined;
+  #hasLogin = false;
 
   constructor(options: BackendOptions) {
     const { target, environment } = options;
@@ -101,8 +105,7 @@ export class Backend {
    * client here.
    */
   writer(): EtcdClient {
-    if (!this.#options.allowWrites)
-      throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
+    this.#requireWrites();
     const { client, monitor } = this.#live();
     if (monitor.lacksQuorum) throw new Refusal("failed", "the cluster has no leader; nothing was written");
     return client;
@@ -117,8 +120,27 @@ export class Backend {
     return timeMs === undefined ? read(this.newest()) : this.#moments.use({ timeMs, history }, read);
   }
 
+  /** Like {@link at}, but the live cluster's history continues into its backup where it was compacted. */
+  backed<T>(moment: Moment, read: (source: Source) => Promise<T>): Promise<T> {
+    if (moment.timeMs !== undefined || this.#connection === undefined) return this.at(moment, read);
+    const { environment, backup } = this.#options;
+    const { options } = this.#connection;
+    const source = new BackedSource(this.cluster(), {
+      ...backup,
+      environment,
+      findBackup: () => findOwnBackup(options),
+    });
+    return read(source).finally(() => source.close());
+  }
+
   async overview(): Promise<Overview> {
-    return { ...(await this.#live().monitor.status()), processes: this.#options.members?.processes() };
+    const { client, options, monitor } = this.#live();
+    // A login needs a quorum. Log in early, so that keys can still be read if it is lost.
+    if (options.auth !== undefined && !this.#hasLogin) {
+      this.#hasLogin = true;
+      client.maintenance.status().catch(() => (this.#hasLogin = false));
+    }
+    return { ...(await monitor.status()), processes: this.#options.members?.processes() };
   }
 
   /** Returns the breakdown of a member's database file. Undefined for an offline source. */
@@ -153,6 +175,7 @@ export class Backend {
       // that interval are unknown.
       gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
+      lineage: historiesInLineage(lineage, history.id),
       origin: originTexts(lineage, history.id).join("; "),
     }));
     const chooseCommand = changing`etcdutl backup choose ${url}`;
@@ -162,12 +185,18 @@ export class Backend {
   async controlMember(name: string, action: MemberAction): Promise<null> {
     const { members } = this.#options;
     if (members === undefined) throw new Refusal("forbidden", "only the console of etcd dev controls members");
+    if (action === "wipe") this.#requireWrites();
     await members.control(name, action);
     return null;
   }
 
   async close(): Promise<void> {
     await Promise.all([this.#moments.close(), this.#connection?.client.close(), this.#connection?.monitor.close()]);
+  }
+
+  #requireWrites(): void {
+    if (!this.#options.allowWrites)
+      throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
   }
 
   #live(): Connection {

@@ -1,5 +1,22 @@
-/** Key matching and folder rules, shared by the console's page and its server. */
+/** How names are shown, matched and split into folders. The console's page and its server share these rules. */
+import { rawBytes } from "../base/text/raw-text.ts";
+import { terminalText } from "../base/text/terminal-text.ts";
 import type { Child } from "./protocol.ts";
+
+/** Spaces, and characters without a width. Variation selectors are left alone, because they belong to an emoji. */
+const BLANKS = /(?:(?!\p{Variation_Selector})[\p{Z}\p{Default_Ignorable_Code_Point}])+/gu;
+
+/**
+ * Returns a name for display. It is escaped as for a terminal, and so are blanks at its ends and next to a slash, where
+ * the tree splits it: a space becomes `\x20`.
+ */
+export function nameText(name: string): string {
+  return terminalText(name).replace(BLANKS, (blanks, at: number, text: string) =>
+    [text[at - 1], text[at + blanks.length]].some((neighbour = "/") => neighbour === "/")
+      ? Array.from(rawBytes(blanks), (byte) => `\\x${byte.toString(16)}`).join("")
+      : blanks,
+  );
+}
 
 export function keyMatcher(query: string): (key: string) => boolean {
   const wanted = query.toLowerCase();

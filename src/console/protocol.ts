@@ -1,6 +1,8 @@
 /**
  * The contract between the console's page and its server. A call is `POST /api/NAME` with a JSON object. The response
  * is newline-delimited JSON, one {@link Line} per line. Keys are encoded with `rawText()`, which preserves binary keys.
+ *
+ * Over 500 lines because it is the whole contract, which both sides compile against. It has no logic.
  */
 
 /** All request parameters. A name has the same type and meaning in every call. */
@@ -27,6 +29,8 @@ export interface Params {
   history: string;
   /** The number of keys that the user confirmed. The write fails if the actual number differs. */
   count: number;
+  /** How many parts of the backup to search for deleted keys, from the newest on. Each may replay a base. */
+  depth: number;
   /**
    * How much of the listing is loaded so far, as computed by `listWeight()` in key-names.ts. It determines the size of
    * the next page of results.
@@ -77,7 +81,7 @@ export interface Calls {
   count: Call<never, "key" | "prefix", { count: number; revision: number }>;
   folder: Call<"prefix", At | "cursor" | "loaded", Listing>;
   search: Call<"query", At | "cursor" | "loaded", Listing>;
-  deleted: Call<"query", At, Capped<{ key: string; revision: number }>>;
+  deleted: Call<"query", At | "depth", DeletedKeys>;
   value: Call<"key", At | Shown, KeyDetail | null>;
   versions: Call<"key", At, Versions>;
   /**
@@ -96,7 +100,6 @@ export interface Calls {
   leases: Call<"query", never, Capped<Lease>>;
   access: Call<never, never, Access>;
   undeletePlan: Call<never, At | Selected, UndeletePreview>;
-  undelete: Call<"revision" | "count", At | Selected, { restored: number }>;
   /**
    * Writes a key. `revision` is the key's expected modification revision, or 0 for a new key. A new key may be given a
    * TTL or the `id` of a lease.
@@ -244,7 +247,7 @@ export interface Finding {
   severity: "critical" | "warning";
   summary: string;
   evidence: readonly string[];
-  remedy: readonly { text: string; command?: readonly string[]; settings?: readonly string[] }[];
+  remedy: readonly { text: string; command?: readonly string[] }[];
 }
 
 /**
@@ -296,6 +299,22 @@ export interface Listing {
   revision: number;
   /** True if permissions hide some keys. */
   isPartial: boolean;
+}
+
+/** A key's `revision` is that of its deletion, which a backup may not have recorded. */
+export interface DeletedKeys extends Capped<{ key: string; revision: number | undefined }> {
+  /** The oldest revision that was searched. */
+  compactRevision: number;
+  /** True if a greater `depth` may find more. */
+  hasOlder: boolean;
+  /** Set if a search of the backup has ended before the start of history. */
+  limit: HistoryLimit | undefined;
+}
+
+/** Where the readable history ends, and where older revisions may be. */
+export interface HistoryLimit {
+  message: string;
+  hint: string;
 }
 
 export interface ShownValue {
@@ -378,8 +397,18 @@ export interface Change {
   type: ChangeType;
   revision: number;
   bytes: number;
-  timeMs: number;
+  /** When the change arrived. Absent if it was made while no page listened. */
+  timeMs?: number;
 }
+
+/**
+ * Marks where a list of changes is incomplete. `limit`: the list is full. `dropped`: the console's log is full.
+ * `missed`: the watch could not resume where it stopped.
+ */
+export interface ChangeGap {
+  gap: "limit" | "dropped" | "missed";
+}
+
 export interface Rate {
   name: string;
   writesPerSecond: number;
@@ -388,7 +417,9 @@ export interface Rate {
 
 export interface ActivityBatch {
   /** The changes since the previous batch, oldest first and without values. */
-  changes: readonly Change[];
+  changes: readonly (Change | ChangeGap)[];
+  /** True for the first batch of a call, which has the earlier changes too and replaces the page's list. */
+  isFirst: boolean;
   isPartial: boolean;
   /** The write rates. Defined only in a batch that completes a measuring interval. */
   rates: { total: Rate; groups: readonly Rate[]; hottestKeys: readonly Rate[] } | undefined;
@@ -406,6 +437,9 @@ export interface BackupHistory {
    * `snapshots` are scheduled snapshots without a Raft log, so each restorable period is a single point in time.
    */
   kind: "log" | "snapshots";
+  /** The IDs of this backup history, of those that it continues, and of the other kind of backup of each. */
+  lineage: readonly string[];
+  encryption: "all" | "partial" | "none";
   bytes: number;
   bases: readonly { timeMs: number }[];
   periods: readonly Period[];
@@ -442,8 +476,25 @@ export interface Access {
 }
 
 export interface UndeletePreview extends Capped<{ key: string; action: string; reason: string | undefined }> {
+  /** The plan's ID, for `applyPlan`. */
+  id: string;
+  /** Only `found` has items. `ambiguous` has readings, and `compacted` may have a limit. */
+  outcome: "found" | "ambiguous" | "compacted" | "nothing";
+  /** What the plan restores, which may be more than was selected. */
+  selection: Selection;
   revision: number;
+  timeMs: number | undefined;
+  /** To choose a reading, plan again with its selection and revision. */
+  readings: readonly {
+    selection: Selection;
+    revision: number;
+    timeMs: number | undefined;
+    count: number;
+    examples: readonly string[];
+  }[];
+  limit: HistoryLimit | undefined;
   restorable: number;
+  /** The number of keys that would stay missing. Such a plan is not written. */
   refused: number;
   existing: number;
   warnings: readonly string[];

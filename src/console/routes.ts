@@ -9,17 +9,18 @@ import { readKey, type ScanOptions } from "../inspect/source/scan.ts";
 import type { Source } from "../inspect/source/source.ts";
 import { spaceUsage } from "../inspect/space-usage.ts";
 import { exportKeys } from "../inspect/transfer/export.ts";
-import { planUndelete, type UndeletePlan } from "../inspect/undelete/plan.ts";
 import { type Backend, MEMBER_ACTIONS } from "./backend.ts";
 import { listLeases, readAccess } from "./data/access.ts";
 import { changeAccess, grantLease, leaseId, revokeLease } from "./data/access-writes.ts";
-import { listDeleted, listDifferences, listFolder, searchKeys } from "./data/listings.ts";
+import { listDeleted } from "./data/deleted.ts";
+import { listDifferences, listFolder, searchKeys } from "./data/listings.ts";
 import { Plans } from "./data/plans.ts";
 import { readChange, readValue, readVersions, valueDiff } from "./data/values.ts";
-import { countSelection, deleteSelection, previewOf, putKey, undelete, undeleteSelection } from "./data/writes.ts";
+import { countSelection, deleteSelection, putKey } from "./data/writes.ts";
 import type { CallContext, Routes } from "./http/http-server.ts";
 import { oneOf } from "./http/params.ts";
-import { streamActivity } from "./live/activity-feed.ts";
+import { nameText } from "./key-names.ts";
+import { ActivityFeed } from "./live/activity-feed.ts";
 import { Refusal } from "./problem.ts";
 import type { Moment, ParamsOf, Progress, Space } from "./protocol.ts";
 
@@ -34,10 +35,7 @@ export function routesOf(backend: Backend): Routes {
     (params: P, context: CallContext<Progress>): Promise<R> =>
       backend.at(params, (source) => read(source, params, scanOptions(params, context)));
   const plans = new Plans(backend);
-  const plan = reading<ParamsOf<"undeletePlan">, UndeletePlan>(async (source, params, options) => {
-    const selection = undeleteSelection(params);
-    return await planUndelete({ ...options, source, cluster: backend.cluster(), selection });
-  });
+  const activity = new ActivityFeed();
   return {
     session: { run: () => backend.session() },
     overview: { run: () => backend.overview() },
@@ -45,7 +43,13 @@ export function routesOf(backend: Backend): Routes {
     count: { run: reading(countSelection) },
     folder: { needs: ["prefix"], run: reading(listFolder) },
     search: { needs: ["query"], run: reading(searchKeys) },
-    deleted: { needs: ["query"], run: reading(listDeleted) },
+    deleted: {
+      needs: ["query"],
+      run: (params, context) =>
+        params.depth
+          ? backend.backed(params, (source) => listDeleted(source, params, scanOptions(params, context)))
+          : reading(listDeleted)(params, context),
+    },
     value: { needs: ["key"], run: reading(readValue) },
     versions: { needs: ["key"], run: reading(readVersions) },
     versionTimes: { needs: ["revisions"], run: ({ revisions }) => backend.timesOf(revisionsOf(revisions)) },
@@ -76,28 +80,28 @@ export function routesOf(backend: Backend): Routes {
         return { ...space, file: isWhole ? await backend.fileSpace(space.total.bytes) : undefined };
       }),
     },
-    activity: { needs: ["query"], run: ({ query }, context) => streamActivity(backend.cluster(), query, context) },
+    activity: { needs: ["query"], run: ({ query }, context) => activity.stream(backend.cluster(), query, context) },
     backups: { run: () => backend.backups() },
     leases: { needs: ["query"], run: reading(listLeases) },
     access: { run: (_, context) => readAccess(backend.newest(), context) },
-    undeletePlan: { run: async (params, context) => previewOf(await plan(params, context)) },
-    undelete: {
-      needs: ["revision", "count"],
-      run: async (params, context) => await undelete(backend.writer(), await plan(params, context), params.count),
-    },
+    undeletePlan: { run: (params, context) => plans.undelete(params, scanOptions(params, context)) },
     put: { needs: ["key", "value", "revision"], run: (params) => putKey(backend.writer(), params) },
     delete: { needs: ["revision"], run: (params) => deleteSelection(backend.writer(), params) },
     export: {
       needs: ["prefix", "format"],
       run: (params, { signal, send }) =>
         backend.at(params, async (source) => {
-          const { chunks, revision, isPartial } = await exportKeys(source, {
+          const { chunks, count, revision, isPartial } = await exportKeys(source, {
             prefix: rawBytes(params.prefix),
             format: oneOf(["json", "yaml"], params.format),
             revision: params.revision || undefined,
             signal,
           });
           for await (const text of chunks) await send({ text });
+          if (count() === 0) {
+            const keys = isPartial ? "no key that this user may read" : "no key";
+            throw new Refusal("invalid", `${keys} starts with "${nameText(params.prefix)}" at revision ${revision}`);
+          }
           return { revision, isPartial };
         }),
     },

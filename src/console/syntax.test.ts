@@ -37,3 +37,11 @@ test("invalid text is reported and not formatted", () => {
   assert.deepEqual(formatted("a: *b", "yaml"), { problem: "Not valid YAML: the alias *b has no anchor before it" });
   assert.ok("problem" in formatted("[".repeat(5000) + "]".repeat(5000), "json"));
 });
+
+test("a JSON string with millions of escapes is formatted", () => {
+  for (const sequence of ["\\n", "\\\\", '\\"']) {
+    const literal = `"${sequence.repeat(4_000_000)}"`;
+    const result = formatted(`[${literal},""]`, "json");
+    assert.ok("text" in result && result.text === `[\n  ${literal},\n  ""\n]`, sequence);
+  }
+});

@@ -10,6 +10,8 @@ export type Syntax = "json" | "yaml";
 const YAML_CHARACTERS_MAX = 200_000;
 /** Limits the formatted output, whose indentation grows with the square of the nesting depth. */
 const FORMATTED_CHARACTERS_MAX = 16_000_000;
+/** Each token of JSON costs about 100 bytes while it is formatted. */
+const JSON_TOKENS_MAX = 2_000_000;
 const BOM = "\ufeff";
 
 /** Returns a message about the first syntax error, or undefined for valid text. */
@@ -39,13 +41,15 @@ function withoutBom(text: string): string {
 
 function formatJson(text: string): string | undefined {
   let depth = 0;
+  let tokens = 0;
   let result = "";
-  for (const [token] of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[\w.+-]+|\S/g)) {
+  // A string ends at a quote after an even number of backslashes. A group for each escape would overflow the stack.
+  for (const [token] of text.matchAll(/"[\s\S]*?(?<!\\)(?:\\\\)*"|[{[]\s*[}\]]|[\w.+-]+|\S/g)) {
     if (token === "{" || token === "[") result += `${token}\n${"  ".repeat(++depth)}`;
     else if (token === "}" || token === "]") result += `\n${"  ".repeat(--depth)}${token}`;
     else if (token === ",") result += `,\n${"  ".repeat(depth)}`;
     else result += token === ":" ? ": " : token.replace(/^([{[])\s+/, "$1");
-    if (result.length > FORMATTED_CHARACTERS_MAX) return undefined;
+    if (result.length > FORMATTED_CHARACTERS_MAX || ++tokens > JSON_TOKENS_MAX) return undefined;
   }
   return text.endsWith("\n") ? `${result}\n` : result;
 }

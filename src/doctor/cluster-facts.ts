@@ -3,11 +3,18 @@
  * about a cluster (survey.ts).
  */
 
-import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
+import { DIFFERS_PREFIX, reportedDamage } from "../base/errors/damage-refusal.ts";
 import { changing, reading } from "../base/text/printed-command.ts";
 import type { Etcdctl, Step } from "./finding.ts";
 import { activeLabels, type Labels, type Metrics, metricValue } from "./metrics.ts";
-import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
+import {
+  type EndpointSurvey,
+  isResponding,
+  type MemberSurvey,
+  ownUrls,
+  type RespondingMember,
+  type Survey,
+} from "./survey.ts";
 
 export interface Quorum {
   readonly voters: number;
@@ -35,6 +42,26 @@ export function responding(survey: Survey): RespondingMember[] {
  */
 export function isUnstarted(member: MemberSurvey): boolean {
   return member.clientUrls.length === 0 && !isResponding(member);
+}
+
+/**
+ * Returns the given endpoint at which a member that has never started in this cluster runs on another cluster's data,
+ * under its name or peer URL.
+ */
+export function strayEndpoint(survey: Survey, member: MemberSurvey): EndpointSurvey | undefined {
+  if (!isUnstarted(member)) return undefined;
+  return survey.endpoints.find(({ state, list }) => {
+    const isOther = state?.clusterId !== undefined && state.clusterId !== survey.clusterId;
+    const self = isOther && list.ok ? list.value.find(({ id }) => id === state.id) : undefined;
+    return (
+      self !== undefined && (self.name === member.name || self.peerUrls.some((url) => member.peerUrls.includes(url)))
+    );
+  });
+}
+
+/** True if other members also advertise each client URL of the member, as behind a load balancer. */
+export function hasOnlySharedUrls({ members }: Survey, member: MemberSurvey): boolean {
+  return member.clientUrls.length > 0 && ownUrls(member, members).length === 0;
 }
 
 /**
@@ -92,10 +119,15 @@ export function isStandby({ endpoint }: MemberSurvey): boolean {
 
 /** Returns the damage that a member has detected on its disk, from its Status response or else from its metrics. */
 export function damageOf(member: RespondingMember): string[] {
-  const reported = member.state.errors.filter((text) => text.startsWith(DAMAGED_PREFIX));
-  if (reported.length > 0) return reported.map((text) => text.slice(DAMAGED_PREFIX.length));
+  const reported = member.state.errors.flatMap((text) => reportedDamage(text) ?? []);
+  if (reported.length > 0) return reported;
   const parts = activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_disk_damaged");
   return parts.map(({ part }) => `etcd_ts_disk_damaged is set for its ${part}`);
+}
+
+/** True if the member refuses all requests for its data, including snapshots, because that data differs. */
+export function reportsDifference(member: RespondingMember): boolean {
+  return member.state.errors.some((text) => text.startsWith(DIFFERS_PREFIX));
 }
 
 /** Returns whether `from` reports a peer connection to `to`, or undefined if the metrics of `from` are unavailable. */
@@ -122,10 +154,28 @@ export function leaderIdOf(survey: Survey): string | undefined {
   return serving.find(({ state }) => state.isLeader)?.id ?? serving.find(({ state }) => state.leaderId)?.state.leaderId;
 }
 
-/** True if the member takes part in Raft. For a member that this machine cannot reach, its peers' metrics decide. */
+/** Returns the members that name this member as sick, with this cause. */
+export function witnessesOf(survey: Survey, { id, cause }: { id: string; cause: string }): RespondingMember[] {
+  return responding(survey).filter((witness) =>
+    activeLabels(metricsOf(witness) ?? new Map(), "etcd_ts_member_sick").some(
+      (labels) => labels.member === id && labels.cause === cause,
+    ),
+  );
+}
+
+/** True if the member's WAL has stalled. It may still serve, but it acknowledges no write. */
+export function isStalled(survey: Survey, { id }: MemberSurvey): boolean {
+  return witnessesOf(survey, { id, cause: "wal-stalled" }).length > 0;
+}
+
+/**
+ * True if the member takes part in Raft with the cluster's data. For a member that this machine cannot reach, its
+ * peers' metrics decide.
+ */
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
-  if (isResponding(member)) return isServing(member);
-  if (member.endpoint === undefined || isHung(member.endpoint)) return false;
+  if (isStalled(survey, member)) return false;
+  if (isResponding(member)) return isServing(member) && !reportsDifference(member);
+  if (member.endpoint === undefined || (isHung(member.endpoint) && !hasOnlySharedUrls(survey, member))) return false;
   // A lagging member is unavailable even if connected: it cannot acknowledge a new entry until it has the older ones.
   if (member.isBehind === true || member.catchUp !== undefined) return false;
   const serving = responding(survey).filter(isServing);
@@ -138,12 +188,13 @@ export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
 }
 
 /**
- * True if doctor cannot tell whether the member is up. With a port-forward, a failed connection proves nothing, and
- * only the peers' metrics show which members are up.
+ * True if doctor cannot tell whether the member is up. With a port-forward or a shared client URL, a missing response
+ * proves nothing, and only the peers' metrics show which members are up.
  */
 export function isAvailabilityUnknown(survey: Survey, member: MemberSurvey): boolean {
   if (member.activity !== undefined) return false;
-  if (!survey.isForwarded || isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
+  if (!survey.isForwarded && !hasOnlySharedUrls(survey, member)) return false;
+  if (isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
   return responding(survey).every((peer) => metricsOf(peer) === undefined);
 }
 
@@ -216,6 +267,18 @@ export function clearNoSpaceStep(survey: Survey, etcdctl: Etcdctl, text: string)
  */
 export function snapshotName({ atMs }: Survey, subject: string): string {
   return `${subject}-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
+}
+
+/** Returns the step that saves a snapshot. `etcdctl` is the start of a command for the endpoint that has the data. */
+export function saveStep(
+  survey: Survey,
+  { subject, name }: { readonly subject: string; readonly name: string },
+  etcdctl: readonly string[],
+): Step {
+  return {
+    text: `Save the data of ${name}:`,
+    command: changing`${etcdctl} snapshot save ${snapshotName(survey, subject)}`,
+  };
 }
 
 /**

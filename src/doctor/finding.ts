@@ -11,8 +11,6 @@ export interface Step {
    * placeholders.
    */
   readonly command?: readonly string[];
-  /** Lines for the member's configuration file or environment. They replace the flags of an `etcd` command. */
-  readonly settings?: readonly string[];
 }
 
 export interface Finding {

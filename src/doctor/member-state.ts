@@ -3,9 +3,10 @@
  */
 import { idHex } from "../base/bytes.ts";
 import { ETCD_ERRORS } from "../base/errors/etcd-error.ts";
+import type { ActivityReport } from "../base/member-activity.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
-import type { EndpointSurvey, ListedMember, MemberState } from "./survey.ts";
+import { type EndpointSurvey, failure, type ListedMember, type MemberState, type Probe } from "./survey.ts";
 
 /**
  * Matches an alarm in the error texts of a Status response. The Alarm RPC is avoided because it writes a Raft entry and
@@ -63,6 +64,23 @@ export function stateFromMetrics(metrics: Metrics): MemberState | undefined {
   };
 }
 
+/** Rejects the metrics of another member than the one that responded to Status, as behind a load balancer. */
+export function ownMetrics(metrics: Probe<Metrics>, { header }: StatusResponse): Probe<Metrics> {
+  const ids = metrics.ok ? activeLabels(metrics.value, "etcd_server_id").map((labels) => labels.server_id) : [];
+  const isOwn = ids.length === 0 || ids.includes(idHex(header?.memberId ?? 0n));
+  return isOwn ? metrics : failure("other", `/metrics came from member ${ids[0]}`);
+}
+
+/** Drops the activity reports if they came from another member than the one that responded to Status. */
+export function ownActivities(
+  reports: readonly ActivityReport[],
+  id: string | undefined,
+  members: readonly ListedMember[],
+): readonly ActivityReport[] {
+  const authors = members.filter(({ name }) => name === reports[0]?.name);
+  return id === undefined || authors.length === 0 || authors.some((member) => member.id === id) ? reports : [];
+}
+
 export interface Membership {
   readonly clusterId: string | undefined;
   readonly hasMemberList: boolean;
@@ -82,7 +100,14 @@ export function membershipOf(endpoints: readonly EndpointSurvey[]): Membership {
   const newestFirst = own.toSorted((a, b) => b.state!.appliedIndex - a.state!.appliedIndex);
   const list = newestFirst.map((endpoint) => endpoint.list).find((probe) => probe.ok)?.value;
   const listed = list ?? [...new Map(own.map((endpoint) => [endpoint.state!.id, unlisted(endpoint)])).values()];
-  const members = listed.map((member) => ({ ...member, endpoint: own.find(({ state }) => state!.id === member.id) }));
+  const members = listed.map((member) => {
+    const leading = own.filter(({ state }) => state!.id === member.id);
+    // Later requests to a load balancer may go to another member, so the URLs that others advertise come last.
+    const isShared = ({ url }: EndpointSurvey): number =>
+      Number(listed.some((other) => other !== member && other.clientUrls.includes(url)));
+    leading.sort((a, b) => isShared(a) - isShared(b));
+    return { ...member, endpoint: leading.find(({ metrics }) => metrics.ok) ?? leading[0] };
+  });
   members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   return { clusterId, hasMemberList: list !== undefined, members };
 }

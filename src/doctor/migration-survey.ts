@@ -3,10 +3,10 @@
  * keys. All probes are read-only. A member's command line may contain secrets, so only facts derived from it are kept.
  */
 import { parseVersion } from "../base/text/semver.ts";
+import type { PositionProber } from "./catch-up-survey.ts";
 import { responding } from "./cluster-facts.ts";
 import type { Page } from "./socket-probes.ts";
 import { failure, type Probe, type RespondingMember, type Survey } from "./survey.ts";
-import type { Surveyor } from "./surveyor.ts";
 
 export interface CommandLine {
   /** One message for each flag that etcd-ts does not accept. */
@@ -37,7 +37,7 @@ export interface MemberSetup {
   readonly v2Keys: Probe<number | undefined>;
 }
 
-type Prober = Pick<Surveyor, "page" | "status">;
+type Prober = PositionProber;
 /** Takes etcd's arguments without the program name, and returns a message for each flag that etcd-ts rejects. */
 type FlagValidator = (args: readonly string[]) => readonly string[];
 
@@ -69,7 +69,7 @@ async function surveySetup(
       typeof etcdcluster === "string" ? etcdcluster : undefined,
     ),
     storage: status.ok ? { ok: true, value: { version: status.value.storageVersion, downgradeTarget } } : status,
-    commandLine: fromJson("/debug/vars", variables, (json) => commandLineOf(json, member, refusedFlags)),
+    commandLine: fromJson("/debug/vars", variables, (json) => commandLineOf(argumentsIn(json, member), refusedFlags)),
     v2Keys:
       v2 === undefined || (v2.ok && v2.value.status === 404)
         ? { ok: true, value: undefined }
@@ -97,17 +97,23 @@ function fromJson<T>(path: string, page: Probe<Page>, read: (json: JsonObject) =
   return value === undefined ? failure("other", `${path} does not describe this member`) : { ok: true, value };
 }
 
-function commandLineOf(
-  json: JsonObject,
-  { id }: RespondingMember,
-  refusedFlags: FlagValidator,
-): CommandLine | undefined {
+/** Returns the member's arguments from its /debug/vars page, or undefined if the page does not have them. */
+export function argumentsOf(variables: Probe<Page>, member: RespondingMember): string[] | undefined {
+  const args = fromJson("/debug/vars", variables, (json) => argumentsIn(json, member));
+  return args.ok ? args.value : undefined;
+}
+
+function argumentsIn(json: JsonObject, { id }: RespondingMember): string[] | undefined {
   const { cmdline, "raft.status": raft } = json;
   // Check the member ID: behind a load balancer or proxy, the page may come from another process.
   if (!isObject(raft) || raft.id !== id || !Array.isArray(cmdline)) return undefined;
   const [program = "", ...args] = cmdline.map(String);
   // Ignore a program that embeds etcd, because its flags are not etcd's.
-  if (!/etcd[^/\\]*$/.test(program)) return undefined;
+  return /etcd[^/\\]*$/.test(program) ? args : undefined;
+}
+
+function commandLineOf(args: readonly string[] | undefined, refusedFlags: FlagValidator): CommandLine | undefined {
+  if (args === undefined) return undefined;
   const has = (name: string): boolean => args.some((arg) => /^--?([^=]+)/.exec(arg)?.[1] === name);
   return {
     refusals: refusedFlags(args),

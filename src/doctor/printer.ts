@@ -97,9 +97,8 @@ export function findingLines({ severity, summary, code, evidence, remedy }: Find
   return [
     wrappedText(`${summary} [${code}]`, `${severity.toUpperCase()}: `),
     ...evidence.map((line) => wrappedText(line, "  - ")),
-    ...remedy.flatMap(({ text, command, settings = [] }) => [
+    ...remedy.flatMap(({ text, command }) => [
       wrappedText(text, "  "),
-      ...settings.map((line) => `    ${terminalText(line)}`),
       ...(command === undefined ? [] : [wrappedCommand(command, "    ")]),
     ]),
   ];

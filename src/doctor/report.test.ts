@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { wrappedCommand } from "../base/text/wrapped-text.ts";
-import { SERVER_OPTIONS } from "../cli/config/given-form.ts";
 import { StatusResponse } from "../proto/generated/rpc.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { stateFromStatus } from "./member-state.ts";
@@ -95,6 +94,45 @@ test("a member that waits for a CPU core is reported as short of CPU, not for a 
   assert.deepEqual(codes(waiting(0.4, 0)), ["short-of-cpu"]);
   assert.match(report(waiting(0.4, 0)).findings[0]!.remedy[0]!.text, /Reserve a core/);
   assert.match(report(waiting(0.4, 80)).findings[0]!.remedy[0]!.text, /its CPU limit/);
+});
+
+test("a sick member is named with its cause by its peers, even if it does not respond itself", () => {
+  const naming = (id: string, cause: string) => member(id, `etcd_ts_member_sick{member="1",cause="${cause}"} 1\n`);
+  const silent = { ...member("1"), state: undefined, endpoint: undefined };
+  const sick = (...members: Parameters<typeof report>) =>
+    report(...members)
+      .findings.filter(({ code }) => code === "member-sick")
+      .map(({ memberId, summary, evidence }) => [memberId, summary, ...evidence]);
+  assert.deepEqual(sick(silent, naming("2", "cpu-starved"), naming("3", "network-slow")), [
+    ["1", "member m1 is sick: it is starved of CPU", "reported by m2 as cpu-starved"],
+  ]);
+  assert.equal(sick(silent, naming("2", "disk-full")).length, 1);
+  // Other findings cover these.
+  assert.deepEqual([sick(member("1"), naming("2", "disk-full")), sick(silent, naming("2", "unreachable"))], [[], []]);
+});
+
+test("a voter whose WAL has stalled does not count towards the quorum, although it serves", () => {
+  const stalled = (...ids: string[]) =>
+    report(member("1", ids.map((id) => `etcd_ts_member_sick{member="${id}",cause="wal-stalled"} 1\n`).join("")));
+  const [one, two] = [stalled("3"), stalled("2", "3")];
+  assert.deepEqual([one.quorum!.available, one.status, one.findings[0]!.code], [2, "critical", "no-fault-tolerance"]);
+  assert.match(one.findings[0]!.remedy[0]!.text, /^Fix the disk of m3 before any restart/);
+  assert.deepEqual(
+    two.findings.map(({ code }) => code),
+    ["no-quorum", "member-sick", "member-sick"],
+  );
+});
+
+test("the network is not blamed for a sick member that cannot serve", () => {
+  const advice = (metrics: string) =>
+    report(member("1"), member("2", metrics), member("3", "", { hasLeader: false })).findings.find(
+      ({ code }) => code === "member-isolated",
+    )!.remedy[0]!.text;
+  assert.match(advice(""), /^Check its network path/);
+  assert.match(
+    advice('etcd_ts_member_sick{member="3",cause="wal-stalled"} 1\n'),
+    /^Fix this first: the disk of its WAL/,
+  );
 });
 
 test("the finding for slow round trips names the slow peer", () => {
@@ -310,22 +348,18 @@ test("a peer that stock etcd reports as active counts as up only if the leader r
   assert.deepEqual(await outcome(hidden("1"), ""), [3, "incomplete"]);
 });
 
-test("remedies name options the way the member is configured, and a single note says if that is unknown", () => {
+test("remedies name flags, and members that may have a configuration file get one note", () => {
   const risk = 'etcd_ts_maintenance_rejoin_risk{reason="credentials"} 1\n';
   const configured = (labels: string): string => `${risk}etcd_ts_maintenance_configured_by{${labels}} 1\n`;
   const reportOf = (...metrics: string[]): Report => {
     const members = metrics.map((text, at) => member(String(at + 1), text));
     const survey = { atMs: NOW_MS, clusterId: "0", endpoints: [members[0]!.endpoint!], hasMemberList: true, members };
-    return diagnose(survey, undefined, SERVER_OPTIONS);
+    return diagnose(survey);
   };
-  const known = reportOf(...['form="flags"', 'form="variables"', 'form="file",path="/e.yaml"'].map(configured));
-  const [flags, variables, file] = known.findings.map(({ remedy }) => remedy[0]!);
-  assert.deepEqual(flags, report(member("1", risk)).findings[0]!.remedy[0]);
-  assert.deepEqual(variables!.settings, ["ETCD_JOIN_USER=root", "ETCD_JOIN_PASSWORD_FILE=PASSWORD_FILE"]);
-  assert.equal(file!.command, undefined);
-  assert.match(reportText(known), /\/e.yaml:\n {4}join-user: root\n {4}join-password-file: PASSWORD_FILE\n/);
-  assert.doesNotMatch(reportText(known), /Note:/);
-  assert.equal(reportText(reportOf(risk, risk, risk)).match(/Note: Options are shown as flags/g)?.length, 1);
+  const [flags, file] = [configured('form="flags"'), configured('form="file",path="/e.yaml"')];
+  const notes = (...metrics: string[]): number => reportText(reportOf(...metrics)).split("Note: Messages").length - 1;
+  assert.deepEqual(reportOf(file).findings, reportOf(flags).findings);
+  assert.deepEqual([notes(flags, flags, flags), notes(flags, file, file), notes(risk, risk, risk)], [0, 1, 1]);
 });
 
 test("the remedy for cannot-rejoin asks only for credentials that exist", () => {
@@ -373,4 +407,45 @@ test("the report shows which members run etcd and which run etcd-ts, with the re
   const members = [member("1", "go_info 1\n"), member("2", 'etcd_ts_build_info{version="1.2.3"} 1\n')] as const;
   const text = reportText(report(...members, member("3", "etcd_ts_disk_damaged 0\n")));
   assert.match(text, /\nRunning etcd: m1\nRunning etcd-ts 1\.2\.3: m2\nRunning etcd-ts: m3\n/);
+});
+
+/** Three members that advertise only one URL, at which the first has responded with these metrics. */
+function balanced(metrics: string | undefined): Report {
+  const first = member("1", "", { leaderId: "1" });
+  const url = "http://balancer:2379";
+  const scraped =
+    metrics === undefined ? failure("other", "none") : ({ ok: true, value: parseMetrics(metrics) } as const);
+  const endpoint = { ...first.endpoint!, url, metrics: scraped };
+  const others = ["2", "3"].map((id) => ({ ...member(id), state: undefined }));
+  const members = [first, ...others].map((each) => ({ ...each, clientUrls: [url], endpoint }));
+  return diagnose({ atMs: NOW_MS, clusterId: "0", endpoints: [endpoint], hasMemberList: true, members });
+}
+
+test("behind a URL that all members advertise, only the peers' metrics say who is down", () => {
+  const outcome = ({ findings, quorum }: Report): unknown[] => [findings.map(({ code }) => code), quorum?.available];
+  assert.deepEqual(outcome(balanced(CONNECTED)), [["shared-client-url"], 3]);
+  assert.deepEqual(outcome(balanced(undefined)), [["shared-client-url"], undefined]);
+  const oneDown = balanced('etcd_network_active_peers{Remote="2"} 1\n');
+  assert.deepEqual(outcome(oneDown), [["no-fault-tolerance", "shared-client-url", "unreachable"], 2]);
+  assert.equal(oneDown.findings.at(-1)!.memberId, "3");
+});
+
+test("a shared client URL is only a note if each member has responded", () => {
+  const sharing = (id: string): MemberSurvey => ({ ...member(id), clientUrls: ["http://balancer:2379"] });
+  const { findings, checks } = report(sharing("1"), sharing("2"), sharing("3"));
+  assert.deepEqual(findings, []);
+  assert.match(checks[0]!.notes![0]!, /several members advertise http:\/\/balancer:2379/);
+});
+
+test("a member that runs on its earlier data is not called unstarted", () => {
+  const old = member("9", "", { clusterId: "8" });
+  const endpoint = { ...old.endpoint!, list: { ok: true, value: [{ ...old, name: "m3" }] } } as const;
+  const members = [member("1"), member("2"), { ...member("3"), clientUrls: [], state: undefined, endpoint: undefined }];
+  const { findings } = diagnose({ atMs: NOW_MS, clusterId: "0", endpoints: [endpoint], hasMemberList: true, members });
+  assert.deepEqual(
+    findings.map(({ code }) => code),
+    ["foreign-member", "no-fault-tolerance"],
+  );
+  assert.deepEqual(findings[0]!.remedy[0]!.command!.slice(2, 4), ["snapshot", "save"]);
+  assert.match(findings[0]!.remedy[1]!.text, /stop m3, move its data directory aside/);
 });

@@ -5,7 +5,7 @@
 
 import type { CatchUp } from "../base/catch-up.ts";
 import type { Activity } from "../base/member-activity.ts";
-import type { ServerOptions } from "../base/text/settings-form.ts";
+import { CONFIG_FILE_NOTE } from "../base/text/settings-form.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import { checkActivity } from "./checks/activity.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
@@ -13,6 +13,7 @@ import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
 import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkFollow, isTakingSnapshot, lacksCopy } from "./checks/follow.ts";
+import { checkIdentity } from "./checks/identity.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkLostMajority } from "./checks/lost-majority.ts";
 import { checkMemory } from "./checks/memory.ts";
@@ -20,6 +21,7 @@ import { checkPeerAccess } from "./checks/peer-access.ts";
 import { checkPeers } from "./checks/peers.ts";
 import { checkReachability } from "./checks/reachability.ts";
 import { checkRejoin } from "./checks/rejoin.ts";
+import { checkSickness } from "./checks/sickness.ts";
 import { checkAlarms, checkSpace } from "./checks/storage.ts";
 import {
   isAvailabilityUnknown,
@@ -28,6 +30,7 @@ import {
   isStuck,
   isUnstarted,
   leaderIdOf,
+  metricsOf,
   notCheckedReason,
   productOf,
   type Quorum,
@@ -35,7 +38,7 @@ import {
   responding,
 } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
-import { rewordForMemberConfig } from "./remedy-form.ts";
+import { activeLabels } from "./metrics.ts";
 import {
   isResponding,
   type ListedMember,
@@ -98,10 +101,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
     yield* checkLostMajority(survey);
     yield* needsOneMember(checkQuorum)(survey, etcdctl);
   },
-  membership: needsOneMember(checkUnstarted),
+  membership: needsOneMember(function* (survey, etcdctl): Results {
+    yield* checkIdentity(survey, etcdctl);
+    yield* checkUnstarted(survey, etcdctl);
+  }),
   "peer-urls": needsEachMember(checkPeers),
   rejoin: needsEachMember(checkRejoin),
-  lag: needsEachMember(checkLag),
+  lag: needsEachMember(function* (survey, etcdctl): Results {
+    yield* checkSickness(survey);
+    yield* checkLag(survey, etcdctl);
+  }),
   alarms: needsOneMember(checkAlarms),
   damage: needsEachMember(checkDamage),
   space: needsEachMember(checkSpace),
@@ -123,7 +132,7 @@ const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "cert
  * Codes of the findings to list first, so that causes come before their effects. For example, an invalid certificate
  * causes failed handshakes and a lost quorum.
  */
-const FIRST = ["certificate-invalid", "majority-lost"];
+const FIRST = ["certificate-invalid", "separate-clusters", "data-differs", "majority-lost"];
 /**
  * Without a quorum, disk damage is listed first. A recovery stops all members, and a damaged member may hold the last
  * copy of the data only while it keeps running.
@@ -132,12 +141,8 @@ const FIRST_WITHOUT_QUORUM = ["disk-damaged", ...FIRST];
 
 const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
 
-/**
- * Runs all checks. With `options` (the server's option table), remedies name each option the way the member is
- * configured: as a flag, environment variable or file key. Without `options`, they name flags.
- */
-export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, options?: ServerOptions): Report {
-  const formNotes = new Set<string>();
+/** Runs all checks. */
+export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
   const findings: (Finding & { check: string })[] = [];
   const applicable = responding(survey).some(isStandby) ? { follow: checkFollow, ...CHECKS } : CHECKS;
   const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
@@ -146,14 +151,8 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
     const found = results.filter((result) => "code" in result);
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
     const notes = results.flatMap((result) => ("note" in result ? result.note : []));
-    for (const plain of found) {
-      const { finding, note } =
-        options === undefined ? { finding: plain } : rewordForMemberConfig(survey, plain, options);
-      findings.push({ check: name, ...finding });
-      if (note === undefined || formNotes.has(note)) continue;
-      formNotes.add(note);
-      notes.push(note);
-    }
+    if (needsConfigFileNote(survey, found) && !needsConfigFileNote(survey, findings)) notes.push(CONFIG_FILE_NOTE);
+    findings.push(...found.map((finding) => ({ check: name, ...finding })));
     const status = found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed";
     return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });
@@ -183,6 +182,19 @@ function standbyReason(survey: Survey, check: string): string | undefined {
   const members = responding(survey);
   if (members.some(lacksCopy) && !CHECKS_WITHOUT_COPY.includes(check)) return "the standby has no copy yet";
   return check === "quorum" && members.some(isTakingSnapshot) ? "the standby is taking a snapshot" : undefined;
+}
+
+/** True if a remedy names flags for members that have a configuration file, or starts one that may have it. */
+function needsConfigFileNote(survey: Survey, findings: readonly Finding[]): boolean {
+  const forms = responding(survey)
+    .flatMap((member) => activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_maintenance_configured_by"))
+    .map(({ form }) => form);
+  const hasFile = forms.includes("file");
+  return findings
+    .flatMap(({ remedy }) => remedy)
+    .some(({ text, command }) =>
+      command?.[0] === "etcd" ? hasFile || forms.length === 0 : hasFile && text.includes("--"),
+    );
 }
 
 function urgency({ code, severity }: Finding, first: readonly string[]): number {

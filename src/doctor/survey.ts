@@ -3,7 +3,7 @@
  * survey, and the checks in `checks/` evaluate it.
  */
 import type { CatchUp } from "../base/catch-up.ts";
-import type { Activity, ActivityReport } from "../base/member-activity.ts";
+import type { Activity, ActivityReport, ListedMember } from "../base/member-activity.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import type { ResourceContents } from "./key-groups.ts";
@@ -64,20 +64,15 @@ export interface MemberState {
   readonly errors: readonly string[];
 }
 
-export interface ListedMember {
-  readonly id: string;
-  /** The member's name. Empty until the member has started. */
-  readonly name: string;
-  readonly isLearner: boolean;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-}
+export type { ListedMember };
 
 export interface EndpointSurvey {
   readonly url: string;
   /** The member's state, from the Status call or else from its metrics, which need neither a login nor a quorum. */
   readonly state: MemberState | undefined;
   readonly statusFailure: Failure | undefined;
+  /** True for a gRPC proxy that lists proxies in place of the members. It has no `state`, since it is no member. */
+  readonly isProxy?: boolean;
   /** Set if the Status call failed: the reason, plus a diagnosis of the connection. */
   readonly connectionFailure?: ConnectionFailure | undefined;
   /** Why a linearizable read failed. The read is only tried on a voter that reports a leader. */
@@ -101,7 +96,7 @@ export interface KeyHash {
 }
 
 export interface MemberSurvey extends ListedMember {
-  /** The endpoint at which the member responded, or else its first client URL. */
+  /** The endpoint at which the member responded, or else a client URL of it, preferably one of its own. */
   readonly endpoint: EndpointSurvey | undefined;
   /** The member's state. Undefined if the member did not respond. */
   readonly state: MemberState | undefined;
@@ -120,6 +115,8 @@ export interface MemberSurvey extends ListedMember {
    * the member's metrics do not report this.
    */
   readonly admitsClientAsPeer?: boolean;
+  /** The names in the member's --initial-cluster that have never been members of the cluster. */
+  readonly absentMembers?: readonly string[];
   /** The etcd-ts release, from the member's activity report. */
   readonly release?: string | undefined;
   /** What the member is doing. Present only while it is starting or repairing itself. */
@@ -138,6 +135,17 @@ export interface UnlistedMember {
   readonly activity: Activity;
 }
 
+/** How two endpoints with the same cluster ID differ. */
+export interface Difference {
+  /**
+   * `copies`: two processes have one member ID. `split`: two members do not share a Raft log. `state`: they differ at
+   * the same Raft index. `unknown`: they could not be compared.
+   */
+  readonly kind: "copies" | "split" | "state" | "unknown";
+  readonly ends: readonly { readonly url: string; readonly memberId: string }[];
+  readonly evidence: readonly string[];
+}
+
 export interface Survey {
   /** The wall-clock time of the survey. */
   readonly atMs: number;
@@ -151,6 +159,8 @@ export interface Survey {
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
   readonly unlisted?: readonly UnlistedMember[];
+  /** The pairs of endpoints that were not found to agree. Undefined if they were not compared. */
+  readonly differences?: readonly Difference[] | undefined;
   /** The URLs of the user's endpoints that are not serving because their member is starting. */
   readonly busyEndpoints?: readonly string[];
   /** True if members responded, but none at its advertised URL. This indicates a port-forward or a load balancer. */
@@ -194,6 +204,14 @@ export const LAG_ENTRIES_MAX = 1000;
 
 export function isResponding(member: MemberSurvey): member is RespondingMember {
   return member.state !== undefined;
+}
+
+/**
+ * Returns the member's client URLs that no other member advertises. What happens at a shared URL, such as that of a
+ * load balancer, says nothing about one member.
+ */
+export function ownUrls({ id, clientUrls }: ListedMember, members: readonly ListedMember[]): string[] {
+  return clientUrls.filter((url) => !members.some((other) => other.id !== id && other.clientUrls.includes(url)));
 }
 
 export function failure(kind: Failure["kind"], reason: string): Failure {

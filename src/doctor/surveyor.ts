@@ -1,11 +1,11 @@
 /**
  * Collects surveys: everything that doctor observes about a cluster (survey.ts). All members are probed concurrently,
- * so unreachable members cost one dial timeout in total. No probe writes to the cluster.
+ * so unreachable members cost one dial timeout in total. No probe changes the cluster's data.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
 import { idHex } from "../base/bytes.ts";
-import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
+import { reportedDamage } from "../base/errors/damage-refusal.ts";
 import type { ActivityReport } from "../base/member-activity.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
@@ -17,9 +17,11 @@ import type { StatusResponse } from "../proto/generated/rpc.ts";
 import { readActivities, relayedReports, unreportedPeerUrls, withActivities } from "./activity-survey.ts";
 import { withCatchUp } from "./catch-up-survey.ts";
 import { hasManyClients } from "./checks/memory.ts";
+import { compareEndpoints, looksDivided } from "./comparison-survey.ts";
+import { withAbsentMembers } from "./initial-cluster-survey.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
-import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
+import { membershipOf, ownActivities, ownMetrics, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import { type Metrics, metricValue, parseMetrics } from "./metrics.ts";
 import { withPeerAccess } from "./peer-access-survey.ts";
 import { readContents } from "./resource-contents.ts";
@@ -34,8 +36,10 @@ import {
   LAG_ENTRIES_MAX,
   type ListedMember,
   type MemberSurvey,
+  ownUrls,
   type PortSurvey,
   type Probe,
+  type RespondingMember,
   type Survey,
 } from "./survey.ts";
 
@@ -44,15 +48,23 @@ export interface SurveyorOptions extends EtcdClientOptions {
 }
 
 export interface SurveyOptions {
-  /** Skips the hash requests, which make each member read its whole database. */
+  /**
+   * Skips the hash requests, which make each member read its whole database. The rest of the members' state is then
+   * compared only if they look like separate clusters.
+   */
   readonly skipHashes?: boolean;
   /** Skips the peer port probes. A member logs a warning when its peer port rejects doctor's client certificate. */
   readonly skipPeerPorts?: boolean;
   /**
    * Skips sampling the resources (key prefixes) whose writes are rejected because they filled the database. Sampling
-   * lists their keys and reads some of their values.
+   * lists their keys and reads some of their values. Also skips reading the command lines of stock etcd.
    */
   readonly skipContents?: boolean;
+  /**
+   * Names the members even if MemberList fails, as it does with authentication and no quorum. The list then comes from
+   * a leaderless member's activity report, or else from the previous survey.
+   */
+  readonly namesWithoutLogin?: boolean;
 }
 
 /** The probes of one survey, cached so that each URL is probed once. */
@@ -65,6 +77,9 @@ const CATCH_UP_MS = 500;
 const LIST_WAIT_MS = 500;
 const REDIALS_MAX = 10;
 const REDIAL_MS = 200;
+const RESCRAPES_MAX = 10;
+/** The member ID with which a gRPC proxy lists itself. */
+const PROXY_ID = "0";
 /**
  * The minimum time to wait for a peer's heartbeat responses. It spans several heartbeat intervals, even in a cluster
  * tuned for a slow network.
@@ -77,12 +92,14 @@ export class Surveyor {
   readonly #options: SurveyorOptions & ProbeOptions;
   readonly #clients: Map<string, EtcdClient>;
   #isClosed: boolean;
+  #lastList: readonly ListedMember[];
 
   constructor(options: SurveyorOptions) {
     const { dialTimeoutMs = 2000, timeoutMs = 5000 } = options;
     this.#options = { ...options, dialTimeoutMs, timeoutMs, attemptsMax: 1 };
     this.#clients = new Map();
     this.#isClosed = false;
+    this.#lastList = [];
   }
 
   /** Collects one survey. Never rejects: failures are recorded in the survey. */
@@ -91,23 +108,36 @@ export class Surveyor {
     const first = await this.#observe(options);
     // A member that started serving after its port was probed would look firewalled. In that case, survey again.
     const isOutdated = 1000 * first.servingSeconds <= performance.now() - startMs;
-    const { survey } = isOutdated ? await this.#observe(options) : first;
-    return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(survey.members) };
+    const { survey, visited } = isOutdated ? await this.#observe(options) : first;
+    const replicas = visited.filter(
+      ({ state, statusFailure }) => statusFailure === undefined && state!.clusterId === survey.clusterId,
+    );
+    const { skipHashes = false, skipContents = false } = options;
+    const prober = { call: this.#call.bind(this), metrics: this.metrics.bind(this), page: this.page.bind(this) };
+    const [members, differences] = await Promise.all([
+      withAbsentMembers(survey, skipContents ? undefined : prober.page),
+      !skipHashes || looksDivided(replicas) ? compareEndpoints(replicas, prober) : undefined,
+    ]);
+    return { ...survey, differences, members: skipHashes ? members : await this.#withHashes(members) };
   }
 
-  async #observe(options: SurveyOptions): Promise<{ survey: Survey; servingSeconds: number }> {
+  async #observe(
+    options: SurveyOptions,
+  ): Promise<{ survey: Survey; visited: EndpointSurvey[]; servingSeconds: number }> {
     const probes: ProbeCache = { ...options, endpoints: new Map(), peerPorts: new Map() };
     const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, probes))))];
     const visited: EndpointSurvey[] = [];
     // The map grows during this loop, as member lists reveal more URLs.
     for (const pending of probes.endpoints.values()) visited.push(await pending);
     const membership = membershipOf(visited);
+    if (membership.hasMemberList) this.#lastList = membership.members.map(({ endpoint: _, ...listed }) => listed);
     const committedIndex = Math.max(...membership.members.map(({ endpoint }) => endpoint?.state?.committedIndex ?? 0));
+    const probeOf = (url = ""): Promise<EndpointSurvey> | undefined => probes.endpoints.get(this.#addressKey(url));
     const probed = await Promise.all(
       membership.members.map(async ({ endpoint, ...listed }) => ({
         ...listed,
         state: endpoint?.state,
-        endpoint: endpoint ?? (await probes.endpoints.get(this.#addressKey(listed.clientUrls[0] ?? ""))),
+        endpoint: endpoint ?? (await probeOf(ownUrls(listed, membership.members)[0] ?? listed.clientUrls[0])),
         peerPorts: await Promise.all(listed.peerUrls.flatMap((url) => probes.peerPorts.get(url) ?? [])),
         lagEntries: endpoint && (await this.#lag(endpoint, committedIndex)),
       })),
@@ -126,6 +156,8 @@ export class Surveyor {
       [...relayedReports(heard, visited), ...direct.flat()],
       (url) => this.#addressKey(url),
     );
+    const named = (member: MemberSurvey): MemberSurvey =>
+      isResponding(member) ? { ...member, name: member.name || (member.endpoint.activities?.[0]?.name ?? "") } : member;
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
     const isForwarded =
       membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));
@@ -134,13 +166,13 @@ export class Surveyor {
       ...starting,
       atMs: Date.now(),
       endpoints,
-      members,
+      members: options.namesWithoutLogin === true ? members.map(named) : members,
       access,
       isForwarded,
       contents: options.skipContents === true ? undefined : await this.#refusedContents(members),
       ownCertificates: ownCertificates(this.#options),
     };
-    return { survey, servingSeconds };
+    return { survey, visited, servingSeconds };
   }
 
   #activities(url: string): Promise<ActivityReport[]> {
@@ -196,24 +228,31 @@ export class Surveyor {
     // Fetch the reports of starting members (activity-survey.ts) after the member list, so that they cover a member
     // that was just added. The wait is short, so that a hanging port does not cost two timeouts in a row.
     const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
-    const [status, list] = [await statusProbe, await listed];
+    const status = await statusProbe;
+    let list: EndpointSurvey["list"] = await listed;
+    if (list.ok && list.value.some(({ id }) => id === PROXY_ID)) return proxySurvey(url, (await sockets)[1]);
+    if (!list.ok && probes.namesWithoutLogin === true)
+      list = this.#listWithoutLogin((await sockets)[0], await activities) ?? list;
     for (const member of list.ok ? list.value : []) this.#visitMember(member, probes);
     // A damaged member rejects reads although it takes part in Raft, so a test read would prove nothing.
-    const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
+    const isDamaged = status.ok && status.value.errors.some((text) => reportedDamage(text) !== undefined);
     const lacksCopy = status.ok && status.value.errors.includes(NO_COPY);
     const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged && !lacksCopy;
     const read = canRead ? await this.#call(url, readLinearizably) : undefined;
     const [scraped, port] = await sockets;
-    const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
+    const metrics = status.ok
+      ? await this.#withHiddenNames(url, await this.#ownMetrics(url, scraped, status.value))
+      : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
     // Request the replication status only from standbys (members started with --follow): stock etcd would count the
     // unknown RPC as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
     const isStandby = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
+    const state = status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples);
     return {
       ...(isStandby && { follow: status.ok ? await this.#followStatus(url) : status }),
       url,
-      state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
+      state,
       statusFailure: status.ok ? undefined : status,
       connectionFailure: status.ok ? undefined : await this.#examine(status, port),
       // A denied read counts as a success, because permissions are checked only after a quorum has confirmed the read.
@@ -221,8 +260,24 @@ export class Surveyor {
       list,
       metrics,
       port,
-      activities: await activities,
+      activities: ownActivities(await activities, state?.id, list.ok ? list.value : []),
     };
+  }
+
+  /** Scrapes again while another member's metrics arrive, because a load balancer picks a member per connection. */
+  async #ownMetrics(url: string, first: Probe<Metrics>, status: StatusResponse): Promise<Probe<Metrics>> {
+    let scraped = first;
+    for (let i = 0; i < RESCRAPES_MAX && scraped.ok && !ownMetrics(scraped, status).ok; i++)
+      scraped = await this.metrics(url);
+    return ownMetrics(scraped, status);
+  }
+
+  #listWithoutLogin(metrics: Probe<Metrics>, [own]: readonly ActivityReport[]): EndpointSurvey["list"] | undefined {
+    if (own?.memberList !== undefined) return { ok: true, value: own.memberList };
+    // With a leader, the membership may change, and the previous list would be wrong.
+    const state = metrics.ok ? stateFromMetrics(metrics.value) : undefined;
+    const isCurrent = state?.hasLeader === false && this.#lastList.some(({ id }) => id === state.id);
+    return isCurrent ? { ok: true, value: this.#lastList } : undefined;
   }
 
   /**
@@ -303,13 +358,15 @@ export class Surveyor {
     const voters = members.filter(isResponding).filter((m) => !m.isLearner && m.lagEntries! <= LAG_ENTRIES_MAX);
     if (voters.length < 2) return members;
     const revision = Math.min(...voters.map(({ state }) => state.revision));
-    const hashKv = async (client: EtcdClient): Promise<KeyHash> => {
-      const { hash, compactRevision } = await client.maintenance.hashKv({ revision });
-      return { hash, revision, compactRevision };
+    const hashKv = async ({ id, endpoint }: RespondingMember): Promise<Probe<KeyHash>> => {
+      const probe = await this.#call(endpoint.url, (client) => client.maintenance.hashKv({ revision }));
+      if (!probe.ok) return probe;
+      const { header, hash, compactRevision } = probe.value;
+      const responder = idHex(header?.memberId ?? 0n);
+      if (responder !== id) return failure("other", `member ${responder} responded in its place`);
+      return { ok: true, value: { hash, revision, compactRevision } };
     };
-    const hashes = new Map(
-      voters.map(({ id, endpoint }) => [id, endpoint.statusFailure ?? this.#call(endpoint.url, hashKv)]),
-    );
+    const hashes = new Map(voters.map((voter) => [voter.id, voter.endpoint.statusFailure ?? hashKv(voter)]));
     return await Promise.all(members.map(async (member) => ({ ...member, hash: await hashes.get(member.id) })));
   }
 
@@ -331,6 +388,12 @@ export class Surveyor {
       return failure(isTimeout ? "timeout" : "refused", message);
     }
   }
+}
+
+function proxySurvey(url: string, port: PortSurvey): EndpointSurvey {
+  const none = failure("other", `${url} is a gRPC proxy`);
+  const unknown = { state: undefined, statusFailure: none, readFailure: undefined };
+  return { url, isProxy: true, ...unknown, list: none, metrics: none, port };
 }
 
 function readLinearizably(client: EtcdClient): Promise<number> {

@@ -95,6 +95,8 @@ export interface ChangeListener {
   readonly onEvent: (event: WatchEvent) => void;
   /** Called with the error when the connection breaks, and with undefined when the watch is connected again. */
   readonly onConnection?: ((error: EtcdError | undefined) => void) | undefined;
+  /** Called when changes were lost to a compaction or a restore. The watch continues from `nextRevision`. */
+  readonly onSkip?: ((nextRevision: number) => void) | undefined;
 }
 
 /**
@@ -102,13 +104,14 @@ export interface ChangeListener {
  * permanently.
  */
 export async function followChanges(source: ClusterSource, view: SourceView, listener: ChangeListener): Promise<void> {
-  const { signal, prevKv, onEvent, onConnection } = listener;
+  const { signal, prevKv, onEvent, onConnection, onSkip } = listener;
   const options = { startRevision: view.revision + 1, onCompaction: "skip", prevKv, signal } as const;
   const watchers = view.spans.map((span) => source.client.watch(span, options));
   try {
     await Promise.all(
       watchers.map(async (watcher) => {
         watcher.on("disconnected", (error) => onConnection?.(error)).on("connected", () => onConnection?.(undefined));
+        watcher.on("compacted", (nextRevision) => onSkip?.(nextRevision));
         for await (const event of watcher) onEvent(event);
       }),
     );

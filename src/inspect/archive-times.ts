@@ -3,13 +3,17 @@
  * private key. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
  * (docs/guide/backup.md).
  */
-import { lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
+import type { Archive } from "../backup/archive/archive.ts";
+import { type Lineage, lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
 import { type Outline, readOutlines } from "../backup/lineage/outline.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import { timesOfRevisions } from "../backup/restore/revision-times.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
+import { ancestorsOf } from "./source/timeline.ts";
+
+const NO_BACKUP = "the archive has no continuous backup of this cluster";
 
 /**
  * Maps revisions to their times, omitting those that the archive lacks. Rejects with ToolError unless exactly one
@@ -22,37 +26,46 @@ export async function archivedTimes(
 ): Promise<ReadonlyMap<number, number>> {
   const archive = await openArchive(url);
   try {
-    const outlines = await readOutlines(archive);
-    const { header } = await client.maintenance.status();
-    const times = new Map<number, number>();
-    let wanted = revisions;
-    // After a restore, the revisions up to the restored one belong to the parent backup history.
-    for (const history of ancestry(outlines, header!)) {
-      const branchRevision = parentOf(history)?.revision ?? 0;
-      const own = wanted.filter((revision) => revision > branchRevision);
-      for (const [revision, timeMs] of await timesOfRevisions(archive, history.id, own)) times.set(revision, timeMs);
-      wanted = wanted.filter((revision) => revision <= branchRevision);
-    }
-    return times;
+    const lineage = lineageOf(await readOutlines(archive));
+    const { id, tip } = currentHistory(lineage, (await client.maintenance.status()).header!);
+    if (tip === undefined) throw new ToolError(NO_BACKUP);
+    return await timesInLineage(archive, lineage, id, revisions);
   } finally {
     archive.close();
   }
 }
 
-/** Returns the cluster's current backup history, followed by the backup histories that it was restored from. */
-function ancestry(outlines: readonly Outline[], { clusterId, revision }: ResponseHeader): Set<Outline> {
-  const lineage = lineageOf(outlines);
-  const current = lineage.heads.flatMap((head) => withTwins(lineage, head));
-  const ancestors = new Set(
-    outlines.filter((each) => current.includes(each.id) && each.tip && BigInt(`0x${each.clusterId}`) === clusterId),
-  );
-  if (ancestors.size === 0) throw new ToolError("the archive has no continuous backup of this cluster");
-  if (ancestors.size > 1) throw new ToolError("several histories of the archive may be this cluster's");
-  if ([...ancestors].some(({ end }) => end.revision > revision))
-    throw new ToolError("the archive is ahead of this member, which may be lagging or restored");
-  for (const history of ancestors) {
-    const parent = outlines.find(({ id }) => id === parentOf(history)?.history);
-    if (parent !== undefined) ancestors.add(parent);
+/** Like {@link archivedTimes}, for the revisions of a backup history and of those that it was restored from. */
+export async function timesInLineage(
+  archive: Archive,
+  lineage: Lineage,
+  id: string,
+  revisions: readonly number[],
+): Promise<Map<number, number>> {
+  const times = new Map<number, number>();
+  for (const { outline, revisionMax } of ancestorsOf(lineage, id)) {
+    // After a restore, the revisions up to the restored one belong to the parent backup history.
+    const restored = parentOf(outline)?.revision ?? 0;
+    const own = revisions.filter((revision) => restored < revision && revision <= revisionMax && !times.has(revision));
+    if (own.length === 0 || outline.tip === undefined) continue;
+    for (const [revision, timeMs] of await timesOfRevisions(archive, outline.id, own)) times.set(revision, timeMs);
   }
-  return ancestors;
+  return times;
+}
+
+/**
+ * Returns the backup history that a cluster writes to, preferring its log to its scheduled snapshots. `header` must be
+ * newer than the lineage. Throws ToolError unless exactly one matches.
+ */
+export function currentHistory(lineage: Lineage, { clusterId, revision }: ResponseHeader): Outline {
+  const current = lineage.heads.flatMap((head) => withTwins(lineage, head));
+  const own = lineage.outlines.filter(
+    (each) => current.includes(each.id) && BigInt(`0x${each.clusterId}`) === clusterId,
+  );
+  const [history, ...others] = own.some(({ tip }) => tip) ? own.filter(({ tip }) => tip) : own;
+  if (history === undefined) throw new ToolError(NO_BACKUP);
+  if (others.length > 0) throw new ToolError("several histories of the archive may be this cluster's");
+  if (history.end.revision > revision)
+    throw new ToolError("the archive is ahead of this member, which may be lagging or restored");
+  return history;
 }

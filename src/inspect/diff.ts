@@ -3,8 +3,10 @@
  * range. A source (source.ts) is a live cluster, a snapshot file, a stopped data directory or a backup archive.
  */
 import { compareBytes, equalBytes } from "../base/bytes.ts";
-import { coveredParts, type KeySpan } from "./source/key-span.ts";
-import { type ScanOptions, scan } from "./source/scan.ts";
+import { scanScope } from "./selection/resolve.ts";
+import { asScope, readablePart, type Scope, type Undecided } from "./selection/scope.ts";
+import type { KeySpan } from "./source/key-span.ts";
+import type { ScanOptions } from "./source/scan.ts";
 import type { Entry, Source } from "./source/source.ts";
 
 export interface DiffSide {
@@ -18,6 +20,8 @@ export interface KeyDifference {
   readonly key: Uint8Array;
   readonly before: Entry | undefined;
   readonly after: Entry | undefined;
+  /** Set if unreadable labels hide whether the object is selected. */
+  readonly undecided?: Undecided;
 }
 
 export interface Diff {
@@ -32,38 +36,55 @@ export interface Diff {
   readonly differences: AsyncIterable<KeyDifference>;
 }
 
+export interface DiffOptions extends Omit<ScanOptions, "revision"> {
+  /** Called for each selected key that has the same value in both states. */
+  readonly onUnchanged?: (() => void) | undefined;
+}
+
 export async function diffKeys(
   { before, after }: { readonly before: DiffSide; readonly after: DiffSide },
-  span: KeySpan,
-  options: Omit<ScanOptions, "revision"> = {},
+  keys: KeySpan | Scope,
+  { signal, onProgress, onUnchanged }: DiffOptions = {},
 ): Promise<Diff> {
-  const beforeView = await before.source.view(span, options);
-  const afterView = await after.source.view(span, options);
-  const spans = beforeView.spans.flatMap((part) => coveredParts(part, afterView.spans));
+  const whole = asScope(keys);
+  const beforeView = await before.source.view(whole.bounds, { signal });
+  const afterView = await after.source.view(whole.bounds, { signal });
+  const readableBefore = readablePart(whole, beforeView);
+  const scope = readablePart(readableBefore, afterView);
   const beforeRevision = before.revision ?? beforeView.revision;
   const afterRevision = after.revision ?? afterView.revision;
   const differences = mergeDifferences(
-    scan(before.source, spans, { signal: options.signal, revision: beforeRevision }),
-    scan(after.source, spans, { ...options, revision: afterRevision }),
+    scanScope(before.source, scope, { signal, revision: beforeRevision }),
+    scanScope(after.source, scope, { signal, onProgress, revision: afterRevision }),
+    { matches: scope.matches, onUnchanged },
   );
-  return { beforeRevision, afterRevision, isPartial: beforeView.isPartial || afterView.isPartial, differences };
+  return { beforeRevision, afterRevision, isPartial: readableBefore.isPartial || scope.isPartial, differences };
 }
 
-/** Yields the differences between two entry streams, which must both be in key order. */
+/**
+ * Yields the differences between two entry streams, which must both be in key order. With `matches`, it omits the
+ * objects that their labels leave out.
+ */
 export async function* mergeDifferences(
   older: AsyncGenerator<Entry, undefined>,
   newer: AsyncGenerator<Entry, undefined>,
+  { matches = () => true, onUnchanged }: Partial<Pick<Scope, "matches">> & Pick<DiffOptions, "onUnchanged"> = {},
 ): AsyncIterable<KeyDifference> {
   try {
-    let before = (await older.next()).value;
-    let after = (await newer.next()).value;
-    while (before !== undefined || after !== undefined) {
-      const order = before === undefined ? 1 : after === undefined ? -1 : compareBytes(before.key, after.key);
-      if (order < 0) yield { type: "removed", key: before!.key, before, after: undefined };
-      else if (order > 0) yield { type: "added", key: after!.key, before: undefined, after };
-      else if (!equalBytes(before!.value, after!.value)) yield { type: "changed", key: after!.key, before, after };
-      if (order <= 0) before = (await older.next()).value;
-      if (order >= 0) after = (await newer.next()).value;
+    let left = (await older.next()).value;
+    let right = (await newer.next()).value;
+    while (left !== undefined || right !== undefined) {
+      const order = left === undefined ? 1 : right === undefined ? -1 : compareBytes(left.key, right.key);
+      const before = order <= 0 ? left : undefined;
+      const after = order >= 0 ? right : undefined;
+      if (order !== 0 || !equalBytes(before!.value, after!.value)) {
+        const match = matches(before, after);
+        const type = order < 0 ? "removed" : order > 0 ? "added" : "changed";
+        const key = (after ?? before)!.key;
+        if (match !== false) yield { type, key, before, after, ...(match === true ? {} : { undecided: match }) };
+      } else if (onUnchanged !== undefined && matches(after) === true) onUnchanged();
+      if (order <= 0) left = (await older.next()).value;
+      if (order >= 0) right = (await newer.next()).value;
     }
   } finally {
     await Promise.all([older.return(undefined), newer.return(undefined)]);

@@ -1,5 +1,7 @@
 /** Formats a stored value as human-readable text, and computes the diff of two such texts. */
 import { structuredPatch } from "diff";
+import { lineFeeds } from "../base/text/line-feeds.ts";
+import { prefixLines } from "../base/text/slices.ts";
 import { terminalLines, terminalText } from "../base/text/terminal-text.ts";
 import {
   type DecodedValue,
@@ -22,6 +24,10 @@ const CONTEXT_LINES = 3;
  * replaced.
  */
 const EDITS_MAX = 2000;
+/** If lines repeat, each edit can compare all of them again. So long texts get fewer edits. */
+const COMPARISONS_MAX = 400_000_000;
+/** The library holds each line as a string. Two texts with more lines than this are also shown as replaced. */
+const LINES_MAX = 2_000_000;
 
 /**
  * Decodes a value for display. Only Kubernetes objects are normalized; other JSON keeps its stored text. With `raw`,
@@ -62,9 +68,12 @@ export function valueText(value: DecodedValue, options: TextOptions = {}): strin
 
 /** Returns the hunks of a unified diff, or an empty string for equal texts. Pass an empty text for an absent key. */
 export function unifiedDiff({ before, after }: { readonly before: string; readonly after: string }): string {
-  const limits = { context: CONTEXT_LINES, maxEditLength: EDITS_MAX };
-  const patch = before === "" || after === "" ? undefined : structuredPatch("", "", before, after, "", "", limits);
-  if (patch === undefined) return before.replace(/.*\n/g, "-$&") + after.replace(/.*\n/g, "+$&");
+  if (before === after) return "";
+  const lines = lineFeeds(before) + lineFeeds(after);
+  const limits = { context: CONTEXT_LINES, maxEditLength: Math.min(EDITS_MAX, Math.floor(COMPARISONS_MAX / lines)) };
+  const isCompared = before !== "" && after !== "" && lines <= LINES_MAX;
+  const patch = isCompared ? structuredPatch("", "", before, after, "", "", limits) : undefined;
+  if (patch === undefined) return prefixLines(before, "-") + prefixLines(after, "+");
   return patch.hunks
     .map(
       (hunk) =>

@@ -42,6 +42,11 @@ export interface FileSystem {
    * Returns the free space on a path's file system. If that is unknown, it returns Infinity or the method is absent.
    */
   availableBytes?(path: string): Promise<number>;
+  /**
+   * Until the returned function is called, no operation on a path in these directories reaches a directory that has
+   * replaced one of them. It acts on the original, or fails with ENOENT. Directories that cannot be opened are skipped.
+   */
+  pin?(directories: readonly string[]): () => void;
 }
 
 /**
@@ -59,8 +64,8 @@ export interface FileStat {
   /** The nine Unix permission bits. Undefined on systems without them. */
   readonly permissions?: number;
   /**
-   * The file's inode number and creation time. It stays the same across writes, renames and reboots, and differs for a
-   * copy.
+   * The file's inode number and creation time, as `INODE@TIME`. The time is 0 if the file system keeps none. Both stay
+   * the same across writes and renames. Some file systems assign new inode numbers at each mount.
    */
   readonly identity?: string;
 }

@@ -22,14 +22,7 @@ export interface Logger {
 export type LogFields = Readonly<Record<string, LogValue>>;
 /** What a field of a log line can hold. */
 export type LogValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | undefined
-  | readonly LogValue[]
-  | { readonly [key: string]: LogValue };
+  string | number | bigint | boolean | null | undefined | readonly LogValue[] | { readonly [key: string]: LogValue };
 
 const QUOTED_CHARACTERS_MAX = 1024;
 

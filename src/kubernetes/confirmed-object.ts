@@ -4,6 +4,7 @@
  */
 import { decodeValue, isKubernetesObject } from "./decode.ts";
 import { textAt } from "./document.ts";
+import { pluralOf } from "./resource-types.ts";
 
 export interface ConfirmedObject {
   /** The resource name as kubectl accepts it: `nodes`, `deployments.apps`, `certificates.cert-manager.io`. */
@@ -30,11 +31,4 @@ export function confirmedObject(key: string, value: Uint8Array): ConfirmedObject
   const resource = group === undefined ? plural : `${plural}.${group}`;
   if (!DNS_NAME.test(resource)) return undefined;
   return { resource, namespace, secretType: resource === "secrets" ? textAt(object, "type") || undefined : undefined };
-}
-
-/** Derives the plural resource name from a kind, by the rule that built-in kinds follow. */
-function pluralOf(kind: string): string {
-  const singular = kind.toLowerCase();
-  if (singular === "endpoints") return singular;
-  return singular.endsWith("s") ? `${singular}es` : `${singular.replace(/(?<![aeiou])y$/, "ie")}s`;
 }

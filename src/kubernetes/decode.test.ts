@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "fast-check";
+import { stringify } from "yaml";
 import { jsonValue, message, protobufValue } from "../../test/support/kubernetes-values.ts";
 import { Prng } from "../../test/support/prng.ts";
 import { checkMutations } from "../../test/support/value-mutations.ts";
+import { isJsonObject } from "../base/text/big-json.ts";
 import { listAt, valueAt } from "./document.ts";
-import { DECODE_LIMITS, decodeValue, parseObjectKey, toJson, toYaml } from "./index.ts";
+import { DECODE_LIMITS, type Document, decodeValue, parseObjectKey, toJson, toYaml } from "./index.ts";
 
 const POD = { apiVersion: "v1", kind: "Pod" };
 const UNKNOWN = { apiVersion: "example.com/v1", kind: "Cake" };
@@ -86,6 +89,37 @@ test("JSON and YAML output has sorted fields, exact integers and no control char
     toJson(document),
     '{\n    "10": {},\n    "9": 1152921504606846976,\n    "z": [\n        "on",\n        "\\u003c\\u009b"\n    ]\n}\n',
   );
+});
+
+test("toYaml() and toJson() lay out any document as the libraries do", () => {
+  const words = ["a", "e1", "E-2", "Null", "a b", "a: b", "a\nb", "a\n\n  b\n\n", "#", "", "k".repeat(1025), "x/y.z-"];
+  const word = fc.constantFrom(...words);
+  const { value } = fc.letrec<{ value: Document }>((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 4 },
+      fc.oneof(word, fc.constantFrom(null, true, 1.5, -3, 1e21)),
+      fc.array(tie("value"), { maxLength: 3 }),
+      fc.dictionary(word, tie("value"), { maxKeys: 3, noNullPrototype: true }),
+    ),
+  }));
+  const options = { compat: "yaml-1.1", sortMapEntries: true, indentSeq: false, lineWidth: 0 } as const;
+  const sorted = (_: string, item: Document): unknown =>
+    isJsonObject(item) ? Object.fromEntries(Object.entries(item).sort(([a], [b]) => (a < b ? -1 : 1))) : item;
+  fc.assert(
+    fc.property(value, (document) => {
+      assert.equal(toYaml(document), stringify(document, { ...options, doubleQuotedAsJSON: true }));
+      assert.equal(toJson(document), `${JSON.stringify(document, sorted, 4)}\n`);
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("YAML quotes the strings that kubectl would read as another type, and leaves quantities bare", () => {
+  const numbers = "0777 0X1F 0B1 0b-1 0O7 1e3 1e7_ 1_000 +.5 12:30 123456789012345678901234567890".split(" ");
+  for (const text of [...numbers, "2026-1-2", "2026-01-02T3:4:5Z", "y", "Off", "~", "="])
+    assert.equal(toYaml([text]), `- "${text}"\n`);
+  for (const text of ["500m", "1Gi", "10.0.0.7", "1.2.3"]) assert.equal(toYaml([text]), `- ${text}\n`);
+  assert.equal(toYaml(["a\ufeff\uffff"]), '- "a\\ufeff\\uffff"\n');
 });
 
 test("parseObjectKey() extracts the resource, namespace and name", () => {

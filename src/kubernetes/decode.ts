@@ -1,20 +1,15 @@
 /** Recognizes the format of a stored value and decodes it. */
-import { latin1, utf8Text, utf8TextStrict } from "../base/bytes.ts";
+import { utf8TextStrict } from "../base/bytes.ts";
 import { isJsonObject } from "../base/text/big-json.ts";
 import { isFrame, unframe } from "../codec/kubernetes-frame.ts";
 import { inflateBounded } from "../io/node/inflate.ts";
 import { ProtoError } from "../proto/proto-error.ts";
-import { Budget, DECODE_LIMITS, DecodeError, type Document, textAt, valueAt } from "./document.ts";
+import { Budget, DECODE_LIMITS, DecodeError, type Document, requireWithinLimits, textAt, valueAt } from "./document.ts";
+import { type Encryption, encryptionOf } from "./encryption.ts";
 import { decodeJsonOrCbor, isCbor } from "./json-cbor.ts";
 import { isProtobufObject, ProtobufDecoder } from "./protobuf-object.ts";
 
-/** How the API server encrypted a value. */
-export interface Encryption {
-  /** The encryption provider with its version, such as `aescbc:v1` or `kms:v2`. */
-  readonly provider: string;
-  /** The name of the encryption key, or of the KMS plugin. */
-  readonly keyName: string;
-}
+export { type Encryption, encryptionOf };
 
 /**
  * A decoded value, discriminated by `format`. `notes` report unknown fields, or explain why the value was not decoded.
@@ -40,7 +35,6 @@ export interface DecodeOptions {
 }
 
 const OVERSIZED_SHOWN_BYTES = 256;
-const ENCRYPTION_HEADER_BYTES_MAX = 512;
 
 /**
  * Decodes any value, decompressing it if necessary. Never throws: a value that is damaged or exceeds
@@ -66,20 +60,15 @@ function decodeUnframed(bytes: Uint8Array, options: DecodeOptions): DecodedValue
   }
   try {
     const decoded = decodeFormat(bytes);
-    if (decoded.object === undefined || options.modRevision === undefined) return decoded;
+    if (decoded.object === undefined) return decoded;
+    requireWithinLimits(decoded.object);
+    if (options.modRevision === undefined) return decoded;
     return { ...decoded, object: withResourceVersion(decoded.object, options.modRevision) };
   } catch (error) {
     if (error instanceof ProtoError) return textOrHex(bytes, [`not decoded: invalid protobuf: ${error.message}`]);
     if (error instanceof DecodeError) return textOrHex(bytes, [`not decoded: ${error.message}`]);
     throw error;
   }
-}
-
-/** Parses the header `k8s:enc:PROVIDER:VERSION:NAME:`. Returns undefined if the value is not encrypted. */
-export function encryptionOf(bytes: Uint8Array): Encryption | undefined {
-  if (latin1(bytes.subarray(0, 8)) !== "k8s:enc:") return undefined;
-  const match = /^(\w+:v\d+):([^:]*):/.exec(utf8Text(bytes.subarray(8, ENCRYPTION_HEADER_BYTES_MAX)));
-  return match === null ? undefined : { provider: match[1]!, keyName: match[2]! };
 }
 
 /**

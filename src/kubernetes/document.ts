@@ -1,15 +1,23 @@
 /** The type of decoded documents, functions to access their fields, and the decoding limits. */
 import { utf8TextStrict } from "../base/bytes.ts";
 import { isJsonObject, type ParsedJson } from "../base/text/big-json.ts";
+import { lineFeeds } from "../base/text/line-feeds.ts";
 
 /** JSON data. An integer beyond 2^53 is a bigint. */
 export type Document = ParsedJson;
 
-/** A value that exceeds one of these limits is not decoded. `items` counts fields and list elements. */
-export const DECODE_LIMITS: Readonly<Record<"bytes" | "depth" | "items", number>> = Object.freeze({
+/**
+ * A value that exceeds one of these limits is not decoded. `items` counts fields and list elements. `indentation` is
+ * the sum of the nesting depths of all printed lines: within the other limits, that alone could fill a gigabyte.
+ *
+ * The API server accepts 3 MiB. Prometheus Operator's CustomResourceDefinitions without their descriptions, scaled to
+ * that size, have up to 27 levels, 212,000 items and an indentation of 4.3 million.
+ */
+export const DECODE_LIMITS: Readonly<Record<"bytes" | "depth" | "items" | "indentation", number>> = Object.freeze({
   bytes: 8 << 20,
   depth: 128,
   items: 500_000,
+  indentation: 10_000_000,
 });
 
 /** Thrown when a value is damaged or exceeds a limit. `decodeValue()` catches it and returns the message as a note. */
@@ -19,11 +27,32 @@ export class DecodeError extends Error {}
 export class Budget {
   #items = 0;
 
-  /** Counts one item at the given nesting depth. Throws DecodeError if a limit is exceeded. */
-  spend(depth: number): void {
-    if (depth > DECODE_LIMITS.depth) throw new DecodeError(`nested deeper than ${DECODE_LIMITS.depth} levels`);
-    if (++this.#items > DECODE_LIMITS.items) throw new DecodeError(`more than ${DECODE_LIMITS.items} items`);
+  /** Counts items at the given nesting depth. Throws DecodeError if a limit is exceeded. */
+  spend(depth: number, items: number = 1): void {
+    requireDepth(depth);
+    this.#items += items;
+    if (this.#items > DECODE_LIMITS.items) throw new DecodeError(`more than ${DECODE_LIMITS.items} items`);
   }
+}
+
+export function requireDepth(depth: number): void {
+  if (depth > DECODE_LIMITS.depth) throw new DecodeError(`nested deeper than ${DECODE_LIMITS.depth} levels`);
+}
+
+/**
+ * Checks a decoded document against the limits, which bound the cost of printing it. It can be larger than what was
+ * parsed, because protobuf omits empty fields. Throws DecodeError.
+ */
+export function requireWithinLimits(document: Document): void {
+  const budget = new Budget();
+  let indentation = 0;
+  const walk = (value: Document, depth: number): void => {
+    budget.spend(depth);
+    indentation += depth * (typeof value === "string" ? 1 + lineFeeds(value) : 1);
+    if (indentation > DECODE_LIMITS.indentation) throw new DecodeError("too many deeply nested lines");
+    if (typeof value === "object" && value !== null) for (const item of Object.values(value)) walk(item, depth + 1);
+  };
+  walk(document, 0);
 }
 
 /** The value at a path of field names; undefined if there is none. */

@@ -3,12 +3,12 @@
  * names are byte strings, and actual binary data carries the tag "expected conversion to base64" (RFC 8949, section
  * 3.4.5.2).
  */
-import { decode, type TagDecoder } from "cborg";
+import { decode, type TagDecoder, Tokenizer } from "cborg";
 import { utf8Text, utf8TextStrict } from "../base/bytes.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { parseBigJson } from "../base/text/big-json.ts";
 import { base64 } from "../proto/base64.ts";
-import { type Budget, DECODE_LIMITS, DecodeError, type Document } from "./document.ts";
+import { type Budget, DECODE_LIMITS, DecodeError, type Document, requireDepth } from "./document.ts";
 
 const TAG_BASE64 = 22;
 const TAG_SELF_DESCRIBED = 55799;
@@ -26,20 +26,27 @@ export function isCbor(bytes: Uint8Array): boolean {
 
 /** Decodes a JSON or CBOR value. Throws DecodeError. */
 export function decodeJsonOrCbor(bytes: Uint8Array, budget: Budget): Document {
-  return toDocument(isCbor(bytes) ? parseCbor(bytes) : parseJson(bytes), budget, 0);
+  return toDocument(isCbor(bytes) ? parseCbor(bytes, budget) : parseJson(bytes, budget), 0);
 }
 
-function parseJson(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array, budget: Budget): unknown {
   const text = utf8TextStrict(bytes);
   if (text === undefined) throw new DecodeError("invalid JSON: not UTF-8");
-  const result = parseBigJson(text);
+  const result = parseBigJson(text, (depth) => budget.spend(depth));
   if (!result.ok) throw new DecodeError(`invalid JSON at offset ${result.offset}: ${result.reason}`);
   return result.value;
 }
 
-function parseCbor(bytes: Uint8Array): unknown {
+function parseCbor(bytes: Uint8Array, budget: Budget): unknown {
+  const options = { tags: TAGS, useMaps: true, allowUndefined: false, allowIndefinite: true, allowBigInt: true };
+  const tokens = new Tokenizer(bytes, options);
+  const next = (): ReturnType<Tokenizer["next"]> => {
+    // A field has two tokens: its name and its value.
+    budget.spend(0, 0.5);
+    return tokens.next();
+  };
   try {
-    return decode(bytes, { tags: TAGS, useMaps: true, allowUndefined: false });
+    return decode(bytes, { ...options, tokenizer: { next, done: () => tokens.done(), pos: () => tokens.pos() } });
   } catch (error) {
     // The CBOR library is recursive and has no depth limit, so a RangeError is a stack overflow from deep nesting.
     throw new DecodeError(
@@ -48,14 +55,14 @@ function parseCbor(bytes: Uint8Array): unknown {
   }
 }
 
-function toDocument(value: unknown, budget: Budget, depth: number): Document {
-  budget.spend(depth);
+function toDocument(value: unknown, depth: number): Document {
+  requireDepth(depth);
   if (typeof value === "number" && !Number.isFinite(value)) throw new DecodeError("a number is out of range");
   if (typeof value !== "object" || value === null) return value as Document;
   if (value instanceof Uint8Array) return utf8Text(value);
-  if (Array.isArray(value)) return value.map((item) => toDocument(item, budget, depth + 1));
+  if (Array.isArray(value)) return value.map((item) => toDocument(item, depth + 1));
   const entries: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value);
-  return Object.fromEntries(entries.map(([name, item]) => [fieldName(name), toDocument(item, budget, depth + 1)]));
+  return Object.fromEntries(entries.map(([name, item]) => [fieldName(name), toDocument(item, depth + 1)]));
 }
 
 function fieldName(name: unknown): string {

@@ -31,6 +31,11 @@ const IRREGULAR_PATHS: ReadonlyMap<string, string> = new Map([
   ["ingress", "ingresses"],
 ]);
 
+/** Returns the path under which a built-in resource is stored, which is usually its name. */
+export function storagePathOf(resource: string): string {
+  return [...IRREGULAR_PATHS].find(([, name]) => name === resource)?.[0] ?? resource;
+}
+
 /**
  * Parses the key of a Kubernetes object, or returns undefined for any other key. `roots` are the API servers' key
  * prefixes, each with a trailing slash.

@@ -5,6 +5,7 @@
 import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 import { ExitCode } from "../base/errors/exit-code.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
+import { shownPath } from "../base/text/shown-path.ts";
 import { type Clock, sleep } from "../io/clock.ts";
 import { FileError, type FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
@@ -75,5 +76,6 @@ export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () 
 
 /** Throws ToolError with the message of Go's os.Stat if the file does not exist. */
 export async function requireFile(fileSystem: FileSystem, path: string): Promise<void> {
-  if ((await fileSystem.stat(path)) === undefined) throw new ToolError(`stat ${path}: ${ERRNO_TEXTS.ENOENT!}`);
+  if ((await fileSystem.stat(path)) === undefined)
+    throw new ToolError(`stat ${shownPath(path)}: ${ERRNO_TEXTS.ENOENT!}`);
 }

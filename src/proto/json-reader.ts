@@ -159,7 +159,7 @@ class JsonReader {
    * Finds the end of a string with indexOf, because a regular expression copes badly with values of several megabytes.
    */
   #endOfString(start: number): number {
-    for (let quote = start; ; ) {
+    for (let quote = start; ;) {
       quote = this.#text.indexOf('"', quote + 1);
       let slashes = 0;
       while (this.#text[quote - 1 - slashes] === "\\") slashes++;

@@ -4,6 +4,7 @@
  * with Unavailable. Any other failure goes to the client with the server's status.
  */
 
+import { reasonOf } from "../base/errors/failure-reason.ts";
 import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { ConnectionPool, type PoolOptions } from "../client/connection/connection-pool.ts";
 import { parseEndpoint } from "../client/connection/endpoint.ts";
@@ -61,6 +62,7 @@ export class Upstream {
         dialTimeoutMs: GRPC_DIAL_TIMEOUT_MS,
         keepalive: options.keepalive,
         userAgent: "etcd-ts-proxy",
+        repeatsCalls: true,
         messageBytesMax: options.receiveBytesMax,
         onDialFailure: ({ text, tls }, reason) => {
           const failure = withProxy({ endpoint: text, reason, usesTls: tls }, options.machine?.proxyFor);
@@ -74,7 +76,7 @@ export class Upstream {
         ? undefined
         : options.clock.setRepeating(options.syncIntervalMs, () => {
             this.#syncEndpoints(options.onEndpoints).catch((error: unknown) =>
-              this.#logger.info("Auto sync endpoints failed.", { error: String(error) }),
+              this.#logger.info("Auto sync endpoints failed.", { error: reasonOf(error) }),
             );
           });
   }

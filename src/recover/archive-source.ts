@@ -45,9 +45,9 @@ export async function readArchiveSource(
     ? planInLineage(archive, catalog, histories, plan)
     : planRestore(archive, { history: options.history }, catalog));
   requireSameLineage(catalog, restore.history.id, plan.directories);
-  const { index, timeMs, revision } = restore.point;
-  const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
-  const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
+  const { index, timeMs } = restore.point;
+  const highestRevision = Math.max(...catalog.histories.map(({ end }) => end.revision));
+  const source = { history: restore.history.id, index, timeMs, highestRevision, origin: restore.origin };
   // Skip the download if the directories are at least as new. Not if the operator chose a backup history: the
   // directories may be from another one, and must be compared with it.
   if (index <= chosen.commitIndex && !options.fetchesOlder && options.history === undefined)

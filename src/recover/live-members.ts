@@ -2,6 +2,7 @@
  * Refuses a recovery while a member of the old cluster is running, because it may have newer data or still serve
  * clients.
  */
+
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { idHex } from "../base/bytes.ts";
@@ -9,6 +10,8 @@ import { ToolError } from "../base/errors/tool-error.ts";
 import { goQuote } from "../base/go/go-quote.ts";
 import { shellQuote } from "../base/text/shell-quote.ts";
 import type { Member } from "../core/membership/member.ts";
+import { betweenRestarts } from "../io/between-restarts.ts";
+import type { Clock } from "../io/clock.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { withHostLookup } from "../net/transport/socket/host-lookup.ts";
 import type { RecoveryPlan } from "./recovery-plan.ts";
@@ -28,20 +31,31 @@ const PROBE_TIMEOUT_MS = 3000;
  * Probes the old members' URLs, and throws ToolError if one may be running. An unidentified listener is tolerated at
  * the URLs in `assumedDown`.
  */
-export async function requireClusterDown(plan: RecoveryPlan, assumedDown: readonly string[]): Promise<void> {
+export async function requireClusterDown(
+  clock: Clock,
+  plan: RecoveryPlan,
+  assumedDown: readonly string[],
+): Promise<void> {
   const ownId = plan.clusterId === undefined ? undefined : idHex(plan.clusterId);
-  const refusals = await Promise.all(plan.chosen.members.map((member) => refusal(member, ownId, assumedDown)));
+  const refusals = await Promise.all(plan.chosen.members.map((member) => refusal(clock, member, ownId, assumedDown)));
   const first = refusals.find((error) => error !== undefined);
   if (first !== undefined) throw first;
 }
 
 async function refusal(
+  clock: Clock,
   member: Member,
   ownId: string | undefined,
   assumedDown: readonly string[],
 ): Promise<ToolError | undefined> {
   const name = goQuote(member.name || idHex(member.id));
-  const probes = await Promise.all([...member.peerURLs, ...member.clientURLs].map(probe));
+  const probes = await betweenRestarts(
+    clock,
+    () => Promise.all([...member.peerURLs, ...member.clientURLs].map(probe)),
+    (found) =>
+      found.some((listener) => listener?.clusterId !== undefined) ||
+      found.every((listener) => listener === undefined || assumedDown.includes(listener.url)),
+  );
   const listeners = probes.filter((listener) => listener !== undefined);
   const identified = ownId === undefined ? [] : listeners.filter(({ clusterId }) => clusterId !== undefined);
   const own = identified.find(({ clusterId }) => clusterId === ownId);

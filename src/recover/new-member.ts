@@ -1,21 +1,15 @@
-/** Writes the single-member cluster that results from a recovery. */
-import { randomUUID } from "node:crypto";
+/** The source and the directories of the member that a recovery writes. */
 import { realpath } from "node:fs/promises";
 import { basename, dirname, join, sep } from "node:path";
 import type { Origin } from "../backup/lineage/origin.ts";
+import type { NamedByFlags, RestoreSource } from "../backup/restore/restore-options.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
 import { goQuote } from "../base/go/go-quote.ts";
 import { parseUrlList } from "../base/go/go-url.ts";
 import { requireVacant, requireVacantLog } from "../offline/snapshot/restore-staging.ts";
-import { type RestoreOptions, restoreDatabase } from "../offline/snapshot/snapshot-restore.ts";
 import type { ToolEnvironment } from "../offline/tool-environment.ts";
 import { type ReachedState, writeMemberDatabase } from "./member-state.ts";
 import type { RecoveryPlan } from "./recovery-plan.ts";
-
-export type NewMember = Pick<
-  RestoreOptions,
-  "name" | "peerURLs" | "dataDir" | "walDir" | "revisionBump" | "checkEntry"
->;
 
 /**
  * Throws ToolError if the new member's directories cannot be used, or lie within one of the `inputs`, which a recovery
@@ -23,7 +17,7 @@ export type NewMember = Pick<
  */
 export async function checkNewMember(
   { fileSystem }: ToolEnvironment,
-  { dataDir, walDir, peerURLs }: NewMember,
+  { dataDir, walDir, peerURLs }: NamedByFlags,
   inputs: readonly string[],
 ): Promise<void> {
   const urls = parseUrlList(peerURLs);
@@ -42,28 +36,23 @@ function resolved(path: string): Promise<string> {
   return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
 }
 
-/** Writes the new member's data directory. Resolves to the state of the recovered data before the revision bump. */
-export async function writeNewMember(
-  environment: ToolEnvironment,
-  plan: RecoveryPlan,
-  member: NewMember,
-): Promise<ReachedState> {
-  const source = plan.chosen;
-  let reached: ReachedState = { revision: 0, isAuthEnabled: false };
-  const options: RestoreOptions = {
-    ...member,
-    origin: () => recoveryOrigin(plan, reached.revision),
-    snapshotPath: source.databasePath,
-    initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
-    // The token determines the cluster and member IDs. New IDs ensure that an old member that comes back is rejected.
-    initialClusterToken: `recovered-${randomUUID()}`,
-    skipHashCheck: true,
-    initialMemoryMapBytes: 0n,
+export interface RecoverySource extends RestoreSource {
+  /** The state that `fill` has reached. */
+  reached(): ReachedState;
+}
+
+export function recoverySource(environment: ToolEnvironment, plan: RecoveryPlan): RecoverySource {
+  let reached: ReachedState | undefined;
+  return {
+    async fill(path) {
+      reached = await writeMemberDatabase(environment, plan.chosen, path);
+    },
+    reached: () => reached!,
+    // No addresses: a recovery has checked that the old cluster is down, so it replaces that cluster wherever it runs.
+    origin: () => recoveryOrigin(plan, reached!.revision),
+    clusterId: plan.clusterId?.toString(16),
+    seenRevision: plan.archive?.highestRevision,
   };
-  await restoreDatabase(environment, options, async (path) => {
-    reached = await writeMemberDatabase(environment, source, path);
-  });
-  return reached;
 }
 
 /**
@@ -71,7 +60,7 @@ export async function writeNewMember(
  * backups) that the archive or the directories name. The operator has accepted the possible losses that the recovery
  * plan lists.
  */
-export function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
+function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
   const newestFirst = [...directories.filter((each) => each === chosen), ...directories];
   const history = archive?.history ?? newestFirst.find((each) => each.history !== undefined)?.history;
   if (history === undefined) return { kind: "snapshot" };

@@ -26,7 +26,7 @@ test("planRecovery() ranks sources by last term before log length, including lea
   const [deposed, follower, learner] = [directory(1n, 2, 90), directory(2n, 3, 50), directory(4n, 3, 51)];
   assert.equal(planRecovery([deposed, follower]).chosen, follower);
   assert.equal(planRecovery([deposed, follower, learner]).chosen, learner);
-  const archive = { history: "h", index: 49, timeMs: 0, revisionsAhead: 0, warnings: [], state: directory(3n, 3, 49) };
+  const archive = { history: "h", index: 49, timeMs: 0, highestRevision: 0, warnings: [], state: directory(3n, 3, 49) };
   assert.equal(planRecovery([deposed], archive).chosen, archive.state);
   assert.equal(planRecovery([deposed, follower], archive).chosen, follower);
 });

@@ -20,11 +20,8 @@ export interface ArchiveSource {
   readonly history: string;
   readonly index: number;
   readonly timeMs: number;
-  /**
-   * By how many revisions other backup histories (series of backups) in the archive are ahead of this one. Clients may
-   * have seen those revisions.
-   */
-  readonly revisionsAhead: number;
+  /** The highest revision in any backup history of the archive. Clients may have seen it. */
+  readonly highestRevision: number;
   readonly warnings: readonly string[];
   readonly origin?: RestoreOrigin | undefined;
   /**

@@ -1,6 +1,6 @@
 /** What `etcdutl recover` prints: the plan, and the steps that follow it. */
 
-import type { OneStepOptions } from "../backup/restore/one-step.ts";
+import type { NamedByFlags, RestoreOptions } from "../backup/restore/restore-options.ts";
 import { idHex } from "../base/bytes.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { OTHER_FORMS_NOTE } from "../base/text/settings-form.ts";
@@ -9,11 +9,10 @@ import type { Member } from "../core/membership/member.ts";
 import { lossSentences } from "../offline/salvage/loss-report.ts";
 import { knownLoss } from "./chosen-sources.ts";
 import type { ReachedState } from "./member-state.ts";
-import type { NewMember } from "./new-member.ts";
 import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
 
-export function planText(plan: RecoveryPlan, member: NewMember | OneStepOptions): string {
+export function planText(plan: RecoveryPlan, member: RestoreOptions): string {
   const { directories, archive, chosen, clusterId } = plan;
   const sources = directories.map(directoryText);
   if (archive !== undefined) sources.push(archiveText(archive));
@@ -26,14 +25,16 @@ export function planText(plan: RecoveryPlan, member: NewMember | OneStepOptions)
       directory === undefined
         ? "Use the backup archive, which has the newest state."
         : `Use ${directory.dataDir}, which has the newest state. WAL entries to replay: ${chosen.entries.length}.`,
-      "token" in member
+      "seats" in member
         ? `Write member ${member.name} to ${member.dataDir}, and set any old data there aside. The cluster gets a new ID. ` +
           (member.seats === undefined
             ? "It keeps its members, and needs a majority of them: if their machines are gone, add --initial-cluster."
             : `Its members are ${member.seats.map(({ name }) => name).join(", ")}.`)
         : `Write member ${member.name} (${member.peerURLs.join(",")}) to ${member.dataDir}, ` +
           "as a cluster of one with a new ID.",
-      `Raise the revision by ${member.revisionBump} and compact the history, so that watchers list again.`,
+      member.revisionBump === 0
+        ? "Keep the revision and the history. Clients that watch need a restart."
+        : "Raise the revision and compact the history, so that watchers list again.",
     ]),
     section("What may be lost", risks(plan)),
     loss === undefined ? "" : section("What the damage has cost", lossSentences(loss)),
@@ -94,7 +95,7 @@ function risks({ archive, chosen, directories, absentVoters, isComplete }: Recov
   return [...items, "Whatever clients write to the old cluster from now on. Keep its members down."];
 }
 
-export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, reached: ReachedState): string {
+export function nextStepsText({ chosen }: RecoveryPlan, member: NamedByFlags, reached: ReachedState): string {
   const hasSameUrl = ({ peerURLs }: Member): boolean => peerURLs.some((url) => member.peerURLs.includes(url));
   const predecessor = chosen.members.find(hasSameUrl);
   const login = reached.isAuthEnabled ? ["--join-user=root", "--join-password-file=PASSWORD_FILE"] : [];

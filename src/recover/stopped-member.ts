@@ -13,9 +13,11 @@ import { goQuote } from "../base/go/go-quote.ts";
 import type { ConsistentIndex } from "../core/apply/consistent-index.ts";
 import type { Member } from "../core/membership/member.ts";
 import type { DatabaseFacts } from "../core/start/facts.ts";
-import { assess, DEFAULT_SETTINGS } from "../core/start/findings.ts";
+import { assess } from "../core/start/findings.ts";
 import { loggedTerm } from "../core/start/log-outline.ts";
 import { LOST } from "../core/start/markers.ts";
+import { DEFAULT_MODE } from "../core/start/mode.ts";
+import { betweenRestarts } from "../io/between-restarts.ts";
 import { closeAfterFailure, runAllSteps } from "../io/closing.ts";
 import { joinPath } from "../io/join-path.ts";
 import { LogRuns } from "../offline/salvage/log-runs.ts";
@@ -36,6 +38,8 @@ import { selectSegments } from "../storage/wal/wal-reader.ts";
 import { withAddedMembers } from "./log-members.ts";
 
 export interface StoppedMemberOptions {
+  /** True to wait a few seconds for the lock, which a member may hold while it fails to start. */
+  readonly waitsForLock?: boolean;
   /** The member's `--wal-dir`, if it had one. */
   readonly walDir?: string | undefined;
   /** Supplies a temporary path if the database has to be rebuilt. */
@@ -73,6 +77,8 @@ export interface MemberFiles {
    * from.
    */
   readonly history?: string | undefined;
+  /** Set if the member's backup goes to that history. Earlier releases did not record the archive's URL. */
+  readonly backup?: { readonly url?: string | undefined } | undefined;
   readonly log?: LogRuns;
   /** The highest index that the files prove the member to have had. If it is after `last`, entries are lost. */
   readonly knownIndex?: number;
@@ -120,11 +126,18 @@ export async function openStoppedMember(
   const segmentFiles = new SegmentFiles(fileSystem);
   const close = (): Promise<void> => runAllSteps([() => segmentFiles.close(), () => file.close()]);
   try {
-    if (!(await file.lock({ shared: true })))
+    const lock = (): Promise<boolean> => file.lock({ shared: true });
+    if (!(await (options.waitsForLock === true ? betweenRestarts(environment.clock, lock, Boolean) : lock())))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
     const survey = await surveyDataDir({ ...environment, dirs }, { ...options, isThorough: true });
-    const history = historyOfOrigin(parseOrigin(survey.markers.origin.value));
-    return { ...(await readFiles(environment, survey, segmentFiles, options)), history, close };
+    const origin = parseOrigin(survey.markers.origin.value);
+    const backup = origin?.kind === "history" && origin.isEnded !== true ? origin : undefined;
+    return {
+      ...(await readFiles(environment, survey, segmentFiles, options)),
+      history: historyOfOrigin(origin),
+      backup,
+      close,
+    };
   } catch (error) {
     await closeAfterFailure({ close });
     const failure = storageFailure(error);
@@ -145,7 +158,7 @@ async function readFiles(
   const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
   const damage = facts.problem ?? missing;
   // Run the startup checks, which can find that even an intact WAL has lost entries.
-  const found = assess(survey, DEFAULT_SETTINGS);
+  const found = assess(survey, DEFAULT_MODE);
   const isOwnMark = log.owner === undefined || log.owner.memberId === markers.walMark.value?.memberId;
   const mark = isOwnMark && found.log !== "whole" ? markers.walMark.value : undefined;
   const markedIndex = mark === undefined ? 0 : Math.max(mark.heldIndex === LOST ? 0 : mark.heldIndex, mark.doubtIndex);

@@ -29,7 +29,6 @@ import { publish } from "./member/publication.ts";
 import { startEtcdServer } from "./start/etcd-server.ts";
 
 export { type GoUrl, hostUrl } from "../base/go/go-url.ts";
-export type { SettingsForm } from "../base/text/settings-form.ts";
 export type { LogFields, Logger, LogValue } from "../io/logger.ts";
 export type {
   AutoCompactionConfig,

@@ -67,7 +67,8 @@ export async function prepareDataDir(
     const { permissions = 0o700 } = (await fileSystem.stat(path)) ?? {};
     if (permissions !== 0o700)
       logger.warn("check file permission", {
-        error: `directory ${goQuote(path)} has the permission 0${permissions.toString(8)}; 0700 keeps the data from others`,
+        error: `directory ${goQuote(path)} exist, but the permission is "d${modeText(permissions)}". The recommended permission is "-rwx------" to prevent possible unprivileged access to the data`,
+        "next-step": `change its mode from 0${permissions.toString(8)} to 0700`,
       });
   }
   await makeDurableDirectory(fileSystem, parentOf(dirs.wal), !haveWal);
@@ -122,4 +123,9 @@ async function touch(fileSystem: FileSystem, path: string): Promise<void> {
     if (!isOutOfSpace(error)) throw error;
   }
   await fileSystem.remove(probe);
+}
+
+/** Formats permission bits as `ls -l` does. */
+function modeText(permissions: number): string {
+  return Array.from("rwxrwxrwx", (letter, at) => (permissions & (0o400 >> at) ? letter : "-")).join("");
 }

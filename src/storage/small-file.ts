@@ -1,20 +1,19 @@
 /** Small text files that are replaced atomically and durably. */
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { parentOf } from "../base/text/parent-path.ts";
+import { withClosing } from "../io/closing.ts";
 import type { FileSystem } from "../io/file-system.ts";
 
-const FILE_BYTES_MAX = 64 * 1024;
+const FILE_BYTES_MAX = 256 * 1024;
 
 /** Resolves to undefined if the file does not exist. */
 export async function readSmallFile(fileSystem: FileSystem, path: string): Promise<string | undefined> {
   if ((await fileSystem.stat(path)) === undefined) return undefined;
   const file = await fileSystem.open(path, "read");
-  try {
-    const bytes = new Uint8Array(FILE_BYTES_MAX);
+  return await withClosing(file, async () => {
+    const bytes = new Uint8Array(Math.min(await file.size(), FILE_BYTES_MAX));
     return utf8Text(bytes.subarray(0, await file.read(bytes, 0)));
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /**
@@ -27,12 +26,10 @@ export async function writeSmallFile(
   text: string | ((newPath: string) => Promise<string>),
 ): Promise<void> {
   const file = await fileSystem.open(`${path}.tmp`, "truncate");
-  try {
+  await withClosing(file, async () => {
     await file.writev([utf8(typeof text === "string" ? text : await text(`${path}.tmp`))], 0);
     await file.datasync();
-  } finally {
-    await file.close();
-  }
+  });
   await fileSystem.rename(`${path}.tmp`, path);
   await fileSystem.syncDirectory(parentOf(path));
 }

@@ -14,7 +14,7 @@ import { missingBlock, normalizeCaLabels, pemCertificates } from "./pem-blocks.t
 import { readKeyFile, readPemFile } from "./pem-file.ts";
 import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { systemAuthorities } from "./system-authorities.ts";
-import { ReloadingValue } from "./tls-material.ts";
+import { DIAL_FAILURES, ReloadingValue } from "./tls-material.ts";
 import { TlsSettingsError } from "./tls-settings.ts";
 import { TlsFileError } from "./watched-files.ts";
 
@@ -41,7 +41,7 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
   const pair = new ReloadingValue(
     [cert, key],
     () => (cert === "" ? {} : keyPair(cert, key)),
-    "the key pair",
+    { what: "the key pair", ...DIAL_FAILURES },
     SILENT_LOGGER,
   );
   let parsed: { readonly own: object; readonly context: SecureContext } | undefined;

@@ -63,7 +63,7 @@ export function pemOf(bytes: Uint8Array): string {
 export function pemSource(bytes: Uint8Array): string {
   let text = "";
   let textStart = 0;
-  for (let at = bytes.indexOf(DerTag.Sequence); at >= 0; ) {
+  for (let at = bytes.indexOf(DerTag.Sequence); at >= 0;) {
     const element = derElementAt(bytes, at);
     const label = element && derLabel(element);
     const before = label === undefined ? undefined : asciiOf(bytes.subarray(textStart, at));

@@ -63,6 +63,14 @@ test("the certificate names the host of a Unix socket called host:port, and noth
   );
 });
 
+test("an empty key or certificate is replaced by a new pair", () => {
+  for (const name of ["keyFile", "certFile"] as const) {
+    fs.truncateSync(make("emptied")[name]);
+    const { certFile, keyFile } = make("emptied");
+    assert.ok(new X509Certificate(readFileSync(certFile)).checkPrivateKey(createPrivateKey(readFileSync(keyFile))));
+  }
+});
+
 test("a new key pair is synced before use, so that a power failure cannot leave two empty files", (t) => {
   const synced = t.mock.method(fs, "fsyncSync");
   make("synced");

@@ -32,7 +32,15 @@ export interface CertificatePaths {
   readonly keyFile: string;
 }
 
-/** Returns the paths of the certificate and the key, generating both unless both exist. Throws TlsFileError. */
+/** Returns the absolute path of the directory in which a member keeps its generated certificate and key. */
+export function selfSignedDirectory(dataDir: string, kind: "client" | "peer"): string {
+  return resolve(dataDir, "fixtures", kind);
+}
+
+/**
+ * Returns the paths of the certificate and the key, generating both if one is missing or empty. Throws TlsFileError.
+ * DIVERGES: etcd does not start with an empty file, which a power failure after its first start can leave.
+ */
 export function selfSignedCertificate(options: SelfSignedOptions): CertificatePaths {
   const { logger } = options;
   if (options.validityYears <= 0) {
@@ -43,7 +51,7 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   const certFile = resolve(join(options.directory, "cert.pem"));
   const keyFile = resolve(join(options.directory, "key.pem"));
   const paths = { certFile, keyFile };
-  if (exists(certFile) && exists(keyFile)) return paths;
+  if (hasContent(certFile) && hasContent(keyFile)) return paths;
 
   const now = options.clock.wallNow();
   const notAfterMs = now + options.validityYears * YEAR_MS;
@@ -92,6 +100,6 @@ function hostOf({ scheme, hostname, port }: GoUrl): string {
   return (scheme === "unix" || scheme === "unixs") && port === "" ? "" : hostname;
 }
 
-function exists(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false }) !== undefined;
+function hasContent(path: string): boolean {
+  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0;
 }

@@ -121,18 +121,17 @@ test("an intermediate CA is trusted without its root, also after a reload", asyn
   assert.equal(await ask(port, own(stranger.issue({ commonName: "bob" }))), "bob");
 });
 
-test("without a CA file, the system's CAs verify clients and dialed peers, as in Go", async (t) => {
+test("without a CA file, the system's CAs verify dialed peers, as in Go, but cannot admit clients", async (t) => {
   const { SSL_CERT_FILE: before } = process.env;
   t.after(() => {
     if (before === undefined) delete process.env["SSL_CERT_FILE"];
     else process.env["SSL_CERT_FILE"] = before;
   });
   process.env["SSL_CERT_FILE"] = SERVER_FILES.trustedCaFile;
-  const tls = prepareTls(configOf({ ...SERVER_FILES, trustedCaFile: "", clientCertAuth: true }), platform);
-  const port = await serve(tls);
-  assert.equal(await ask(port, own(authority.issue({ commonName: "alice" }))), "alice");
-  assert.equal(await ask(port, own(stranger.issue())), undefined);
-  assert.equal(await ask(port, tls.dialPeers()), "server");
+  const files = { ...SERVER_FILES, trustedCaFile: "" };
+  assert.throws(() => prepareTls(configOf({ ...files, clientCertAuth: true }), platform), /protects nothing/);
+  const port = await serve(prepareTls(configOf(SERVER_FILES), platform));
+  assert.equal(await ask(port, prepareTls(configOf(files), platform).dialPeers()), "server");
 });
 
 test("sessions are not resumed if client certificates are required, because a session would outlive a revocation", async () => {

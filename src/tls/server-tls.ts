@@ -15,6 +15,7 @@ import type { DialTls } from "../net/transport/socket/second-opinion.ts";
 import type { ListenerTls } from "../net/transport/socket/tls-context.ts";
 import { checkAllowedNames, checkPeerAddress, SYSTEM_DNS } from "./peer-names.ts";
 import { RevokedIssuers } from "./revoked-issuers.ts";
+import { type StandbyConfig, standbyExposure } from "./standby-access.ts";
 import type { ServerTlsConfig } from "./tls-config.ts";
 import { dialMaterial, RevokedCertificates, requestsClientCertificates, serverMaterial } from "./tls-material.ts";
 import {
@@ -26,6 +27,7 @@ import {
   tlsSettings,
   warnAboutPlaintextUrls,
 } from "./tls-settings.ts";
+import { unusedProtection } from "./unused-protection.ts";
 import { WatchedFiles } from "./watched-files.ts";
 
 export interface ServerTls {
@@ -48,7 +50,7 @@ export interface ServerTls {
  * Loads and validates all TLS files and settings, and warns about URLs that will not use TLS. Throws TlsSettingsError
  * or TlsFileError.
  */
-export function prepareTls(config: ServerTlsConfig, platform: TlsPlatform): ServerTls {
+export function prepareTls(config: StandbyConfig, platform: TlsPlatform): ServerTls {
   const { logger } = platform;
   const peer = tlsSettings(config, "peer", platform);
   if (!hasNoCertificate(peer)) logger.info("starting with peer TLS", describeTls(peer, config.cipherSuites));
@@ -57,13 +59,13 @@ export function prepareTls(config: ServerTlsConfig, platform: TlsPlatform): Serv
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
   warnAboutPlaintextUrls(client, clientUrls, logger);
   requireCertificates(config, client, peer);
+  const exposure = unusedProtection(config) ?? standbyExposure(config);
+  if (exposure !== undefined) throw new TlsSettingsError(exposure);
   if (!hasNoCertificate(client)) logger.info("starting with client TLS", describeTls(client, config.cipherSuites));
-  // If no URL uses TLS, the certificate is ignored (as the warning above says), so its files need not exist.
-  const isUsed = [...clientUrls, ...config.listenMetricsUrls].some(isSecure);
   return {
-    client: isUsed ? listenerTls(client, platform, false) : undefined,
+    client: listenerTls(client, platform, false),
     peer: listenerTls(peer, platform, !peer.files.skipClientSanVerification),
-    metrics: isUsed ? listenerTls(client, platform, !client.files.skipClientSanVerification) : undefined,
+    metrics: listenerTls(client, platform, !client.files.skipClientSanVerification),
     dialPeers: dialTls(peer, platform),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Detects whether a client's certificate would also be accepted on the peer port, which serves the whole database
- * without a login. CAs are compared by their certificates, not by their file names.
+ * Detects whether a client's certificate would also be accepted on the peer port, where a caller can act as a
+ * member without a login. CAs are compared by their certificates, not by their file names.
  */
 import { X509Certificate } from "node:crypto";
 import { isSecure } from "../base/go/go-url.ts";
@@ -12,7 +12,7 @@ import type { ServerTlsConfig, TlsConfig } from "./tls-config.ts";
 type ReadFile = (path: string) => Uint8Array;
 
 export const SHARED_AUTHORITY_RISK =
-  "a client's certificate would pass as a peer's, and the peer port gives out the whole database without a login";
+  "a client's certificate would pass as a peer's, and a peer can read and change all data without a login";
 export const SHARED_AUTHORITY_FIX: string =
   "give the peers a CA of their own in --peer-trusted-ca-file, or list the names in the members' certificates in " +
   "--peer-cert-allowed-cn or --peer-cert-allowed-hostname";
@@ -32,7 +32,6 @@ export function sharedAuthority(config: ServerTlsConfig, readFile: ReadFile): st
     return undefined;
   if (!config.listenPeerUrls.some(isSecure) || !verifies(peerTls)) return undefined;
   if (peerTls.allowedCNs.length > 0 || peerTls.allowedHostnames.length > 0) return undefined;
-  if (clientTls.trustedCaFile === "" && peerTls.trustedCaFile === "") return "both ports trust the system's CAs";
   const read = (path: string): X509Certificate[] => readCertificates(path, readFile);
   // Also consider the CAs that the peer port trusts through an intermediate CA. Intermediate certificates are public,
   // so a client can send any of them in its chain.
@@ -58,8 +57,8 @@ export function readCertificates(path: string, readFile: ReadFile): X509Certific
   }
 }
 
-function verifies({ certFile, clientCertAuth, trustedCaFile }: TlsConfig): boolean {
-  return certFile !== "" && (clientCertAuth || trustedCaFile !== "");
+function verifies({ certFile, trustedCaFile }: TlsConfig): boolean {
+  return certFile !== "" && trustedCaFile !== "";
 }
 
 function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {

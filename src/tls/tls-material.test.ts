@@ -16,7 +16,7 @@ import { NodeRandom } from "../io/node/random.ts";
 import type { TlsConfig } from "../server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { dialTls, listenerTls } from "./server-tls.ts";
-import { ReloadingValue, RevokedCertificates } from "./tls-material.ts";
+import { DIAL_FAILURES, dialMaterial, ReloadingValue, RevokedCertificates, serverMaterial } from "./tls-material.ts";
 import { type TlsSettings, tlsSettings } from "./tls-settings.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-material-"));
@@ -62,11 +62,37 @@ test("files that failed to load are retried without a further change, and the fa
   const outcomes = ["old", undefined, undefined, "new"];
   const load = (): string => outcomes.shift() ?? assert.fail("too many open files");
   const warn = t.mock.fn();
-  const value = new ReloadingValue([write("value", "old")], load, "it", { ...SILENT_LOGGER, warn });
+  const value = new ReloadingValue(
+    [write("value", "old")],
+    load,
+    { what: "it", ...DIAL_FAILURES },
+    { ...SILENT_LOGGER, warn },
+  );
   write("value", "changed");
   assert.deepEqual([value.current(), value.current(), value.current(), value.current()], ["old", "old", "new", "new"]);
   outcomes.push("unasked");
   assert.deepEqual([value.current(), warn.mock.callCount()], ["new", 1]);
+});
+
+test("a failed reload logs etcd's message for a missing or for an unusable file", (t) => {
+  const { cert, key } = authority.issue();
+  const settings = peerSettings({ certFile: write("reloaded.crt", cert), keyFile: write("reloaded.key", key) });
+  const warn = t.mock.fn();
+  const logging = { ...platform, logger: { ...SILENT_LOGGER, warn } };
+  const values = [serverMaterial(settings, logging), dialMaterial(settings, logging)];
+  for (const spoil of [() => write("reloaded.key", ""), () => fs.rmSync(settings.files.keyFile)]) {
+    spoil();
+    for (const value of values) value.current();
+  }
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    [
+      "failed to create peer certificate",
+      "failed to create client certificate",
+      "failed to find peer cert files",
+      "failed to find client cert files",
+    ],
+  );
 });
 
 test("an unreadable CRL rejects all certificates only until it can be read, even if it is unchanged", (t) => {

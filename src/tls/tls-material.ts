@@ -8,6 +8,7 @@ import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import type { Logger } from "../io/logger.ts";
+import { codeOf } from "../io/node/file-error.ts";
 import type { WithSecondOpinion } from "../net/transport/socket/second-opinion.ts";
 import type { TlsMaterial } from "../net/transport/socket/tls-context.ts";
 import { type Purpose, permittedGoTrust } from "./go-trust.ts";
@@ -18,21 +19,31 @@ import { systemAuthorities } from "./system-authorities.ts";
 import type { TlsPlatform, TlsSettings } from "./tls-settings.ts";
 import { readTlsFile, TlsFileError, WatchedFiles } from "./watched-files.ts";
 
+/** What a {@link ReloadingValue} is called in the log, and etcd's messages for a missing and for an unusable file. */
+export type ReloadTexts = Readonly<Record<"what" | "missing" | "unusable", string>>;
+
+/** etcd calls every listener's certificate a peer certificate, and the one that it dials with a client certificate. */
+const LISTENER_FAILURES = { missing: "failed to find peer cert files", unusable: "failed to create peer certificate" };
+export const DIAL_FAILURES: Omit<ReloadTexts, "what"> = {
+  missing: "failed to find client cert files",
+  unusable: "failed to create client certificate",
+};
+
 /** A value that is loaded from files, and reloaded when they change. `current()` returns the same object until then. */
 export class ReloadingValue<T> {
   readonly #files: WatchedFiles;
   readonly #load: () => T;
   readonly #logger: Logger;
-  readonly #what: string;
+  readonly #texts: ReloadTexts;
   #value: T;
   #isStale: boolean;
 
   /** Loads the initial value, and throws if `load` throws. */
-  constructor(paths: readonly string[], load: () => T, what: string, logger: Logger) {
+  constructor(paths: readonly string[], load: () => T, texts: ReloadTexts, logger: Logger) {
     this.#files = new WatchedFiles(paths);
     this.#load = load;
     this.#logger = logger;
-    this.#what = what;
+    this.#texts = texts;
     this.#isStale = false;
     this.#files.changed();
     this.#value = load();
@@ -44,12 +55,17 @@ export class ReloadingValue<T> {
     try {
       this.#value = this.#load();
       this.#isStale = false;
-      this.#logger.info(`loaded ${this.#what} again`);
+      this.#logger.info(`loaded ${this.#texts.what} again`);
     } catch (error) {
       // Warn once per change, but retry at each handshake: a certificate and its key are rarely replaced at the same
       // instant.
-      if (changed)
-        this.#logger.warn(`failed to load ${this.#what}; the last one stays in use`, { error: reasonOf(error) });
+      if (changed) {
+        const isMissing = error instanceof Error && codeOf(error.cause) === "ENOENT";
+        this.#logger.warn(isMissing ? this.#texts.missing : this.#texts.unusable, {
+          error: reasonOf(error),
+          "next-step": `correct the files of ${this.#texts.what}. Until then, the last one stays in use`,
+        });
+      }
       this.#isStale = true;
     }
     return this.#value;
@@ -69,7 +85,8 @@ export function serverMaterial(settings: TlsSettings, platform: TlsPlatform): Re
       ...(requestsClientCertificates(settings) ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
     });
   const paths = [files.certFile, files.keyFile, files.trustedCaFile];
-  return new ReloadingValue(paths, load, `the TLS certificate for ${settings.kind} connections`, platform.logger);
+  const what = `the TLS certificate for ${settings.kind} connections`;
+  return new ReloadingValue(paths, load, { what, ...LISTENER_FAILURES }, platform.logger);
 }
 
 interface DialMaterial extends WithSecondOpinion {
@@ -97,7 +114,8 @@ export function dialMaterial(settings: TlsSettings, platform: TlsPlatform): Relo
     return { secureContext: contextOf(options), secondOpinion: options.secondOpinion };
   };
   const paths = [certFile, keyFile, files.trustedCaFile, files.crlFile];
-  return new ReloadingValue(paths, load, `the TLS certificate for connecting to ${settings.kind}s`, platform.logger);
+  const what = `the TLS certificate for connecting to ${settings.kind}s`;
+  return new ReloadingValue(paths, load, { what, ...DIAL_FAILURES }, platform.logger);
 }
 
 export function requestsClientCertificates(settings: TlsSettings): boolean {

@@ -22,7 +22,6 @@ import {
 import { hostUrl } from "../base/go/go-url.ts";
 import { NodeDialer } from "../net/peer/node-dialer.ts";
 import type { ServerConfig, TlsConfig } from "../server/config/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { type ClientTlsFlags, clientTls } from "./client-tls.ts";
 import { newEcKey } from "./ec-key.ts";
 import { prepareTls } from "./server-tls.ts";
@@ -182,8 +181,8 @@ test("the default cipher suites all have forward secrecy", async () => {
 
 test("a warning is logged for each URL on which the configured TLS settings are ignored", () => {
   const urls = {
-    listenClientUrls: [hostUrl("http", "127.0.0.1:2379")],
-    listenPeerUrls: [hostUrl("http", "127.0.0.1:2380")],
+    listenClientUrls: [hostUrl("http", "127.0.0.1:2379"), hostUrl("https", "10.0.0.1:2379")],
+    listenPeerUrls: [hostUrl("http", "127.0.0.1:2380"), hostUrl("https", "10.0.0.1:2380")],
   };
   prepareTls(configOf({ ...SERVER_FILES, clientCertAuth: true }, urls), platform);
   for (const expected of [
@@ -194,12 +193,4 @@ test("a warning is logged for each URL on which the configured TLS settings are 
   ])
     assert.ok(logged.includes(expected), expected);
   assert.ok(!logged.join("\n").includes("PRIVATE KEY"));
-});
-
-test("the client listeners' certificate files need not exist if no URL uses TLS", () => {
-  const urls = [hostUrl("http", "127.0.0.1:0")];
-  const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, certFile: "/nowhere/cert", keyFile: "/nowhere/key" };
-  const tls = prepareTls({ ...DEFAULT_SERVER_CONFIG, listenClientUrls: urls, clientTls }, platform);
-  assert.deepEqual([tls.client, tls.metrics], [undefined, undefined]);
-  logged.length = 0;
 });

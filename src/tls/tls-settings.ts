@@ -2,7 +2,6 @@
  * Resolves a TlsConfig into the effective settings for the client or the peer listeners: a self-signed certificate if
  * requested, OpenSSL's cipher names, and Node's version names.
  */
-import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
 import type { GoUrl } from "../base/go/go-url.ts";
 import type { Clock } from "../io/clock.ts";
@@ -10,7 +9,7 @@ import type { LogFields, Logger } from "../io/logger.ts";
 import type { Random } from "../io/random.ts";
 import { chooseCiphers } from "./cipher-suites.ts";
 import type { WithSecondOpinionPolicy } from "./second-opinion-policy.ts";
-import { selfSignedCertificate } from "./self-signed.ts";
+import { selfSignedCertificate, selfSignedDirectory } from "./self-signed.ts";
 import type { ServerTlsConfig, TlsConfig, TlsVersion } from "./tls-config.ts";
 
 export interface TlsSettings {
@@ -61,15 +60,14 @@ export function tlsSettings(config: ServerTlsConfig, kind: "client" | "peer", pl
     else {
       const urls: readonly GoUrl[] =
         kind === "client" ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : config.listenPeerUrls;
-      const directory = join(config.dataDir, "fixtures", kind);
+      const directory = selfSignedDirectory(config.dataDir, kind);
       const pair = selfSignedCertificate({
         directory,
         urls,
         validityYears: config.selfSignedCertValidity,
         ...platform,
       });
-      // As in etcd, auto-TLS discards the other TLS settings: a self-signed certificate could not pass the configured
-      // CA or name checks.
+      // A self-signed certificate could not pass a CA or name check, so `unusedProtection` refuses those settings.
       files = selfSignedFiles(pair);
       isSelfSigned = true;
     }

@@ -23,8 +23,9 @@ test("a member serves while its backup store fails, reports the failure, resumes
   const folder = scratchFolder(t);
   const backupUrl = `file://${folder}/archive`;
   writeFileSync(`${folder}/archive`, "a file is in the way");
+  await assert.rejects(startEtcd({ config: { backupUrl } }), /has no data, and --backup-url cannot be checked/);
   {
-    await using etcd = await startEtcd({ config: { backupUrl } });
+    await using etcd = await startEtcd({ config: { backupUrl, backupRefuseEmptyStart: false } });
     await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
     const shows = async (line: RegExp) => line.test(await (await fetch(`${etcd.clientUrl}/metrics`)).text());
     await client.put("a", "1");
@@ -43,7 +44,8 @@ test("the archive of format 1 restores keys, leases, users and roles, with a rai
   const dataDir = scratchFolder(t);
   assert.match((await etcdutl("backup", "verify", FIXTURE, "--replay")).stdout, /^OK/);
   const { stdout } = await etcdutl("backup", "restore", FIXTURE, `--data-dir=${dataDir}`);
-  assert.match(stdout, /^Restored \S+Z \(revision 5\).*\nThe revision is now 1001000000/);
+  const revision = Number(/^Restored \S+Z \(revision 5\).*\nThe revision is now (\d+)/.exec(stdout)![1]);
+  assert.ok(revision > 1e9);
   await using etcd = await startEtcd({ dataDir });
   await using client = new EtcdClient({ endpoints: [etcd.clientUrl], auth: { username: "root", password: "test" } });
   const leased = (await client.get("leased"))!;
@@ -54,7 +56,8 @@ test("the archive of format 1 restores keys, leases, users and roles, with a rai
   assert.equal((await client.leases.timeToLive(leased.lease))?.grantedTtlSeconds, 600);
   assert.deepEqual(await client.auth.rolesOfUser("root"), ["root"]);
   assert.equal((await client.auth.status()).enabled, true);
-  await assert.rejects(client.get("kept", { revision: 1_000_999_999 }), /compacted/);
+  assert.equal((await client.get("kept", { revision }))?.value, "1");
+  await assert.rejects(client.get("kept", { revision: revision - 1 }), /compacted/);
 });
 
 test("--output writes a standard snapshot, also from before a compaction, and overwrites nothing", async (t) => {

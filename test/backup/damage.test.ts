@@ -35,6 +35,9 @@ async function assertNamed({ backup, folder }: Sample, expected: string, flags: 
     const { code, stdout, stderr } = await backup(verb!, ...more, ...flags);
     assert.ok(code === 1 && (stdout + stderr).includes(expected), `${verb} ends with ${code}: ${stdout}${stderr}`);
   }
+  // The mark keeps a member from starting empty in the directory.
+  if (fs.existsSync(`${folder}/data`)) assert.deepEqual(fs.readdirSync(`${folder}/data`), ["restore.unfinished"]);
+  fs.rmSync(`${folder}/data`, { recursive: true, force: true });
   assert.deepEqual(fs.readdirSync(folder), before);
 }
 

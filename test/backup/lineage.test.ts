@@ -1,6 +1,6 @@
 /** Refusals among histories, with real members. Every printed command is run as printed. */
 import assert from "node:assert/strict";
-import { cpSync, existsSync, rmSync } from "node:fs";
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../src/backup/open-archive.ts";
@@ -53,6 +53,8 @@ async function machine(t: TestContext) {
   return { folder, url, peerUrl, dataDir, log, start, live, wipe };
 }
 
+const EMPTY_START = { backupRefuseEmptyStart: false };
+
 function refusal(starting: Promise<unknown>): Promise<Error> {
   return starting.then(
     () => assert.fail("the member starts"),
@@ -68,7 +70,7 @@ test("after an empty restart every reader refuses, the suggested command works, 
   const { folder, url, peerUrl, live, wipe } = await machine(t);
   await live("real");
   wipe();
-  assert.equal(await live("empty"), undefined);
+  assert.equal(await live("empty", EMPTY_START), undefined);
 
   const read = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only", "--user=root:secret"]);
   assert.deepEqual([read.code, read.stdout, read.stderr.includes("secret")], [1, "", false]);
@@ -155,7 +157,7 @@ test("a member on the wrong lineage is reported in its log, its metrics and doct
   const { url, log, start, live, wipe } = await machine(t);
   await live("real");
   wipe();
-  await using etcd = await start();
+  await using etcd = await start(EMPTY_START);
   const metrics = async () => await (await fetch(`${etcd.clientUrl}/metrics`)).text();
   await until(async () => /^etcd_ts_backup_rival_histories\{.*\} 1$/m.test(await metrics()));
   await until(async () => /^etcd_ts_backup_restorable_timestamp_seconds [1-9]/m.test(await metrics()));
@@ -175,7 +177,7 @@ test("the automatic restore stops at a fork, and after one choice restores and l
   await live("real", automatic);
   assert.ok(log.some((line) => /"warn".*there is no backup to restore/.test(line)));
   wipe();
-  await live("empty");
+  await live("empty", EMPTY_START);
   wipe();
   const { message } = await refusal(start(automatic));
   assert.equal((await pasted(/`(.*?)`/.exec(message)![1]!)).code, 0);
@@ -183,18 +185,17 @@ test("the automatic restore stops at a fork, and after one choice restores and l
   assert.ok(log.some((line) => /restored the backup.*"revision":2,"moment":"\S+Z","age-seconds":\d+/.test(line)));
 });
 
-test("--backup-refuse-empty-start allows the first start, refuses an empty one, and prints the restore", async (t) => {
+test("a member with a backup makes its first start, refuses an empty one, and prints the restore", async (t) => {
   const { dataDir, start, live, wipe } = await machine(t);
-  const config = { backupRefuseEmptyStart: true };
-  await live("real", config);
+  await live("real");
   wipe();
-  await assert.rejects(start({ ...config, autoBootstrap: true }), /holds a backup/);
+  await assert.rejects(start({ autoBootstrap: true }), /holds a backup/);
   wipe();
-  const { message } = await refusal(start(config));
+  const { message } = await refusal(start());
   assert.equal(existsSync(dataDir), false);
   assert.match(message, /has other members.*--join-replace/);
   assert.equal((await pasted(/run: (.*)/.exec(message)![1]!)).code, 0);
-  assert.equal(await live("later", config), "real");
+  assert.equal(await live("later"), "real");
 });
 
 test("a recovery continues its history, and refuses an old volume of a cluster that was restored since", async (t) => {
@@ -213,7 +214,7 @@ test("a recovery continues its history, and refuses an old volume of a cluster t
   assert.match((await pasted(commandsIn(refused.stderr)[0]!)).stdout, /Recovered the data of revision 2/);
 });
 
-test("--backup-refuse-empty-start lets a founder start late, after the others have shipped a base", async (t) => {
+test("a founder may start late, after the others have shipped a base", async (t) => {
   const folder = scratchFolder(t);
   const backupUrl = `file://${folder}/archive`;
   const peers = [await freePort(), await freePort(), await freePort()].map((port) =>
@@ -222,7 +223,7 @@ test("--backup-refuse-empty-start lets a founder start late, after the others ha
   const initialCluster = peers.map(({ text }, i) => `m${i}=${text}`).join();
   const start = (i: number) => {
     const urls = { listenPeerUrls: [peers[i]!], advertisePeerUrls: [peers[i]!] };
-    const config = { ...urls, initialCluster, backupUrl, backupRefuseEmptyStart: true };
+    const config = { ...urls, initialCluster, backupUrl };
     return startEtcd({ name: `m${i}`, dataDir: `${folder}/m${i}`, config });
   };
   const starting = [start(0), start(1)];
@@ -245,7 +246,18 @@ test("recover uses the chosen backup history, not the longer log of another line
     await client.put("key", "real");
     await untilArchived(url, 3);
   }
-  await live("stale", {}, `${folder}/stale`);
+  assert.match((await refusal(start({}, `${folder}/stale`))).message, /its backup has entry.*`etcdutl recover /);
+  {
+    // A member with data does not depend on its store, so the stale one starts while that cannot be read.
+    renameSync(`${folder}/archive`, `${folder}/away`);
+    writeFileSync(`${folder}/archive`, "");
+    await using etcd = await start({}, `${folder}/stale`);
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    await client.put("key", "stale");
+    rmSync(`${folder}/archive`);
+    renameSync(`${folder}/away`, `${folder}/archive`);
+    await until(async () => (await listArchive(await openArchive(url))).lineage.heads.length === 2);
+  }
   await (await start({}, `${folder}/stale`)).close();
   const flags = [`--data-dir=${folder}/new`, "--name=m", `--initial-advertise-peer-urls=${peerUrl}`, "--yes"];
   const recover = ["etcdutl", "recover", `${folder}/stale`, `--backup-url=${url}`, ...flags];

@@ -2,18 +2,23 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { cpSync } from "node:fs";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { listEnds } from "../../src/backup/archive/catalog.ts";
+import { loadEncrypter } from "../../src/backup/archive/encryption.ts";
 import { segmentKey } from "../../src/backup/archive/object-names.ts";
+import { openStore } from "../../src/backup/open-archive.ts";
 import { planRestore } from "../../src/backup/restore/restore-plan.ts";
 import type { StoredObject } from "../../src/backup/store/object-store.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import { startEtcd } from "../../src/server/index.ts";
+import { recordingLogger } from "../support/collected-log.ts";
 import { etcdutl } from "../support/etcdutl.ts";
+import { metric } from "../support/http-client.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
@@ -69,7 +74,7 @@ test("the newest state needs only the log since the newest base, and a gap there
   await assert.rejects(planRestore(new Archive(store), {}), /missing log segment with entries 98 to 98/);
 });
 
-test("list, verify and doctor report a member that continues an encrypted history in plaintext", async (t) => {
+test("no member, new cluster or backup job adds plaintext to an encrypted archive", async (t) => {
   const folder = scratchFolder(t);
   const config = { backupUrl: `file://${folder}/archive`, dataDir: `${folder}/data` };
   const backup = async (verb: string) => (await etcdutl("backup", verb, config.backupUrl)).stdout;
@@ -78,9 +83,22 @@ test("list, verify and doctor report a member that continues an encrypted histor
     await using _etcd = await startEtcd({ config: { ...config, backupRecipients } });
     await until(async () => /bases: 1, encrypted/.test(await backup("list")));
   }
+  const refusals: string[] = [];
+  const logger = recordingLogger((message, fields) => {
+    if (message === "backup failed") refusals.push(fields?.error as string);
+  });
+  {
+    await using _newCluster = await startEtcd({
+      config: { backupUrl: config.backupUrl, backupRefuseEmptyStart: false },
+      logger,
+    });
+    await until(() => refusals.length > 0);
+  }
+  assert.match(refusals[0]!, /the archive is encrypted, and gets no plaintext: set --backup-recipient/);
+  await assert.rejects(writeBase(new StoreWriter(await openStore(config.backupUrl)), 1), /gets no plaintext/);
   await using etcd = await startEtcd({ config });
-  await until(async () => /partly in plaintext/.test(await backup("list")));
-  assert.match(await backup("verify"), /partly in plaintext\nOK/);
+  await until(async () => (await metric(etcd, "etcd_ts_backup_lacks_recipient")) === 1);
+  assert.doesNotMatch(await backup("list"), /plaintext|not encrypted/);
   const { stdout } = await promisify(execFile)(process.execPath, [
     `${repository}/dist/cli/etcdctl.js`,
     "doctor",
@@ -89,5 +107,14 @@ test("list, verify and doctor report a member that continues an encrypted histor
     "--command-timeout=60s",
   ]).catch((error: { stdout: string }) => error);
   assert.match(stdout, /has no --backup-recipient/);
-  assert.match(stdout, /current history is in plaintext/);
+});
+
+test("list and verify report plaintext that an earlier release added to an encrypted history", async (t) => {
+  const folder = scratchFolder(t);
+  const encrypter = await loadEncrypter([await identityToRecipient(await generateX25519Identity())]);
+  await writeBase(new StoreWriter(await openStore(`${folder}/plain`)), 2);
+  await writeBase(new StoreWriter(await openStore(`${folder}/archive`), encrypter), 1);
+  cpSync(`${folder}/plain`, `${folder}/archive`, { recursive: true });
+  for (const verb of ["list", "verify"])
+    assert.match((await etcdutl("backup", verb, `${folder}/archive`)).stdout, /partly in plaintext/);
 });

@@ -57,6 +57,7 @@ await etcdutl(
   "restore",
   db(early),
   "--skip-hash-check",
+  "--bump-revision=0",
   `--data-dir=${restoredEarly}`,
   `--initial-advertise-peer-urls=${PEER}`,
   `--initial-cluster=default=${PEER}`,
@@ -210,14 +211,15 @@ test("members that restarted empty do not outvote the only copy of the data", as
 test("the plan names a backup that it has not read", async () => {
   const backupUrl = `file://${fresh()}`;
   const dataDir = await write(fresh(), 0, 5, { backupUrl });
-  assert.match((await recover(dataDir)).text, /Newer writes in the backup .* Add --backup-url/);
-  assert.doesNotMatch((await recover(dataDir, `--backup-url=${backupUrl}`)).text, /Newer writes in/);
+  assert.match((await recover(dataDir, "--backup-url=")).text, /Newer writes in the backup .* Add --backup-url/);
+  assert.doesNotMatch((await recover(dataDir)).text, /Newer writes in/);
 });
 
 test("a majority outvotes a changed value that no checksum shows", async (t) => {
   const cluster = await LocalCluster.start(3, { walSegmentBytes: 1 << 20 });
   t.after(() => cluster.close());
   for (const [at, { clientUrl }] of cluster.members.entries()) await fill(clientUrl, at, at + 1);
+  await cluster.settle();
   for (const at of [0, 1, 2]) await cluster.stopMember(at);
   const dirs = cluster.members.map(({ dataDir }) => dataDir);
   editFile(db(dirs[0]!), (bytes) => {

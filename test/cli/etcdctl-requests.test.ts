@@ -29,27 +29,12 @@ import {
   WatchResponse,
   WatchService,
 } from "../../src/proto/generated/rpc.ts";
-import type { Init, MethodInfo } from "../../src/proto/message-codec.ts";
-import { echoTransport } from "../support/echo-transport.ts";
+import type { Init } from "../../src/proto/message-codec.ts";
+import { etcdctl, member, played } from "../support/played-member.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
-
-/** A method that gives these answers in turn, the last one from then on, and keeps its requests. */
-function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...answers: (Init<R> | "timeout")[]) {
-  const requests: Q[] = [];
-  const method: GrpcMethod = {
-    kind: "unary",
-    handle(call, message) {
-      const answer = answers[requests.length] ?? answers.at(-1)!;
-      requests.push(info.request.decode(message.slice()));
-      if (answer === "timeout") call.fail(etcdError("Timeout"));
-      else call.reply(info.response.encode(answer));
-    },
-  };
-  return { path: info.path, method, requests };
-}
 
 /**
  * A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission.
@@ -72,30 +57,12 @@ function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []
   return { path: WatchService.watch.path, method, requests };
 }
 
-/** The flag that names a member with these methods. */
-async function member(t: TestContext, ...methods: { path: string; method: GrpcMethod }[]): Promise<string> {
-  const { transport, port } = await echoTransport({ router: new Map(methods.map((m) => [m.path, m.method])) });
-  t.after(() => transport.close(0));
-  return `--endpoints=127.0.0.1:${port}`;
-}
-
-async function etcdctl(line: string, stdin = ""): Promise<{ stdout: string; stderr: string; code: unknown }> {
-  const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
-  const child = spawn(process.execPath, program, {
-    env: { PATH: process.env.PATH },
-    timeout: 60_000,
-    killSignal: "SIGKILL",
-  });
-  child.stdin.on("error", () => undefined).end(stdin);
-  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
-  return { stdout, stderr, code };
-}
-
 const header = { revision: 5 };
 
 test("txn rejects a bad escape with etcd's message", { skip }, async (t) => {
   const { stderr, code } = await etcdctl(`${await member(t)} txn`, '\nput "C:\\dir" x\n\n\n');
-  assert.deepEqual([stderr, code], ["Error: invalid syntax\n", 3]);
+  assert.match(stderr, /^Error: invalid syntax\nHint: .* for a backslash/);
+  assert.equal(code, 3);
 });
 
 test("a transaction with an unknown outcome is retried only if both branches are read-only", { skip }, async (t) => {
@@ -105,7 +72,7 @@ test("a transaction with an unknown outcome is retried only if both branches are
     ["\nget a\n\ndel b\n\n", 1],
   ] as const) {
     const txn = played(KVService.txn, "timeout", { header });
-    await etcdctl(`${await member(t, txn)} txn`, stdin);
+    await etcdctl(`${await member(t, txn)} txn`, `mod("a") > "0"\n${stdin}`);
     assert.equal(txn.requests.length, times, stdin);
   }
 });
@@ -206,7 +173,7 @@ test("make-mirror copies all pages at one revision", { skip }, async (t) => {
   const page = (key: string, more: boolean) => ({ header: { revision: 9 }, kvs: [{ key: utf8(key) }], more });
   const range = played(KVService.range, { header }, page("a", true), page("b", false));
   const destination = (await member(t, played(KVService.put, {}))).replace("--endpoints=", "");
-  await etcdctl(`${await member(t, range)} make-mirror ${destination}`);
+  await etcdctl(`${await member(t, range)} make-mirror --dest-only-keys=keep ${destination}`);
   assert.deepEqual(
     range.requests.slice(1).map(({ revision }) => revision),
     [5, 5],
@@ -221,7 +188,8 @@ test("make-mirror writes each revision in its own transaction, and resumes readi
   const messages = Array.from({ length: 30 }, (_, i) => [change(2 * i + 2), change(2 * i + 3)]);
   const [watch, txn] = [playedWatch("PermissionDenied", messages), played(KVService.txn, {})];
   const destination = (await member(t, txn)).replace("--endpoints=", "");
-  await etcdctl(`${await member(t, watch)} make-mirror --rev=2 ${destination}`);
+  const range = played(KVService.range, { header: { revision: 61 } });
+  await etcdctl(`${await member(t, watch, range)} make-mirror --rev=2 ${destination}`);
   assert.deepEqual([watch.requests[0]?.createRequest?.startRevision, txn.requests.length], [2, 60]);
 });
 
@@ -338,7 +306,7 @@ test("make-mirror keeps mirroring while its output is not read", { skip }, async
     call.send(WatchResponse.encode({ created: true }));
     watched.resolve(call);
   };
-  const source = await member(t, {
+  const source = await member(t, played(KVService.range, { header: { revision: 1 } }), {
     path: WatchService.watch.path,
     method: { kind: "stream", clientStreams: true, open },
   });

@@ -11,6 +11,7 @@ import { mkdir, open, readFile, writeFile } from "node:fs/promises";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -266,21 +267,19 @@ test("snapshot save reports a disk error in one line, with the first cause", { s
 });
 
 test("get --stream accepts a chunk with very many keys, which a negative limit requests", { skip }, async () => {
-  const half = 75_000;
-  const server = await startEtcd({ config: { maxTxnOps: half, maxRequestBytes: 10_000_000 } });
-  const client = new EtcdClient({ endpoints: [server.clientUrl] });
-  for (const name of ["a", "b"]) {
-    const puts = Array.from({ length: half }, (_, i) => op.put(`${name}${i}`, ""));
+  const [keys, batch] = [150_000, 5000];
+  await using server = await startEtcd({ config: { maxTxnOps: batch } });
+  await using client = new EtcdClient({ endpoints: [server.clientUrl] });
+  for (let first = 0; first < keys; first += batch) {
+    const puts = Array.from({ length: batch }, (_, i) => op.put(`a${first + i}`, ""));
     await client
       .txn()
       .then(...puts)
       .commit();
   }
-  await client.close();
-  const args = ["get", "", "--prefix", "--keys-only", "--stream", "--limit=-1"];
+  const args = ["get", "", "--prefix", "--keys-only", "--stream", "--limit=-1", "--command-timeout=60s"];
   const { stdout, stderr, code } = await etcdctl(args, {}, server.port);
-  await server.close();
-  assert.deepEqual([stdout.split("\n\n").length, stderr, code], [2 * half + 1, "", 0]);
+  assert.deepEqual([stdout.split("\n\n").length, stderr, code], [keys + 1, "", 0]);
 });
 
 test("a name or a password that is not UTF-8 is rejected, not altered", { skip }, async () => {
@@ -307,12 +306,11 @@ test("make-mirror reads no faster than its destination writes, so a backlog does
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (let i = 0; i < 40; i++) await client.put("mirrored", "x".repeat(1_400_000));
   await client.close();
-  const silent = createHttp2Server().on("stream", () => undefined);
+  const silent = createHttp2Server().on("stream", (stream) => stream.on("error", () => undefined));
   let bytes = 0;
   const counting = createServer((socket) => {
     const source = connect(etcd.port, "127.0.0.1").on("data", ({ length }) => (bytes += length));
-    socket.pipe(source).pipe(socket);
-    socket.on("error", () => source.destroy());
+    pipeline(socket, source, socket, () => undefined);
   });
   const ports: number[] = [];
   for (const server of [silent, counting]) {
@@ -350,15 +348,12 @@ test("make-mirror from a revision keeps the prefix, as it does from the beginnin
   assert.equal(value?.kv.key, "app/key");
 });
 
-test("make-mirror reports why its source rejects the watch", { skip }, async (t) => {
+test("make-mirror reports why its source rejects it", { skip }, async (t) => {
   const source = await startEtcd();
   t.after(() => source.close());
   for (const command of ["user add root:pw", "auth enable"]) await etcdctl(command.split(" "), {}, source.port);
   const { stderr, code } = await etcdctl(["make-mirror", "--rev=2", etcd.clientUrl], {}, source.port);
-  assert.deepEqual(
-    [stderr.replace(/^Hint: .*--user.*\n/m, ""), code],
-    ["Error: rpc error: code = InvalidArgument desc = etcdserver: user name is empty\n", 1],
-  );
+  assert.deepEqual([stderr.replace(/^Hint: .*--user.*\n/m, ""), code], ["Error: etcdserver: user name is empty\n", 1]);
 });
 
 /** A port whose first connection breaks as soon as it carries a call; later ones lead to etcd. */
@@ -370,7 +365,7 @@ async function portThatBreaksOnce(): Promise<Server> {
     if (isFirst) {
       http2.once("stream", () => socket.destroy()).on("sessionError", () => undefined);
       http2.emit("connection", socket);
-    } else socket.pipe(connect(etcd.port, "127.0.0.1")).pipe(socket);
+    } else pipeline(socket, connect(etcd.port, "127.0.0.1"), socket, () => undefined);
     isFirst = false;
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

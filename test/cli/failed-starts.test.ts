@@ -1,7 +1,7 @@
 /** The common ways in which a start or a disk fails. The last line names the cause, and its step is then followed. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { failureAdvice } from "../../src/cli/failure/failure-advice.ts";
@@ -65,6 +65,7 @@ test("a start with wrong settings names the cause and a next step", async (t) =>
     ["no certificate", [https], "TLS settings", "--cert-file and --key-file"],
     ["missing key", [https, `--cert-file=${cert}`, `--key-file=${key}.x`], "TLS file", "--key-file: the path must"],
     ["wrong key", [https, `--cert-file=${cert}`, `--key-file=${key}`], "TLS file", "belong to its certificate"],
+    ["validity", [https, "--auto-tls", "--self-signed-cert-validity=0"], "--self-signed-cert-validity", "=1"],
     ["token", ["--auth-token=jwt"], "--auth-token", "priv-key="],
     ["retention", ["--auto-compaction-retention=x"], "--auto-compaction-retention", "=1h"],
     ["audit log", [`--audit-log-path=${cert}/log`], "audit log", "set --audit-log-path"],
@@ -76,10 +77,24 @@ test("a start with wrong settings names the cause and a next step", async (t) =>
       operated.start(member, flags, [member]);
       const line = await lastLine(operated, member);
       assert.ok(line.text.includes(cause) && line.step.includes(step), JSON.stringify(line));
+      assert.match(operated.cluster.log(member), /"(discovery failed",.*\n|failed to list data directory").*\n$/);
     });
   const { pasted } = await lastLine(operated, member);
   operated.start(member, [...joining(running), ...joinFlags(pasted[0]!, running)]);
   await operated.logged(member, JOINED);
+});
+
+test("the printed command replaces a generated key that is damaged", async (t) => {
+  const operated = new OperatedCluster(t);
+  const [member] = await operated.plan(1);
+  const generated = join(member.dataDir, "fixtures", "peer");
+  mkdirSync(generated, { recursive: true });
+  for (const name of ["cert.pem", "key.pem"]) writeFileSync(join(generated, name), "damaged");
+  const flags = ["--peer-auto-tls", `--listen-peer-urls=${member.address.peerUrl.replace("http", "https")}`];
+  operated.start(member, flags);
+  await operated.paste((await lastLine(operated, member)).pasted[0]!);
+  operated.start(member, flags);
+  await operated.serving(member);
 });
 
 test("the printed steps bring back a member that has lost its data or its membership", async (t) => {
@@ -111,6 +126,7 @@ test("the printed steps bring back a member that has lost its data or its member
     operated.start(b);
     const { text, pasted } = await lastLine(operated, b);
     assert.match(text, /was removed from its cluster/);
+    assert.match(cluster.log(b), /"server error","error":"the member has been permanently removed from the cluster"/);
     // The flags come first, since a supervisor may start the member as soon as it is empty.
     await operated.paste(pasted[1]!);
     operated.start(b, joinFlags(pasted[0]!, a));
@@ -130,6 +146,8 @@ test("a leader that has lost committed entries stops, and the printed command re
   };
   await run([a, b, intact]);
   cpSync(a.dataDir, `${a.dataDir}.old`, { recursive: true });
+  // A snapshot of a volume does not show that it is one. A copy of the files would wait for the third member.
+  rmSync(`${a.dataDir}.old/member/record.json`, { force: true });
   const client = operated.client(intact);
   let term = 0;
   await run([a, intact], async () => {
@@ -140,7 +158,7 @@ test("a leader that has lost committed entries stops, and the printed command re
   operated.start(b, FAST);
   // With a later term in its log, the intact member would be elected instead.
   const other = operated.client(a);
-  for (let leader = await cluster.ready(LIMIT_MS); (await other.maintenance.status()).raftTerm <= term; ) {
+  for (let leader = await cluster.ready(LIMIT_MS); (await other.maintenance.status()).raftTerm <= term;) {
     leader = leader === a ? b : a;
     await cluster.moveLeader(leader, LIMIT_MS);
   }

@@ -43,6 +43,7 @@ const ACCEPTED_HERE: readonly string[] = [
   "name: 5\n",
   "grpc-keepalive-timeout: 10m\n",
   "pre-vote: 'no'\n",
+  "cors: http://x\n",
   "log-outputs: stdout\n",
   "log-outputs: [1]\n",
   "v2-deprecation: 5\n",
@@ -51,6 +52,8 @@ const ACCEPTED_HERE: readonly string[] = [
 ];
 /** Errors of etcd that name its own code or the wrong key. Ours keep only the exit status. */
 const REWORDED = /panic|cannot unmarshal|UniqueURLs|setting up advertise-peer-urls|--log-rotate-config-json/;
+/** Values that are not known to be harmless: a URL's user information, and the value of an unknown variable. */
+const NOT_LOGGED_HERE = /u(@|%40)ser(?=@)|(?<=ETCD_NOPE=|"ETCD_V","variable-value":")1/g;
 
 for (const { case: flagCase, status, text, lines } of golden.refused) {
   const shown = [
@@ -76,7 +79,7 @@ for (const { case: flagCase, status, text, lines } of golden.refused) {
     assert.equal(first!.replace(/ \([^()]*brackets[^()]*\)$/, ""), text);
     assert.deepEqual(
       ours.lines.filter((line) => !("setting" in line)),
-      lines,
+      JSON.parse(JSON.stringify(lines).replace(NOT_LOGGED_HERE, "REDACTED")),
     );
   });
 }
@@ -113,6 +116,8 @@ for (const { case: flagCase, starting } of golden.accepted) {
     const { level: _level, msg: _msg, ...theirs } = starting;
     for (const key of NOT_SETTINGS) delete theirs[key];
     for (const key of NOT_SETTINGS) delete ours[key];
+    // etcd allows all origins by default.
+    if (!/cors/.test(JSON.stringify(flagCase))) theirs.cors = [];
     assert.deepEqual(ours, theirs);
   });
 }
@@ -131,7 +136,9 @@ test("the help has etcd's groups, flags and defaults in etcd's order", () => {
   assert.deepEqual(
     ours,
     theirs.map((line) =>
-      line.replace(/^( {2}--(?:bcrypt-cost|auth-token-ttl|compaction-batch-limit)) (\d+)$/, "$1 '$2'"),
+      line
+        .replace(/^( {2}--(?:bcrypt-cost|auth-token-ttl|compaction-batch-limit)) (\d+)$/, "$1 '$2'")
+        .replace("--cors '*'", "--cors ''"),
     ),
   );
 });

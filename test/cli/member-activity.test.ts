@@ -15,10 +15,13 @@ import { ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
 import { untilArchived } from "../support/archived-revision.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
+import { findingsApartFromLoad } from "../support/load-findings.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
-import { until } from "../support/until.ts";
+import { poller, until } from "../support/until.ts";
 
-const LIMIT_MS = 90_000;
+const LIMIT_MS = 120_000;
+/** A survey costs a dozen TLS handshakes. */
+const poll = poller({ limitMs: LIMIT_MS, intervalMs: 200 });
 const DISTURBING = /firewall|third member|member remove|--join-replace|Start it|Bring back/;
 
 describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () => {
@@ -71,8 +74,8 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     await cluster.close();
   });
 
-  /** Surveys until a report's text matches. `each` sees all of them. */
-  async function reportWith(pattern: RegExp, each?: (text: string) => void): Promise<Report> {
+  /** Surveys until `holds` accepts a report. */
+  async function surveyUntil(what: string, holds: (text: string, report: Report) => boolean): Promise<Report> {
     let report!: Report;
     let text = "";
     const matches = async (): Promise<boolean> => {
@@ -80,17 +83,31 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
       report = diagnose(survey);
       told = events.add(survey, report.leaderId).flatMap((event) => (event.type === "repair" ? event.text : []));
       text = reportText(report).replace(/\s+/g, " ");
-      each?.(text);
-      return pattern.test(text);
+      return holds(text, report);
     };
-    await until(matches, String(pattern), LIMIT_MS).catch((cause: unknown) => {
-      throw new Error(`${String(cause)}\n${text}`, { cause });
-    });
+    await poll(what, matches, () => [text, ...told].join("\n"));
     return report;
   }
 
-  const harmless = (text: string): void => assert.doesNotMatch(text, DISTURBING);
-  const codesOf = ({ findings }: Report): string[] => findings.map(({ code }) => code).sort();
+  /** Surveys until a report's text matches. `each` sees all of them. */
+  const reportWith = (pattern: RegExp, each?: (text: string, report: Report) => void): Promise<Report> =>
+    surveyUntil(String(pattern), (text, report) => {
+      each?.(text, report);
+      return pattern.test(text);
+    });
+  /** Some events come from a member's metrics, which the first survey that finds it serving may not have. */
+  const untilTold = (event: string): Promise<Report> => surveyUntil(event, () => told.includes(event));
+
+  /** A member closes its peer port between the steps of a start. On a slow machine, a survey may then find it down. */
+  function harmless(text: string, { members, unlisted = [] }: Report): void {
+    const isHeard = [...members, ...unlisted].some(({ name, release }) => name === "m2" && release !== undefined);
+    if (isHeard) assert.doesNotMatch(text, DISTURBING);
+  }
+
+  const codesOf = (report: Report): string[] =>
+    findingsApartFromLoad(report)
+      .map(({ code }) => code)
+      .sort();
   const activityOf = async ({ url }: ProcessMember) =>
     (await readActivities(secure(url), (at, path) => fetchPage(at, path, probing)))[0]?.activity;
 
@@ -112,6 +129,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     );
     const anonymous = { ...probing, tls: { ca: clientCa.cert } };
     assert.deepEqual(await readActivities(secure(a.url), (at, path) => fetchPage(at, path, anonymous)), []);
+    assert.deepEqual(await readActivities(metricsUrls[0]!, (at, path) => fetchPage(at, path, probing)), []);
     for (const member of [b, c]) cluster.spawn(member, "new");
     await reportWith(new RegExp(`3 of 3 voters.* Running etcd-ts ${RELEASE}: m0, m1, m2 Passed`));
   });
@@ -143,6 +161,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     const ready = until(isReady, "m2 is ready", LIMIT_MS).then(() => surveyor.status(secure(c.url)));
     await reportWith(/3 of 3 voters.*m2 \w+ follower/, harmless);
     assert.equal((await ready).ok, true);
+    await untilTold("m2 rejoined the cluster under a new ID");
     assert.deepEqual(told, ["m2 rejoined the cluster under a new ID", "m2 began to join the cluster"]);
   });
 
@@ -180,7 +199,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     await reportWith(/m0 - waiting.*m1 - waiting/);
     cluster.spawn(c, "new");
     await until(async () => (await activityOf(a))?.kind === "restoring", "m0 restores", LIMIT_MS);
-    await reportWith(/3 of 3 voters.*(\w+ \w+ (leader|follower) .*){3}/);
-    assert.ok(told.includes("m0 restored its data from a backup or snapshot"), told.join());
+    await reportWith(/3 of 3 voters.*(m\d \w+ (leader|follower) .*){3}/);
+    await untilTold("m0 restored its data from a backup or snapshot");
   });
 });

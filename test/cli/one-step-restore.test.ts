@@ -34,6 +34,7 @@ before(async () => {
   await until(async () => (await etcdutl("backup", "list", ARCHIVE)).stdout.includes("revision 3)"), "a base", 60_000);
   await client.put("key", "later");
   await until(async () => (await etcdutl("backup", "list", ARCHIVE)).stdout.includes("revision 4)"), "a put", 60_000);
+  await cluster.settle();
   await all((member) => cluster.stopMember(member));
   cpSync(dirname(dirOf(0)), at("stopped"), { recursive: true });
 });
@@ -103,8 +104,8 @@ test("backup restore --member rewinds three members, and says what it leaves beh
   mkdirSync(join(dirOf(1), "set-aside/7/member/snap"), { recursive: true });
   writeFileSync(join(dirOf(1), "set-aside/7/member/snap/db"), "no database");
   const again = ["snapshot", "restore", SNAPSHOT, "--member=m1", `--data-dir=${dirOf(1)}`];
-  for (const _attempt of [2, 3])
-    assert.match(await run(...again), /Clients have seen revision 1\d{9}, which is higher/);
+  for (const _attempt of [2, 3]) assert.match(await run(...again), /The revision is now 2000000003,/);
+  assert.match(await refusal(...again, "--bump-revision=1000000000"), /would repeat\n.*--bump-revision=2000000000/);
   assert.match(await refusal(...printed(output)[0]!), /has already run after this same restore\n.*is for one use/);
 });
 

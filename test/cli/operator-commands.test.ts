@@ -41,12 +41,18 @@ test("snapshot status and restore do the work and ignore connection flags", asyn
   assert.match((await etcdctl(etcd.clientUrl, "snapshot status backup.db -w json")).stdout, /"revision":2,/);
   const { code, stderr } = await etcdctl(etcd.clientUrl, "--cacert absent.pem snapshot restore backup.db");
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /--bump-revision/);
+  assert.match(stderr, /marking revision compacted/);
   const again = await etcdctl(etcd.clientUrl, "--data-dir default.etcd snapshot restore backup.db");
   assert.equal(again.code, 1);
   assert.match(again.stderr, /not empty.*\nHint: it contains "member"/);
   await using restored = await startEtcd({ dataDir: join(folder, "default.etcd") });
   assert.equal((await etcdctl(restored.clientUrl, "get key")).stdout, "key\nvalue\n");
+});
+
+test("the backup command of etcd 3.5 names its successor", async () => {
+  const { code, stderr } = await etcdctl("", "backup --data-dir a --backup-dir b");
+  assert.equal(code, 1);
+  assert.match(stderr, /\nHint: etcd 3.6 removed .*`etcdctl snapshot save`\.\n$/);
 });
 
 test("endpoint lists may have spaces, a trailing comma and slashes, and sizes may have units", async () => {

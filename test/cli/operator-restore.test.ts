@@ -164,7 +164,10 @@ test("NOSPACE is cleared for a cluster of one, and otherwise reported", async ()
   assert.match(await restore(at("full.db"), at("one")), /^0 .*cleared/s);
   await assertServes(at("one"));
   const two = "--initial-cluster=default=http://localhost:2380/, b=http://localhost:2381,";
-  for (const said of [await restore(at("full.db"), at("two"), two), await etcdutl("defrag", "--data-dir", at("full"))])
+  for (const said of [
+    await restore(at("full.db"), at("pair/two"), two),
+    await etcdutl("defrag", "--data-dir", at("full")),
+  ])
     assert.match(said, /^0 .*NOSPACE alarm is still raised.*etcdctl alarm disarm/s);
 });
 

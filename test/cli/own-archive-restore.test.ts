@@ -1,6 +1,6 @@
-/** `backup restore --member` where each machine has an archive of its own. */
+/** `backup restore --member` and `recover --member` where each machine has an archive of its own. */
 import assert from "node:assert/strict";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -28,7 +28,10 @@ test("a printed command restores from the machine's own archive, or says what to
   await writer.put("key", "early");
   await all(async (member) => void (await shipped(member, 2)));
   const stale = join(folder, "stale");
+  // An upload renames files, which fails a copy that has listed them.
+  await cluster.stopMember(2);
   cpSync(archive(2), stale, { recursive: true });
+  await cluster.startMember(2, { backupUrl: archive(2), backupIntervalMs: 100 });
   await writer.put("key", "late");
   await all(async (member) => void (await shipped(member, 3)));
   await all((member) => cluster.stopMember(member));
@@ -51,6 +54,53 @@ test("a printed command restores from the machine's own archive, or says what to
   }
   assert.equal((await runLine(2, archive(0))).code, 0);
 
+  await all((member) => cluster.startMember(member));
+  await all(async (member) => {
+    await using client = connect(member);
+    assert.equal((await client.get("key"))?.value, "late");
+  });
+});
+
+test("the line that recover prints stops where the member's own archive is newer", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
+  const cluster = await LocalCluster.start(3, {});
+  t.after(() => cluster.close().then(() => rmSync(folder, { recursive: true, force: true })));
+  const all = (step: (member: number) => Promise<void>) => Promise.all([0, 1, 2].map(step));
+  const archive = (member: number) => join(folder, `archive-${member}`);
+  const dirOf = (member: number) => cluster.members[member]!.dataDir;
+  const connect = (member: number) => new EtcdClient({ endpoints: cluster.members[member]!.clientUrl });
+  const write = async (members: number[], value: string, revision: number) => {
+    for (const member of [0, 1, 2]) await cluster.stopMember(member);
+    await Promise.all(members.map((at) => cluster.startMember(at, { backupUrl: archive(at), backupIntervalMs: 100 })));
+    await using client = connect(1);
+    await client.put("key", value);
+    for (const member of members) {
+      const listing = async () => (await etcdutl("backup", "list", archive(member))).stdout;
+      await until(async () => (await listing()).includes(`revision ${revision})\n`), "the upload", 60_000);
+    }
+    await Promise.all(members.map((member) => cluster.stopMember(member)));
+  };
+  const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
+  await write([0, 1, 2], "early", 2);
+  for (const member of [1, 2]) cpSync(dirOf(member), join(folder, `old-${member}`), { recursive: true });
+  await write([1, 2], "late", 3);
+  for (const member of [1, 2]) {
+    rmSync(dirOf(member), { recursive: true });
+    cpSync(join(folder, `old-${member}`), dirOf(member), { recursive: true });
+  }
+
+  const first = await etcdutl("recover", dirOf(0), "--member=m0", `--data-dir=${dirOf(0)}`, "--yes");
+  const [second, third] = commandsIn(first.stdout) as [string[], string[]];
+  const refused = await etcdutl(...second);
+  assert.match(refused.stderr, /is newer than the snapshot.*revision 3.*leave out --expect-newest/s);
+  assert.ok(!existsSync(join(dirOf(1), "set-aside")));
+  renameSync(archive(2), join(folder, "unmounted"));
+  assert.match((await etcdutl(...third)).stderr, /cannot compare the snapshot with this member's backup/);
+  assert.equal((await etcdutl(...third.filter((word) => word !== "--expect-newest"))).code, 0);
+
+  const again = await etcdutl(...commandsIn(refused.stderr)[0]!, "--yes");
+  assert.equal(again.code, 0, again.stderr);
+  for (const line of commandsIn(again.stdout)) assert.equal((await etcdutl(...line)).code, 0);
   await all((member) => cluster.startMember(member));
   await all(async (member) => {
     await using client = connect(member);

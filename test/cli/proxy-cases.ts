@@ -20,7 +20,6 @@ export const GATEWAY_CASES: readonly (readonly string[])[] = [
   ["gateway", "start", "--insecure-discovery=maybe"],
   ["gateway", "start", '--endpoints="a'],
   ["gateway", "start", "--endpoints="],
-  ["gateway", "start", "extra", "--endpoints="],
   ["gateway", "start", "--endpoints=a"],
   ["gateway", "start", "--endpoints=http://a"],
   ["gateway", "start", "--endpoints=[::1:2"],

@@ -10,6 +10,7 @@ import { test } from "node:test";
 import { createLogger } from "../../src/cli/log/zap-logger.ts";
 import { SYSTEM_DNS } from "../../src/cli/proxy/proxy-context.ts";
 import { runProxy } from "../../src/cli/proxy/run-proxy.ts";
+import type { ResolveSrv } from "../../src/client/connection/srv-clients.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
 import { CollectedLog } from "../support/collected-log.ts";
@@ -29,7 +30,7 @@ const noSuchHost = (): Promise<never> =>
 
 const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "proxy.golden.json"), "utf8")) as Recorded[];
 
-async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
+async function run(args: readonly string[], resolveSrv: ResolveSrv = noSuchHost): Promise<Omit<Recorded, "args">> {
   const sink = new CollectedLog();
   let stdout = "";
   let stderr = "";
@@ -45,7 +46,7 @@ async function run(args: readonly string[]): Promise<Omit<Recorded, "args">> {
       stderr += text;
     },
     lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : SYSTEM_DNS.lookupHost(host)),
-    resolveSrv: noSuchHost,
+    resolveSrv,
   });
   // Which resolver was asked is the machine's affair; the recorded texts leave it out.
   const said = etcdPart(stderr).replaceAll(/ on [\da-f.:[\]]+:53/g, "");
@@ -64,4 +65,53 @@ test("the error for a metrics socket that cannot be created names that socket, n
   const addresses = ["--listen-addr=127.0.0.1:0", `--metrics-addr=unix://${path}`];
   const { status, stderr } = await run(["grpc-proxy", "start", ...addresses]);
   assert.deepEqual([status, stderr], [1, `listen unix ${path}: bind: no such file or directory\n`]);
+});
+
+test("a TLS flag that would protect nothing stops a proxy, unlike in etcd", async () => {
+  const anyFile = join(repository, "package.json");
+  for (const [proxy, ...flags] of [
+    ["gateway", `--trusted-ca-file=${anyFile}`],
+    ["grpc-proxy", `--client-crl-file=${anyFile}`],
+    ["grpc-proxy", `--cacert=${anyFile}`, "--endpoints=http://127.0.0.1:1"],
+  ]) {
+    const { status, ...output } = await run([proxy!, "start", "--listen-addr=127.0.0.1:0", ...flags]);
+    assert.equal(status, 1);
+    assert.match(JSON.stringify(output), /protects? nothing/);
+  }
+});
+
+/** SRV records without TLS, which a proxy discards unless --insecure-discovery is given. */
+const plainRecords: ResolveSrv = async (name) =>
+  name.includes("-ssl") ? [] : [{ name: "member.invalid", port: 1, priority: 0, weight: 0 }];
+
+test("a proxy whose discovery finds no member does not forward to the default endpoint, unlike in etcd", async () => {
+  for (const proxy of ["gateway", "grpc-proxy"]) {
+    const refusal = async (...flags: string[]): Promise<string> => {
+      const { status, stdout, stderr } = await run(
+        [proxy, "start", "--listen-addr=127.0.0.1:0", ...flags],
+        plainRecords,
+      );
+      assert.equal(status, 1);
+      return stdout + stderr;
+    };
+    assert.match(await refusal("--discovery-srv=a.invalid"), /records of a.invalid name no usable endpoint/);
+    assert.match(await refusal("--discovery-srv-name=a"), /needs --discovery-srv/);
+    // A given list is still the fallback.
+    assert.match(await refusal("--discovery-srv=a.invalid", "--endpoints="), /no (available )?endpoints/);
+  }
+});
+
+test("a proxy refuses addresses that etcd drops", async () => {
+  for (const [proxy, flag, message] of [
+    ["gateway", "--listen-addr=127.0.0.2:0", /given twice/],
+    ["grpc-proxy", "--listen-addr=127.0.0.2:0", /given twice/],
+    ["gateway", "--endpoints=127.0.0.1:1;other", /error parsing endpoint/],
+    ["gateway", "--endpoints=127.0.0.1:", /error parsing endpoint/],
+    ["gateway", "--endpoints=127.0.0.1:123790", /error parsing endpoint/],
+    ["gateway", "127.0.0.1:1", /takes none/],
+  ] as const) {
+    const { status, ...output } = await run([proxy, "start", "--listen-addr=127.0.0.1:0", flag]);
+    assert.notEqual(status, 0);
+    assert.match(JSON.stringify(output), message);
+  }
 });

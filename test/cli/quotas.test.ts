@@ -9,6 +9,7 @@ import { parseMetrics } from "../../src/doctor/metrics.ts";
 import { OPTIONS } from "../../src/server/config/options/option-table.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { repository } from "../support/repository.ts";
+import { until } from "../support/until.ts";
 
 function program(name: string, ...args: string[]): Promise<string> {
   return new Promise((resolve) => {
@@ -60,7 +61,12 @@ test("metrics name a bounded number of resources, and under authentication only 
   assert.equal((await resourceLabels(etcd.clientUrl)).length, 21);
   for (const line of ["user add root:secret", "user grant-role root root", "auth enable"])
     await program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--command-timeout=60s", ...line.split(" "));
-  assert.deepEqual(await resourceLabels(etcd.clientUrl), ["/registry/pods/", "(other)"]);
+  assert.deepEqual(await resourceLabels(etcd.clientUrl), ["(other)"], "any application may use /registry/");
+  await using root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
+  await root.put("/registry/namespaces/kube-system", "v");
+  await root.put("/tenant/registry/pods/ns/a", "v");
+  await until(async () => (await resourceLabels(etcd.clientUrl)).length > 1);
+  assert.deepEqual(await resourceLabels(etcd.clientUrl), ["/registry/pods/", "/registry/namespaces/", "(other)"]);
   const named = async (auth?: { username: string; password: string }): Promise<string> => {
     await using caller = new EtcdClient({ endpoints: etcd.clientUrl, ...(auth && { auth }) });
     return await caller.maintenance.resourceMetrics();

@@ -8,7 +8,6 @@ import { hostUrl } from "../../src/base/go/go-url.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { readPasswordFile } from "../../src/io/node/password-file.ts";
-import { logInWithAny } from "../../src/net/transport/client/password-login.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
@@ -45,59 +44,51 @@ async function logsIn(username: string, password: string): Promise<boolean> {
 }
 
 for (const [user, [form, save]] of Object.entries(Object.entries(SAVED_TEXT_FORMS)))
-  test(`user add says what it stores of ${form}, and the same file logs in`, { skip }, async (t) => {
-    const bytes = save("first second\n");
-    const hasMark = bytes[0] === 0xef;
-    const stored = hasMark ? "\ufefffirst" : "first";
-    const added = await etcdctl(bytes, "--user=root:r", "user", "add", user, "--interactive=false");
-    assert.match(added, /^0 Warning: only the first word/);
-    assert.equal(added.includes("byte order mark"), hasMark);
-    assert.ok(await logsIn(user, stored));
+  test(`a password in ${form} is its whole line, in every place`, { skip }, async (t) => {
+    // The code units of Ċ have the byte of a newline.
+    const line = " first Ċ\rsecond ";
+    const bytes = save(`${line}\nanother line\n`);
+    assert.equal(await etcdctl(bytes, "--user=root:r", "user", "add", user, "--interactive=false"), "0 ");
+    assert.deepEqual([await logsIn(user, line), await logsIn(user, "first")], [true, false]);
     assert.match(await etcdctl(bytes, `--user=${user}`, "user", "get", user), /^0 /);
     const file = `${scratchFolder(t)}/password`;
     writeFileSync(file, bytes);
-    const passwords = readPasswordFile(file, (reason) => new Error(reason));
-    assert.equal(passwords[0], "first second");
-    assert.ok(passwords.includes(stored));
+    assert.equal(readPasswordFile(file, Error), line);
 
-    // The step that the warning names. The code units of Ċ have the byte of a newline.
-    const twice = save("two Ċ words\ntwo Ċ words\n");
-    assert.doesNotMatch(await etcdctl(twice, "--user=root:r", "user", "passwd", user), /Warning|Error/);
-    assert.ok(await logsIn(user, "two Ċ words"));
+    assert.match(await etcdctl(save(" two words\n two words\n"), "--user=root:r", "user", "passwd", user), /^0 /);
+    assert.ok(await logsIn(user, " two words"));
   });
 
-test("a login tolerates a byte order mark and a carriage return, but not a wrong password", { skip }, async () => {
-  assert.match(await etcdctl("\ufeffr\r\n", "--user=root", "du"), /^0 /);
-  assert.match(await etcdctl("", "--user=root:\ufeffr\r", "user", "list"), /^0 /);
-  assert.match(await etcdctl("", "--user=root:r x", "user", "list"), /authentication failed/);
-  assert.match(await etcdctl("x r\n", "--user=root", "user", "list"), /authentication failed/);
+test("a login tries one password, which is the one given", { skip }, async () => {
+  for (const input of ["r x\n", " r\n"])
+    assert.match(await etcdctl(input, "--user=root", "user", "list"), /authentication failed/);
+  assert.match(await etcdctl("", "--user=root:r\r", "user", "list"), /authentication failed/);
 });
 
-test("a file in Latin-1 logs in, and so does one in UTF-16 that etcd's etcdctl has stored", { skip }, async () => {
-  const latin1 = Buffer.from("s\xe9cret\n", "latin1");
-  assert.match(await etcdctl(latin1, "--user=root:r", "user", "add", "latin", "--interactive=false"), /^0 .*not UTF-8/);
-  assert.ok(await logsIn("latin", "s\ufffdcret"));
-  assert.match(await etcdctl(latin1, "--user=latin", "user", "get", "latin"), /^0 /);
-
+test("an empty password is not stored, nor one that is not text", { skip }, async () => {
+  for (const [input, words, reason] of [
+    ["", "add unset --interactive=false", "empty password"],
+    ["\r\nsecond line\n", "passwd root --interactive=false", "empty password"],
+    ["", "add unset:", "empty password"],
+    [Buffer.from("s\xe9cret\n", "latin1"), "add unset --interactive=false", "the password is not text in UTF-8"],
+  ] as const)
+    assert.match(await etcdctl(input, "--user=root:r", "user", ...words.split(" ")), RegExp(`^128 Error: ${reason}`));
   await using root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "r" } });
-  await root.auth.addUser("wide", "\ufffd\ufffda\0b\0");
-  assert.match(await etcdctl(Buffer.from("\ufeffab\r\n", "utf16le"), "--user=wide", "user", "get", "wide"), /^0 /);
+  await assert.rejects(root.auth.addUser("unset", ""), /must not be empty/);
+  await assert.rejects(root.auth.changePassword("root", ""), /must not be empty/);
+  assert.ok(!(await root.auth.users()).includes("unset"));
 });
 
-test("a member warns of a root password that differs from what an editor shows", async (t) => {
+test("a member warns of a space around root's password, and refuses one that is not text", async (t) => {
   const authRootPasswordFile = `${scratchFolder(t)}/password`;
-  writeFileSync(authRootPasswordFile, "p\xe4ss \n", "latin1");
   const warnings: string[] = [];
   const logger = { ...SILENT_LOGGER, warn: (message: string) => void warnings.push(message) };
-  await (await startEtcd({ logger, config: { authRootPasswordFile, bcryptCost: 4 } })).close();
-  assert.match(warnings.join("\n"), /ends with a space.*\n.*is not UTF-8/);
-});
-
-test("a login tries no other password after a failure of another kind", async () => {
-  const tried: string[] = [];
-  const logIn = (password: string): Promise<void> => Promise.reject(new Error(String(tried.push(password))));
-  await assert.rejects(logInWithAny(["a", "b"], logIn, () => false));
-  assert.deepEqual(tried, ["a"]);
+  const start = () => startEtcd({ logger, config: { authRootPasswordFile, bcryptCost: 4 } });
+  writeFileSync(authRootPasswordFile, "pass \n");
+  await (await start()).close();
+  assert.match(warnings.join("\n"), /ends with a space/);
+  writeFileSync(authRootPasswordFile, "p\xe4ss\n", "latin1");
+  await assert.rejects(start(), /--auth-root-password-file: the password is not text/);
 });
 
 test("the client takes certificates and keys in every saved form", async (t) => {

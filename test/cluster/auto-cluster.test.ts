@@ -1,7 +1,7 @@
 /** The program with --initial-cluster-state=auto, through the life of a StatefulSet. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -51,7 +51,7 @@ async function restart(
 describe("--initial-cluster-state=auto", { concurrency: true, skip: SKIP_WITHOUT_PROGRAM }, () => {
   test("three members grow to five, and survive a full restart", async (t) => {
     const { cluster, client } = await threeMembers(t, () => []);
-    assert.ok(!existsSync(join(cluster.members[0]!.dataDir, "bootstrap.json")));
+    assert.doesNotMatch(readFileSync(join(cluster.members[0]!.dataDir, "member/record.json"), "utf8"), /"bootstrap"/);
     for (const member of [await cluster.plan("ours"), await cluster.plan("ours")]) cluster.spawn(member, "new");
     await cluster.ready(LIMIT_MS);
     const { members } = await client.cluster.list({ linearizable: true });

@@ -68,7 +68,7 @@ async function write(): Promise<void> {
 
 async function check(): Promise<WriterReport> {
   // A gap counts only once it has ended.
-  for (const before = acknowledged.length; acknowledged.length === before; ) await delay(50);
+  for (const before = acknowledged.length; acknowledged.length === before;) await delay(50);
   const keys = [...acknowledged];
   const stored = new Map(
     (await client.range({ prefix: "writer/" }, { timeoutMs: 60_000 })).kvs.map(({ key, value }) => [key, value]),

@@ -194,13 +194,21 @@ step("a second release starts from a snapshot, and can be rolled back while it i
 test("steps in the wrong order neither split a cluster nor block Helm", { timeout: LIMIT_MS }, async () => {
   const install = "helm install etcd contrib/helm/etcd-ts --set nodeSpreading=preferred,resources.requests.cpu=50m";
   await tellWriter("pause");
-  await sh([
+  const notes = await sh([
     "helm uninstall etcd copy; kubectl create namespace other; kubectl config set-context --current --namespace other",
     `${install},replicas=1,scaleDown.wait=1s,readinessDelaySeconds=0`,
     "kubectl rollout status statefulset/etcd; kubectl exec etcd-0 -- etcdctl put key kept",
     "kubectl scale statefulset/etcd --replicas=3",
   ]);
   await settled(3);
+  // The node has no kube-proxy, so the printed example dials a member in place of the Service.
+  const example = /^kubectl .*<<EOF\n.*?\nEOF$/ms.exec(notes.slice(notes.indexOf("as this pod does")))![0];
+  await sh([
+    example.replace("etcd.other.svc", "etcd-0.etcd-members.other.svc.cluster.local"),
+    "kubectl wait --timeout=5m --for=jsonpath={.status.phase}=Succeeded pod/etcd-example",
+  ]);
+  const stranger = "kubectl exec etcd-1 -- env -u ETCDCTL_CERT -u ETCDCTL_KEY etcdctl get key";
+  assert.match((await node.run(stranger)).stderr, /certificate/);
   // With its old address in the DNS cache, no peer dials the new pod.
   await sh(["kubectl exec etcd-1 -- etcdctl endpoint health --cluster", DELETE_ONE.replaceAll("etcd-1", "etcd-0")]);
   await settled(3);

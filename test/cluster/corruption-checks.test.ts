@@ -18,13 +18,9 @@ const AFTER = "a value that is not same everywhere";
 async function alterDatabase(cluster: LocalCluster, at: number): Promise<void> {
   await using client = new EtcdClient({ endpoints: cluster.members.map((member) => member.clientUrl) });
   await client.put("shared", BEFORE);
-  const { server, dataDir } = cluster.members[at]!;
-  const { member } = server!.running;
-  const { revision } = cluster.members.find((each) => each.server!.running.member.isLeader)!.server!.running.member
-    .state.store;
-  while (member.state.store.revision < revision) await wait(10);
+  await cluster.settle();
   await cluster.stopMember(at);
-  const path = join(dataDir, "member/snap/db");
+  const path = join(cluster.members[at]!.dataDir, "member/snap/db");
   const bytes = await readFile(path);
   let found = 0;
   for (let i = bytes.indexOf(BEFORE); i >= 0; i = bytes.indexOf(BEFORE, i + 1)) {

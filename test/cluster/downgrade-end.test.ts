@@ -20,6 +20,7 @@ test("the leader finishes a downgrade once all members run the target release", 
     const begin = async (ver: string): Promise<void> => {
       const request = DowngradeInfoSetRequest.encode({ enabled: true, ver });
       await members[0]!.proposer.request(RequestField.DowngradeInfoSet, request);
+      await cluster.settle();
     };
     await begin("3.6.0");
     await delay(500);

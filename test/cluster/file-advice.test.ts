@@ -1,10 +1,11 @@
-/** Members with a configuration file, one CA and a root without a password: their advice works as it is printed. */
+/** Members with a configuration file, one CA and a root without a password: their advice works as its note says. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { CONFIG_FILE_NOTE } from "../../src/base/text/settings-form.ts";
 import type { Report } from "../../src/doctor/report.ts";
 import { eventually, repository, temporaryFolder } from "../real/reference.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
@@ -16,7 +17,7 @@ import { until } from "../support/until.ts";
 const NAMES = ["a", "b", "c"] as const;
 type Name = (typeof NAMES)[number];
 
-test("advice for members with a configuration file names the file's keys, and works", {
+test("advice for members with a configuration file comes with one note, and works", {
   skip: SKIP_WITHOUT_PROGRAM,
 }, async (t) => {
   const { path: cwd, remove } = temporaryFolder("file-advice");
@@ -100,30 +101,32 @@ test("advice for members with a configuration file names the file's keys, and wo
       .join(" && "),
   );
   const warning = await logged("a", "would pass as a peer's");
-  assert.match(warning.hint!, /`peer-transport-security.allowed-cn`/);
-  assert.match(warning["config-file"]!, /^\/.*\/a\.yaml$/);
-  assert.deepEqual((await finding("clients-pass-as-peers", "b")).remedy[1]!.settings, [
-    "peer-transport-security:",
-    "  allowed-cn: PEER_COMMON_NAMES",
-  ]);
+  assert.match(warning.hint!, /--peer-cert-allowed-cn/);
+  assert.match((await logged("a", CONFIG_FILE_NOTE))["config-file"]!, /^\/.*\/a\.yaml$/);
   const { hint } = await logged("a", "could not rejoin");
-  assert.match(hint!, /`join-cert: ROOT_CERT_FILE` and `join-key: ROOT_KEY_FILE`/);
-  const [restart] = (await finding("cannot-rejoin", "c")).remedy;
-  assert.match(restart!.text, /after setting these keys in \/.*\/c\.yaml:$/);
-  assert.equal(restart!.command, undefined);
+  assert.match(hint!, /--join-cert=ROOT_CERT_FILE --join-key=ROOT_KEY_FILE/);
 
   await kill("c");
   rmSync(join(cwd, "c.etcd"), { recursive: true });
   const { remedy, notes } = await finding("unreachable", "c");
-  assert.equal(notes.filter((note) => note.includes("configured like the others")).length, 1);
+  assert.equal(notes.filter((note) => note === CONFIG_FILE_NOTE).length, 1);
   const old = readFileSync(join(cwd, "c.yaml"), "utf8").split("\n");
-  const added = remedy.at(-1)!.settings!.filter((line) => !old.includes(line));
-  assert.deepEqual(added, [`join: ${urls[0]}`, "join-replace: true", ...restart!.settings!]);
+  const added = String(remedy.at(-1)!.command)
+    .split(" ")
+    .slice(1)
+    .map((flag) => (flag.includes("=") ? flag.slice(2).replace("=", ": ") : `${flag.slice(2)}: true`))
+    .filter((line) => !old.includes(line));
+  assert.deepEqual(added, [
+    `join: ${urls[0]}`,
+    "join-replace: true",
+    "join-cert: ROOT_CERT_FILE",
+    "join-key: ROOT_KEY_FILE",
+  ]);
   appendFileSync(join(cwd, "c.yaml"), `  allowed-cn: member\n${filled(added.join("\n"))}\n`);
   start("c");
   await logged("c", "ready to serve client requests");
 
-  for (const [, command] of hint!.matchAll(/`(etcdctl [^`]*)`/g)) await paste(filled(command!));
+  for (const [, command] of hint!.matchAll(/`(ETCDCTL_[^`]*)`/g)) await paste(filled(command!));
   const left = async (): Promise<true> => {
     assert.deepEqual(
       (await doctor()).findings

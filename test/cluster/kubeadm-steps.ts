@@ -10,14 +10,14 @@ import { nodeAddress, PAUSE_IMAGE } from "./node/node-files.ts";
 export const MANIFEST = "/etc/kubernetes/manifests/etcd.yaml";
 export const ETCD_LOGS = "/var/log/pods/kube-system_etcd-*/etcd/*.log";
 
-/** On a busy machine, doctor warns of latencies. Any other finding still fails. */
+/** On a busy machine, doctor warns of latencies and CPU waits. Any other finding still fails. */
 const DOCTOR = String.raw`etcdctl() {
   [ "$1" = doctor ] || { command etcdctl "$@"; return; }
   local report code=0
   report=$(command etcdctl "$@") || code=$?
   echo "$report"
   [ $code = 4 ] || return $code
-  ! grep ^WARNING <<< "$report" | grep -vE '\[slow-(disk|peer)\]$'
+  ! grep ^WARNING <<< "$report" | grep -vE '\[(slow-disk|slow-peer|short-of-cpu)\]$'
 }
 `;
 /** Sets up etcdctl, with the guide's `export` lines. */
@@ -101,7 +101,7 @@ export async function loseData(node: KubeNode): Promise<void> {
 
 /** Waits until a member that the kubelet restarted has exited, and returns the reason in its log. */
 export function untilRefused(node: KubeNode): Promise<string> {
-  return node.until(`grep -h '"level":"fatal"' ${ETCD_LOGS}`);
+  return node.until(`grep -h '"level":"fatal"' ${ETCD_LOGS} | grep -v '"msg":"discovery failed"'`);
 }
 
 /** "The whole cluster". `between` gets each node's list of backups, and may return further flags for the restore. */

@@ -121,6 +121,7 @@ describe("a member recognizes its own cluster", { concurrency: 2, skip: SKIP_WIT
     await operator.paste(after((await operator.logged(b, "member update")).hint, "run: "));
     const { members } = await operator.client(a).cluster.list({ linearizable: true });
     assert.deepEqual(members.find(({ name }) => name === b.name)!.peerURLs, [b.address.peerUrl]);
+    await operator.serving(b);
     const isChecked = async (): Promise<boolean> =>
       (await (await fetch(`${b.url}/metrics`)).text()).includes(
         'etcd_ts_maintenance_rejoin_risk{reason="credentials"} 0',
@@ -150,12 +151,8 @@ describe("a member recognizes its own cluster", { concurrency: 2, skip: SKIP_WIT
     const command = after((await operator.logged(a, "etcdutl recover")).hint, "run: ");
     const [finding] = await operator.doctor(a, "--dial-timeout=1s --command-timeout=1s");
     await stopAll();
-    const filled = String(finding!.remedy.at(-1)!.command)
-      .replace("NEW_DATA_DIR", `${b.dataDir}.new`)
-      .replace("DATA_DIR", b.dataDir)
-      .replace("NAME", b.name)
-      .replace("NEW_PEER_URL", b.address.peerUrl);
-    assert.match(await operator.paste(filled), /repeat the command with: --yes/);
+    assert.ok(JSON.stringify(finding!.remedy).includes(command), "doctor has the same command");
+    assert.match(await operator.paste(command), /repeat the command with: --yes/);
     assert.match(await operator.paste(`${command} --yes`), /--name=m1 --initial-advertise-peer-urls=PEER_URL/);
     operator.start(a, [AUTO, `--data-dir=${a.dataDir}.recovered`]);
     for (const member of [b, c]) operator.start(member, [AUTO, `--data-dir=${member.dataDir}.empty`]);

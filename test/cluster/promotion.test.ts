@@ -14,12 +14,15 @@ import { FakeCall } from "../support/fake-call.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
-/** As the leader sees it. The log is so short that one entry less is "not in sync". */
+/**
+ * As the leader sees it, and with the cluster version, which is the last entry of a start. The log is so short that one
+ * entry less is "not in sync".
+ */
 function haveEqualLogs({ members }: LocalCluster): boolean {
   const leader = members.map(({ server }) => server!.running.member).find(({ isLeader }) => isLeader);
   const matches = new Set<number>();
   leader?.node.withProgress(({ match }) => matches.add(match));
-  return matches.size === 1;
+  return matches.size === 1 && leader?.state.cluster.version?.minor === 7;
 }
 
 test("promoting a voter fails as out of sync if it never started, and as not a learner if it runs", {

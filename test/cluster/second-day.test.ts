@@ -65,7 +65,7 @@ class Site {
     return this.etcdctl(
       "member",
       "shrink",
-      `--keep=${urls.slice(0, size).join()}`,
+      ...(flags.some((flag) => flag.startsWith("--keep=")) ? [] : [`--keep=${urls.slice(0, size).join()}`]),
       `--remove=${urls.slice(size).join()}`,
       ...flags,
     );

@@ -77,7 +77,9 @@ test("without --allow-writes every write is refused, and only etcd dev controls 
   const target = { key: "kept", revision: await put("kept") };
   await assert.rejects(call(reader.url, "put", { ...target, value: "x" }), { kind: "forbidden" });
   await assert.rejects(call(reader.url, "delete", target), { kind: "forbidden" });
-  await assert.rejects(call(reader.url, "undelete", { ...target, count: 0 }), { kind: "forbidden" });
+  await assert.rejects(call(reader.url, "applyPlan", { id: (await call(reader.url, "undeletePlan", target)).id }), {
+    kind: "forbidden",
+  });
   await assert.rejects(call(writer.url, "controlMember", { id: "default", action: "wipe" }), { kind: "forbidden" });
   assert.equal((await call(reader.url, "count", {})).revision, target.revision);
 });
@@ -105,8 +107,14 @@ test("a deletion and an undelete affect no more keys than were confirmed", async
   const { count, revision } = await call(writer.url, "count", { prefix });
   await assert.rejects(call(writer.url, "delete", { prefix: "", revision }), { kind: "invalid" });
   await call(writer.url, "delete", { prefix, revision });
-  await assert.rejects(call(writer.url, "undelete", { prefix, revision, count: 1 }), { kind: "conflict" });
-  assert.deepEqual(await call(writer.url, "undelete", { prefix, revision, count }), { restored: 2 });
+  const plan = async (): Promise<{ id: string }> => ({
+    id: (await call(writer.url, "undeletePlan", { prefix, revision })).id,
+  });
+  await put("gone/b");
+  const outdated = await plan();
+  await client.delete("gone/b");
+  await assert.rejects(call(writer.url, "applyPlan", outdated), { kind: "conflict" });
+  assert.deepEqual(await call(writer.url, "applyPlan", await plan()), { written: count });
 });
 
 test("no response has a secret until it is revealed", async () => {

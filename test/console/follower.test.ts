@@ -79,6 +79,8 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
   };
 
   await reaches("following");
+  // The first comparison runs in the background, at the revision that the copy has by then.
+  await until(async () => (await client.maintenance.followStatus())?.lastEqual !== undefined, "a comparison", 60_000);
   await writer.put("a", "2");
   await until(async () => (await client.maintenance.followStatus())?.revisionsCopied === 1);
   const { hash } = await writer.maintenance.hashKv({ revision: 2 });

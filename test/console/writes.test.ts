@@ -110,11 +110,45 @@ test("every kind of permission is revoked as it was listed", async () => {
   const { permissions } = (await call(url, "access", {})).roles[0]!;
   assert.deepEqual(
     permissions.map(({ keys }) => keys),
-    ["all keys", "key a", "prefix b", "[c, x)", "from \udcff"],
+    ["all keys", "key a", "prefix b", "[c, x)", "from \\xff"],
   );
   for (const { from, to } of permissions)
     await call(url, "changeAccess", { ...change, action: "revokePermission", from, to });
   assert.deepEqual(await client.auth.permissionsOfRole("r"), []);
+});
+
+test("a grant leaves one permission for its range, whatever else starts at the same key", async () => {
+  await client.auth.addRole("g");
+  for (const keys of ["a", { prefix: "a" }, { prefix: "a" }]) await client.auth.grantPermission("g", "readwrite", keys);
+  for (const access of ["readwrite", "read", "read", "write"]) {
+    await call(url, "changeAccess", { action: "grantPermission", role: "g", access, from: "a", to: "b" });
+    const held = await client.auth.permissionsOfRole("g");
+    assert.deepEqual(
+      held.map((each) => each.access),
+      ["readwrite", access],
+    );
+  }
+});
+
+test("a password is changed only for a user who has one, also while authentication is off", async () => {
+  const change = (user: string): Promise<null> =>
+    call(url, "changeAccess", { action: "changePassword", user, password: "new" });
+  await client.auth.addUser("certified");
+  await assert.rejects(change("certified"), /added without a password/);
+  await assert.rejects(change("nobody"), /user name not found/);
+  await client.auth.addUser("usual", "old");
+  const { authRevision } = await client.auth.status();
+  await change("usual");
+  assert.equal(Number((await client.auth.status()).authRevision), Number(authRevision) + 1);
+});
+
+test("the copy of a secret is masked on both sides of its plan", async () => {
+  for (const key of ["token/a", "plain/a"]) await client.put(key, "HIDDEN");
+  const plan = (to: string): Promise<Preview> => call(url, "copyPlan", { prefix: "token/", to, action: "copy" });
+  const { id } = await plan("plain/");
+  assert.doesNotMatch(JSON.stringify(await call(url, "planDiff", { id, key: "plain/a" })), /HIDDEN/);
+  assert.match((await plan("open/")).warnings.join(), /1 secret value\(s\) will no longer be masked/);
+  assert.deepEqual((await plan("token2/")).warnings, []);
 });
 
 test("only changes that would lock out the console's user are blocked", async () => {

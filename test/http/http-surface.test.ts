@@ -21,7 +21,7 @@ test("keys are written and read over HTTP/1.1 and h2, integers as text, bytes as
     assert.equal(answer.status, 200);
     assert.equal(answer.headers["content-type"], "application/json");
     assert.equal(answer.headers["grpc-metadata-content-type"], "application/grpc");
-    assert.equal(answer.headers["access-control-allow-origin"], "*");
+    assert.equal(answer.headers["access-control-allow-origin"], undefined);
     const range = JSON.parse(answer.body);
     assert.deepEqual(range.kvs, [
       { key: text64("foo"), create_revision: "2", mod_revision: "2", version: "1", value: text64("bär") },

@@ -105,7 +105,7 @@ test("undelete exports from a snapshot without a cluster", async () => {
     0,
     `unix://${folder}/none`,
   );
-  assert.match(output, /sky: grey.*namespace: shop\nWarning: the cluster does not respond/s);
+  assert.match(output, /sky: grey.*namespace: shop\nWarning: the cluster does not respond.* against it: \w/s);
 });
 
 test("watch --decode and top follow changes", { timeout: 120_000 }, async (t) => {
@@ -132,8 +132,10 @@ test("history and undelete search the older snapshots of an archive", async () =
     await etcdctl(`backup run ${url} --every 0`);
   }
   assert.match(await etcdctl("undelete /old", 1), /found nothing.*--from/s);
-  assert.match(await etcdctl(`history /old --from ${url}`), /\+first\n.*-first\n\+second\n/s);
-  await etcdctl(`undelete /old --from ${url} --yes`);
+  assert.match(await etcdctl(`history /old --from ${url}`), /\+first\n.*-first\n\+second\n.*has a gap between/s);
+  // The revision before the cluster's compaction lies between two snapshots.
+  assert.match(await etcdctl(`undelete /old --backup-url ${url} --yes`, 1), /--rev=\d+.*may be outdated/s);
+  assert.match(await etcdctl(`undelete /old --from ${url} --yes`), /may be outdated/);
   assert.equal((await client.get("/old"))?.value, "second");
 });
 
@@ -195,7 +197,7 @@ test("a prefix in place of a key gets a hint", async () => {
   await client.delete("/folder/a");
   for (const line of ["undelete /folder/", `revert /folder/ --rev ${revision}`])
     assert.match(await etcdctl(line, 1), /Hint: .*add --prefix/);
-  assert.match(await etcdctl("history /folder/", 1), /Hint: .*etcdctl diff PREFIX/);
+  assert.match(await etcdctl("history /folder/", 1), /Hint: .*add --prefix/);
 });
 
 test("completion offers the formats that a command takes", async () => {
@@ -215,7 +217,7 @@ test("completion offers the formats that a command takes", async () => {
 test("bad arguments are named", async () => {
   assert.match(await etcdctl(`revert / --prefix --from ${SNAPSHOT} --salvage --delete-new`, 128), /has lost/);
   assert.match(await etcdctl("du --from=", 128), /--from is empty/);
-  assert.match(await etcdctl("du --at 2026-01-01T00:00:00Z", 128), /needs --from/);
+  assert.match(await etcdctl("du --at 2026-01-01T00:00:00Z", 1), /records no times.*\n.*--from/);
   assert.match(await etcdctl(`du --from ${ETCDCTL}`, 1), /invalid database/);
   assert.match(await etcdctl("diff / --rev 2", 1), /compacted\nHint: /);
 });

@@ -14,7 +14,6 @@ import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
 import { type OpenOptions, openSource } from "../../src/inspect/source/open-source.ts";
 import type { Source } from "../../src/inspect/source/source.ts";
 import { spaceUsage } from "../../src/inspect/space-usage.ts";
-import { planUndelete } from "../../src/inspect/undelete/plan.ts";
 import { withClosing } from "../../src/io/closing.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
@@ -59,13 +58,19 @@ test("a snapshot is a source, also compressed", async () => {
   }
 });
 
-test("a snapshot with a wrong checksum can be read, but not written back", async () => {
-  const damaged = Buffer.concat([snapshot.subarray(0, -32), Buffer.alloc(32)]);
-  await withSource(saved("damaged", damaged), async (source) => {
-    assert.match(source.warnings.join(), /checksum/);
-    const { items } = await planUndelete({ source, cluster: undefined, selection: { prefix: utf8("/") } });
-    assert.deepEqual(new Set(items.map(({ action }) => action)), new Set(["refuse"]));
-  });
+test("a snapshot that fails a checksum is read only with --salvage", async () => {
+  const wrongHash = Buffer.concat([snapshot.subarray(0, -32), Buffer.alloc(32)]);
+  // A copy of a member's database has no SHA-256.
+  const wrongMeta = Buffer.from(snapshot.subarray(0, -32)).fill(7, 4096 + 64, 4096 + 72);
+  for (const [bytes, message] of [
+    [wrongHash, /does not match its checksum/],
+    [gzipSync(wrongHash), /does not match its checksum/],
+    [wrongMeta, /a meta page is damaged/],
+  ] as const) {
+    await assert.rejects(withSource(saved("damaged", bytes), spaceUsage), { message, hint: /--salvage/ });
+    const isRead = async (source: Source) => assert.ok((await source.count(ALL_KEYS)) > 0);
+    await withSource(saved("damaged", bytes), isRead, { salvage: { reportPath: "" } });
+  }
 });
 
 test("the cluster's own archive provides the times of its revisions, and another cluster's does not", async () => {

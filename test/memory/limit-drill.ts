@@ -375,7 +375,7 @@ export class LimitDrill {
     const expected = await this.#fingerprint();
     const peakMiB = this.#takePeakMiB();
 
-    for (let delayMs = runMs / 2; !(await this.#killDuring(operation, delayMs)); ) delayMs /= 4;
+    for (let delayMs = runMs / 2; !(await this.#killDuring(operation, delayMs));) delayMs /= 4;
     this.#takePeakMiB();
     if (operation.killsStart) await this.#killReplay(runMs / 4);
     const seenByEtcd = this.#options.withEtcd ? await this.#takeOver() : undefined;

@@ -8,10 +8,10 @@ import { spawnSync } from "node:child_process";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/index.ts";
 import { ProcessCluster } from "../real/process-cluster.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
+import { until } from "../support/until.ts";
 
 const limited = (limit: number): string[] => [
   ...["sh", "-c", `ulimit -n ${limit}; exec "$@"`, "sh"],
@@ -28,10 +28,9 @@ test("a member can still open files when its clients hold every connection that 
   await client.put("before", "1");
   const sockets = Array.from({ length: 250 }, () => connect(port, "127.0.0.1").on("error", () => undefined));
   try {
-    await delay(1000);
+    await until(() => sockets.some((socket) => socket.closed), "a connection is one too many");
     await client.maintenance.defragment();
     await client.put("after", "1");
-    assert.ok(sockets.some((socket) => socket.closed));
   } finally {
     for (const socket of sockets) socket.destroy();
     await client.close();

@@ -57,9 +57,10 @@ test("credentials from variables, files, programs and token services work with t
   ];
   for (const [url, variables] of cases) {
     const env = { HOME: folder, AWS_ENDPOINT_URL_STS: issuerUrl, AWS_EC2_METADATA_DISABLED: "true", ...variables };
-    const args = [join(folder, "dist/cli/etcdutl.js"), "backup", "check", url];
+    // Under --jitless, an SDK that touches Node's fetch() or its classes ends the process.
+    const args = ["--jitless", join(folder, "dist/cli/etcdutl.js"), "backup", "check", url];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env });
-    assert.match(stdout + stderr, /\nOK: [^\n]*\n$/, Object.keys(variables).join());
+    assert.match(stdout + stderr, /^OK: /m, Object.keys(variables).join());
   }
 });
 
@@ -89,11 +90,18 @@ test("no program or declaration of the package imports an SDK by its name", () =
   assert.deepEqual(importing, []);
 });
 
+test("engines admits only the releases of Node that can require() ES modules", () => {
+  const { engines } = JSON.parse(readRepositoryFile("package.json")) as { engines: { node: string } };
+  assert.deepEqual([engines.node, locked[""]?.engines?.node], Array(2).fill("^20.19.0 || >=22.12.0"));
+});
+
 test("every package that users install admits Node 20.19", () => {
   const admits = (range: string): boolean => {
     const [, major, minor = 0] = /^>= ?(\d+)(?:\.(\d+))?(?:\.0)?$/.exec(range) ?? [];
     return Number(major) * 1000 + Number(minor) <= 20_019;
   };
-  const refusing = Object.entries(locked).filter(([, { dev, engines }]) => !dev && !admits(engines?.node ?? ">=0"));
+  const refusing = Object.entries(locked).filter(
+    ([path, { dev, engines }]) => path !== "" && !dev && !admits(engines?.node ?? ">=0"),
+  );
   assert.deepEqual(refusing, []);
 });

@@ -1,6 +1,7 @@
 /** The test tiers, and the commands that set up tests and benchmarks. */
 import assert from "node:assert/strict";
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../support/repository.ts";
@@ -27,6 +28,19 @@ test("every path in the tier lists matches a test file", async () => {
   );
 });
 
+test("no test that runs in the background has a deadline", async () => {
+  const { BACKGROUND, testFiles } = await import(join(repository, "scripts/test-tiers.mjs"));
+  const DEADLINE = /\btimeout: |\b(performance|Date)\.now\(|\bNodeClock\b|node:child_process/;
+  for (const prefix of BACKGROUND as string[]) {
+    const files = (testFiles() as string[]).filter((file) => file.startsWith(prefix));
+    assert.notEqual(files.length, 0, prefix);
+    assert.deepEqual(
+      files.filter((file) => DEADLINE.test(readFileSync(join(repository, file), "utf8"))),
+      [],
+    );
+  }
+});
+
 test("the list of benchmarks leaves out their libraries and child processes", () => {
   const { stdout } = node("scripts/bench.mjs");
   assert.match(stdout, /^compare +Side-by-side/m);
@@ -38,6 +52,7 @@ test("a mistyped name or a failed installation is an error", () => {
   for (const [args, message] of [
     [["scripts/bench.mjs", "nonesuch"], /unknown benchmark "nonesuch"/],
     [["scripts/test.mjs", "nonesuch"], /no test file .* matches "nonesuch"/],
+    [["scripts/test.mjs", "--background=nonesuch"], /takes "all" or "none"/],
     [["scripts/test-file.mjs", "nonesuch.test.ts"], /expected one existing file/],
     [["--import", "tsx", "scripts/test-cluster.mjs", "nonesuch"], /"nonesuch" .* matches no test file/],
     [["--import", "tsx", "scripts/test-cluster.mjs"], /this machine cannot run a node: \w/],

@@ -53,7 +53,8 @@ const sources = filesIn("src", /(?<!\.test)\.tsx?$/)
 const templates = sources.flatMap(({ path, code }) => templatesIn(code).map((each) => ({ path, ...each })));
 
 function isReading(words: readonly string[]): boolean {
-  const command = isOurs(words[0]) ? parsedPath(words) : words.join(" ");
+  // The words of a sentence may follow the command.
+  const command = isOurs(words[0]) ? parsedPath(words, { mayRunOn: true }) : words.join(" ");
   return READING.test(command ?? "") && !words.includes("--yes");
 }
 
@@ -123,7 +124,13 @@ test("no command is printed without printed-command.ts", () => {
 });
 
 test("the checks notice a wrong or a stray command", () => {
-  for (const text of ["etcdctl member lst", "etcdctl defrag --all", "etcdutl backup list", "etcd --joins=a"])
+  for (const text of [
+    "etcdctl member lst",
+    "etcdctl defrag --all",
+    "etcdctl defrag host",
+    "etcdutl backup list",
+    "etcd --joins=a",
+  ])
     assert.equal(parsedPath(wordsOf(text)), undefined, text);
   for (const code of [
     'shellCommand(["rm", "-rf", path])',

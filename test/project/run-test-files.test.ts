@@ -15,20 +15,23 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** Runs test files with these bodies, those that say "alone" by themselves; gives the last line and the exit code. */
+/** Runs test files with these bodies, which may say "alone" or "background"; gives the last line and the exit code. */
 function run(...bodies: readonly string[]): {
   readonly last: string;
   readonly out: string;
   readonly code: number | null;
 } {
   const files = bodies.map((body, i) => {
-    const file = `build/${i}${body.includes("alone") ? "-alone" : ""}.test.mjs`;
+    const file = `build/${i}${/alone|background/.exec(body)?.[0] ?? ""}.test.mjs`;
     const head = 'import { describe, it, test } from "node:test";\n';
     writeFileSync(join(root, file), head + body);
     return file;
   });
   const script = `import { runTestFiles } from ${JSON.stringify(runner)};
-await runTestFiles(${JSON.stringify(root)}, ${JSON.stringify(files)}, ["alone"]);`;
+await runTestFiles(${JSON.stringify(root)}, ${JSON.stringify(files)}, {
+  isAlone: (file) => file.includes("alone"),
+  isBackground: (file) => file.includes("background"),
+});`;
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const ran = spawnSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8", env });
   return { last: ran.stdout.trimEnd().split("\n").at(-1)!, out: ran.stdout, code: ran.status };
@@ -73,6 +76,31 @@ test("a file that runs alone comes after the others, and the results of all coun
     `${files}test("a", () => {});\ntest("bad", () => { throw 1; });\nsetTimeout(() => writeFileSync("done", ""), 200);`,
   );
   assert.deepEqual([last, code], ["2 passed, 1 failed", 1]);
+});
+
+test("a file in the background has the lowest priority, runs beside one that is alone, and counts", () => {
+  const imports = 'import { existsSync, writeFileSync } from "node:fs";\nimport { getPriority } from "node:os";\n';
+  const meet = (own: string, other: string): string =>
+    `writeFileSync("${own}", ""); while (!existsSync("${other}")) await new Promise((go) => setTimeout(go, 10));`;
+  const { last, out } = run(
+    `${imports}test("background", async () => { ${meet("a", "b")} throw new Error("priority " + getPriority()); });`,
+    `${imports}test("alone", async () => { ${meet("b", "a")} });`,
+  );
+  assert.equal(last, "1 passed, 1 failed");
+  assert.match(out, /priority 19/);
+});
+
+test("a file that cannot be loaded has failed, and its error is printed", () => {
+  const { last, out } = run('import "./absent.mjs";', 'test("a", () => console.error("noise"));');
+  assert.equal(last, "1 passed, 1 failed");
+  assert.match(out, /Cannot find module .*absent/);
+  assert.doesNotMatch(out, /noise/);
+});
+
+test("an error after a test's end fails its file", () => {
+  const { code, out } = run('test("a", () => void setTimeout(() => Promise.reject(new Error("too late")), 50));');
+  assert.equal(code, 1);
+  assert.match(out, /too late.*^failed: build\/0.test.mjs exited with 1$/ms);
 });
 
 test("a test file that exits its process counts as failed", () => {

@@ -27,7 +27,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   recover: [...FOUNDATION, "storage", "net", "tls", "offline", "backup"],
   server: [...FOUNDATION, "storage", "net", "api", "tls", "offline", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
-  doctor: ["base", "proto", "net", "client", "kubernetes"],
+  doctor: ["base", "proto", "core", "net", "client", "kubernetes"],
   kubernetes: ["base", "proto", "codec", "io/node"],
   inspect: [...FOUNDATION, "storage", "offline", "backup", "recover", "client", "kubernetes"],
   console: ["base", "io/node", "offline", "backup", "client", "doctor", "kubernetes", "inspect"],

@@ -64,7 +64,7 @@ test("random bytes give a message or a ProtoError, from every decoder and from f
     const bytes = Uint8Array.from({ length: dice.below(40) }, () => (dice.below(3) ? dice.below(64) : dice.below(256)));
     decodes(dice.pick([...CODECS.values()]), bytes);
     try {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const next = fieldEnd(bytes, at, bytes.length);
         assert.ok(next > at && next <= bytes.length);
         at = next;
@@ -84,7 +84,7 @@ test("a decoder and fieldEnd accept the same unknown fields", () => {
     );
     let walked = true;
     try {
-      for (let at = 0; at < bytes.length; ) at = fieldEnd(bytes, at, bytes.length);
+      for (let at = 0; at < bytes.length;) at = fieldEnd(bytes, at, bytes.length);
     } catch (error) {
       assert.ok(error instanceof ProtoError);
       walked = false;

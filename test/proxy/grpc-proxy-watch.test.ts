@@ -9,8 +9,7 @@ import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
-
-const PATIENCE_MS = 5000;
+import { until } from "../support/until.ts";
 
 test("a watch from an old revision gets every event while another watch of that range is up to date", async () => {
   const etcd = await startEtcd();
@@ -26,7 +25,7 @@ test("a watch from an old revision gets every event while another watch of that 
     await writer.put("k/now", "x");
     const told = new Set<string>();
     past.watch({ prefix: "k/" }, { startRevision: 2 }).on("put", ({ kv }) => told.add(kv.key));
-    for (let waited = 0; told.size <= writes && waited < PATIENCE_MS; waited += 10) await delay(10);
+    await until(() => told.size > writes);
     assert.equal(told.size, writes + 1);
   } finally {
     for (const client of clients) await client.close();
@@ -35,7 +34,7 @@ test("a watch from an old revision gets every event while another watch of that 
   }
 });
 
-test("watches that share an upstream watch continue after the cluster has forgotten their original tokens", async () => {
+test("watches continue after the cluster has forgotten their original tokens", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-proxy-watch-"));
   let etcd = await startEtcd({ dataDir, port: await freePort() });
   const { port } = etcd;
@@ -59,7 +58,7 @@ test("watches that share an upstream watch continue after the cluster has forgot
     await etcd.close();
     etcd = await startEtcd({ dataDir, port });
     await client.put("k", "after");
-    for (let waited = 0; told.length < 6 && waited < PATIENCE_MS; waited += 10) await delay(10);
+    await until(() => told.length >= 6);
     assert.deepEqual(told.sort(), ["after", "after", "after", "before", "before", "before"]);
   } finally {
     for (const each of clients) await each.close();

@@ -17,7 +17,9 @@ import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
 import { KVService, RangeResponse } from "../../src/proto/generated/rpc.ts";
 import type { GrpcProxy } from "../../src/proxy/grpc/grpc-proxy.ts";
 import { startEtcd } from "../../src/server/index.ts";
+import { eventually } from "../real/reference.ts";
 import { echoTransport } from "../support/echo-transport.ts";
+import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
 import { frame, RawHttp2 } from "../support/raw-http2.ts";
@@ -299,8 +301,9 @@ test("registered proxies list each other, and one that stops disappears with its
     const names = async (): Promise<string[]> => (await client.cluster.members()).map(({ name }) => name).sort();
     await withProxy({ ...settings, advertiseClientUrl: "127.0.0.1:12", hostName: "two" }, async () => {
       await until(async () => (await names()).join() === "one,two", "both are known");
+      // On a busy machine so short a lease may end by itself, and the proxy then registers again.
       assert.equal(
-        (await direct.get("resolver/127.0.0.1:12"))?.value,
+        (await eventually("it is registered", () => direct.get("resolver/127.0.0.1:12"))).value,
         String.raw`{"Op":0,"Addr":"127.0.0.1:12","Metadata":"{\"name\":\"two\"}"}`,
       );
     });
@@ -311,8 +314,7 @@ test("registered proxies list each other, and one that stops disappears with its
 test("a proxy whose registration has lost its lease registers again", async () => {
   await withProxy({ resolverPrefix: "again", resolverTtlSeconds: 1, advertiseClientUrl: "127.0.0.1:13" }, async () => {
     const leaseOf = async (): Promise<bigint> => (await direct.get("again/127.0.0.1:13"))?.lease ?? 0n;
-    await until(async () => (await leaseOf()) !== 0n, "it is registered");
-    await direct.leases.revoke(await leaseOf());
+    await eventually("its lease is revoked", async () => direct.leases.revoke(await leaseOf()).then(() => true));
     await until(async () => (await leaseOf()) !== 0n, "it is registered again");
   });
 });
@@ -402,9 +404,7 @@ test("health, metrics of the member and of the proxy, and nothing else, are serv
 });
 
 test("the proxy checks its own health at its advertised address", async () => {
-  const first = await startLocalProxy([endpoint]);
-  const { port } = first;
-  await first.close();
+  const port = await freePort();
   await withProxy(
     { advertiseClientUrl: `127.0.0.1:${port}`, listen: { host: "127.0.0.1", port } },
     async (_client, proxy) => {

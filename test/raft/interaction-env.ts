@@ -362,7 +362,7 @@ export class InteractionEnv {
   }
 
   #stabilize(nodes: readonly EnvNode[]): void {
-    for (let done = false; !done; ) {
+    for (let done = false; !done;) {
       done = true;
       const step = (node: EnvNode, title: string, action: () => void): void => {
         this.#output.write(`> ${node.id} ${title}\n`);

@@ -43,6 +43,11 @@ const CASES: Readonly<Record<string, Case>> = {
     quiet: { etcd_server_proposals_applied_total: perMinute(600) },
   },
   EtcdMemberNotGaining: oneMember('etcd_ts_catch_up_not_gaining{member="7",cause="slow"}', level(0), level(1)),
+  // All members name the sick one, which is one alert.
+  EtcdMemberSick: {
+    firing: { 'etcd_ts_member_sick{member="7",cause="cpu-starved"}': level(1) },
+    quiet: { 'etcd_ts_member_sick{member="7",cause="unreachable"}': level(1) },
+  },
   EtcdSpaceLow: oneMember("etcd_mvcc_db_total_size_in_bytes", level(50), level(90), {
     etcd_server_quota_backend_bytes: level(100),
   }),
@@ -74,6 +79,7 @@ const CASES: Readonly<Record<string, Case>> = {
     firing: { etcd_ts_backup_restorable_timestamp_seconds: level(60) },
     quiet: { etcd_ts_backup_restorable_timestamp_seconds: [0, 0, 60].map(perMinute) },
   },
+  EtcdBackupEnded: oneMember("etcd_ts_backup_ended", level(0), level(1)),
   EtcdBackupFails: oneMember("etcd_ts_backup_failures_total", level(9), perMinute(1)),
   EtcdBackupRivalHistories: oneMember('etcd_ts_backup_rival_histories{history="h"}', level(0), level(1)),
   EtcdBackupClockAhead: oneMember("etcd_ts_backup_restorable_timestamp_seconds", perMinute(60), level(1e6)),

@@ -94,10 +94,13 @@ for (const [name, program, start] of [
 
     await backup("restore", url, identity, `--data-dir=${folder}/data`);
     {
-      await using etcd = await startEtcd({ dataDir: `${folder}/data`, config: { backupUrl: url } });
+      const config = { backupUrl: url, backupRecipients: [await identityToRecipient(key)] };
+      await using etcd = await startEtcd({ dataDir: `${folder}/data`, config });
       await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
       assert.deepEqual((await client.range({ prefix: "/" })).kvs, kvs);
-      await archived(url, 1e9);
+      const { histories } = await archived(url, 1e9);
+      // At its new address the cluster could be a test copy, so it replaces the old history only by a choice.
+      await backup("choose", url, `--history=${histories.at(-1)!.id}`);
     }
     assert.match(await backup("prune", url, "--yes", `--history=${history}`), new RegExp(`^remove +${history}`, "m"));
     assert.equal((await store.folders(ROOT)).includes(history), false);

@@ -119,7 +119,7 @@ test(
       await using real = new EtcdClient({ endpoints: [endpoint] });
       assert.deepEqual(await contents(real), { ...before, keys: [...before.keys, ...latest.values()].sort() });
       const { clusterId, revision: raised } = (await real.maintenance.status()).header!;
-      assert.deepEqual([clusterId === oldId, raised], [false, 1_001_000_000]);
+      assert.deepEqual([clusterId === oldId, raised], [false, last + 1e9]);
     }
   },
 );
@@ -133,8 +133,8 @@ test(
     const { identity, recipient } = ageKey(folder);
     const store = await openStore(minio.url);
     t.after(() => store.close());
-    const writer = new StoreWriter(store);
-    await writeBase(new StoreWriter(store, await loadEncrypter([recipient])), 1, randomBytes(9 << 20));
+    const writer = new StoreWriter(store, await loadEncrypter([recipient]));
+    await writeBase(writer, 1, randomBytes(9 << 20));
     await writeLog(writer, 1050);
     assert.match(
       await backup("restore", minio.url, `--output=${folder}/db`, `--identity=${identity}`),

@@ -54,6 +54,15 @@ function fill(endpoint: string, prefix: string): void {
   ctl(endpoint, "put", `/${prefix}/after-compaction`, "yes");
 }
 
+/** Restores with etcd's etcdutl, and returns the member's peer port. */
+async function restore(file: string, dataDir: string): Promise<number> {
+  const peerPort = await freePort();
+  const url = `http://127.0.0.1:${peerPort}`;
+  const member = [`--initial-cluster=default=${url}`, `--initial-advertise-peer-urls=${url}`];
+  mustRun("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...member);
+  return peerPort;
+}
+
 function checkFiles(dataDir: string): void {
   const db = join(dataDir, "member/snap/db");
   assert.match(mustRun("bbolt", "check", db), /OK/);
@@ -194,8 +203,8 @@ test("a snapshot of ours is restored by the real etcdutl and served by real etcd
     assert.equal(status.revision, before.revision);
     assert.equal(status.version, "3.7.0");
     const restored = join(folder.path, "restored");
-    mustRun("etcdutl", "snapshot", "restore", file, "--data-dir", restored);
-    const theirs = await startMember({ command: [reference("etcd")!], dataDir: restored, peerPort: 2380 });
+    const peerPort = await restore(file, restored);
+    const theirs = await startMember({ command: [reference("etcd")!], dataDir: restored, peerPort });
     const after = stateOf(theirs.endpoint);
     await theirs.stop();
     assert.deepEqual({ ...after, keys: undefined }, { ...before, keys: undefined });
@@ -217,8 +226,8 @@ test("a snapshot of real etcd, restored by the real etcdutl, is served by ours",
     const before = stateOf(theirs.endpoint);
     await theirs.stop();
     const restored = join(folder.path, "restored");
-    mustRun("etcdutl", "snapshot", "restore", file, "--data-dir", restored);
-    const ours = await startMember({ command: OUR_ETCD, dataDir: restored, peerPort: 2380 });
+    const peerPort = await restore(file, restored);
+    const ours = await startMember({ command: OUR_ETCD, dataDir: restored, peerPort });
     assert.deepEqual(stateOf(ours.endpoint), before);
     fill(ours.endpoint, "ours");
     await ours.stop();

@@ -12,6 +12,7 @@ import { freePort } from "../support/free-port.ts";
 import { GrpcJsClient } from "../support/grpc-js-client.ts";
 import { Prng } from "../support/prng.ts";
 import { freshSeed } from "../support/seed.ts";
+import { until } from "../support/until.ts";
 import { mustRun, OUR_ETCD, startMember } from "./reference.ts";
 
 const seed = freshSeed("CRASH_SEED");
@@ -121,9 +122,14 @@ export async function crashRounds(t: TestContext, { rounds, dataDir, flags = [],
       }
     };
     const work = [...[0, 1, 2, 3, 4, 5, 6, 7].map(worker), chores()];
-    await delay(50 + next() * 400);
-    member.process.kill("SIGKILL");
-    stop = true;
+    try {
+      // However slow the machine is, every kind of request takes part.
+      await until(() => Object.values(done).every((count) => count > 0), "each kind of request has succeeded", 60_000);
+      await delay(50 + next() * 400);
+    } finally {
+      member.process.kill("SIGKILL");
+      stop = true;
+    }
     client.close();
     await member.stop("SIGKILL");
     await Promise.allSettled(work);
@@ -141,7 +147,6 @@ export async function crashRounds(t: TestContext, { rounds, dataDir, flags = [],
   client.close();
   assert.equal(await last.stop(), "SIGTERM");
   t.diagnostic(`${acknowledged} acknowledged writes; answered: ${JSON.stringify(done)}`);
-  for (const [what, count] of Object.entries(done)) assert.ok(count > 0, `no ${what} were answered`);
   assert.ok(acknowledged > rounds * 10, `only ${acknowledged} writes were acknowledged`);
 }
 

@@ -5,8 +5,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { freePort } from "../support/free-port.ts";
+import { until } from "../support/until.ts";
+import { nightly } from "../support/variants.ts";
 import { type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
-import { type Ended, type Maker, Tool } from "./side-by-side.ts";
+import { type Ended, type Maker, type Running, Tool } from "./side-by-side.ts";
 
 const skip = missing("etcd", "etcdctl");
 const folder = temporaryFolder("etcdctl-check");
@@ -64,34 +66,31 @@ function withoutVerdict(ended: Ended): Ended {
   return { ...ended, stdout: ended.stdout.replace(/^(PASS|FAIL)\n?$/m, "VERDICT\n"), end: 0 };
 }
 
-test("check perf runs for a minute, prints a verdict, and leaves nothing behind", {
-  skip,
-  timeout: 240_000,
-}, async () => {
-  const flags = ["--auto-compact", "--auto-defrag", "--prefix=/perf/"];
-  const { stdout } = await same(async (tool, at) =>
-    withoutVerdict(await tool.run([at, "check", "perf", "--load=small", ...flags])),
+/** Once its first key is stored, a check has begun its load and handles the signal. */
+async function interrupt(running: Running, tool: Tool, at: string): Promise<void> {
+  await until(
+    async () => (await tool.run([at, "get", "/perf/", "--prefix", "--limit=1", "--keys-only"])).stdout !== "",
   );
-  assert.match(
-    stdout,
-    /^Compacting with revision N\nCompacted with revision N\nDefragmenting "SERVER"\nDefragmented "SERVER"\nTHROUGHPUT\nSLOWEST\nSTDDEV\nVERDICT\n$/,
-  );
-  const left = await same((tool, at) => tool.run([at, "get", "/perf/", "--prefix", "--keys-only"]));
-  assert.equal(left.stdout, "");
-});
+  running.signal("SIGINT");
+}
 
-test("an interrupted check perf cleans up and prints a verdict on the partial run", {
-  skip,
-  timeout: 60_000,
-}, async () => {
-  await same(async (tool, at) => {
-    const running = tool.start([at, "check", "perf"], { stdin: "" });
-    setTimeout(() => running.signal("SIGINT"), 4000);
-    return withoutVerdict(await running.ended);
+for (const end of ["is interrupted", ...nightly("runs for a minute")])
+  test(`check perf ${end}, prints a verdict, and leaves nothing behind`, { skip, timeout: 240_000 }, async () => {
+    const flags = ["--load=small", "--auto-compact", "--auto-defrag", "--prefix=/perf/"];
+    const { stdout } = await same(async (tool, at) => {
+      const running = tool.start([at, "check", "perf", ...flags], { stdin: "" });
+      if (end === "is interrupted") await interrupt(running, tool, at);
+      const ended = await running.ended;
+      // Only ours says why an interrupted check has failed.
+      return withoutVerdict({ ...ended, stderr: ended.stderr.replace(/Error: the check was interrupted\n?/, "") });
+    });
+    assert.match(
+      stdout,
+      /^Compacting with revision N\nCompacted with revision N\nDefragmenting "SERVER"\nDefragmented "SERVER"\nTHROUGHPUT\nSLOWEST\nSTDDEV\nVERDICT\n$/,
+    );
+    const left = await same((tool, at) => tool.run([at, "get", "/perf/", "--prefix", "--keys-only"]));
+    assert.equal(left.stdout, "");
   });
-  const left = await same((tool, at) => tool.run([at, "get", "/etcdctl-check-perf/", "--prefix", "--keys-only"]));
-  assert.equal(left.stdout, "");
-});
 
 test("check datascale reports how much memory the keys used", { skip, timeout: 240_000 }, async () => {
   const { stdout } = await same((tool, at) => tool.run([at, "check", "datascale", "--load=s", "--auto-compact"]));
@@ -114,7 +113,8 @@ test("the check commands reject unusable input", { skip, timeout: 60_000 }, asyn
   }
   const refused = await same(async (tool) => {
     const running = tool.start([dead, "check", "perf"], { stdin: "" });
-    setTimeout(() => running.signal("SIGKILL"), 10_000);
+    // Both keep dialling, also beyond the default timeouts.
+    setTimeout(() => running.signal("SIGKILL"), 6000);
     return running.ended;
   });
   assert.notEqual(refused.end, 0);

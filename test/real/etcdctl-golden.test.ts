@@ -18,9 +18,15 @@ const golden = JSON.parse(
 const CORRECTED: Readonly<Record<string, number>> = {
   "etcdctl lease nope": 1,
   "etcdctl user nope x": 1,
+  "etcdctl help nope": 1,
   "etcdctl -": 1,
   "etcdctl -- get a": 1,
   'etcdctl txn <<< "\\nget a"': 0,
+  "etcdctl get a extra ignored": 128,
+  "etcdctl version x": 128,
+  "etcdctl options x": 128,
+  'etcdctl txn <<< "\\nput \\"a\\n\\n\\n"': 3,
+  "etcdctl lease keep-alive {LEASE}": 2,
 };
 
 test("every recorded invocation gives the same stdout, stderr and exit code", async () => {

@@ -3,13 +3,12 @@
  * refused.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
+import { type ProxyProcess, startProxy } from "./proxy-process.ts";
 import { eventually, type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
 import { both, type Ended, Tool } from "./side-by-side.ts";
 
@@ -30,7 +29,9 @@ after(async () => {
 });
 
 function serverOptions(name: string, ...args: string[]): Parameters<typeof startMember>[0] {
-  return { command: [reference("etcd")!], dataDir: join(folder.path, name), args: ["--log-level=error", ...args] };
+  // The first copy puts one key at a time.
+  const quick = ["--log-level=error", "--unsafe-no-fsync"];
+  return { command: [reference("etcd")!], dataDir: join(folder.path, name), args: [...quick, ...args] };
 }
 
 const at = (member: Member): string => `--endpoints=${member.endpoint}`;
@@ -124,7 +125,7 @@ for (const [title, flags, waitFor] of CASES) {
 test("make-mirror copies more than one page, and resumes with --rev after an interruption", { skip }, async () => {
   const scenario = async (tool: Tool) => {
     await emptyBoth(tool);
-    for (let page = 0; page < 25; page++) {
+    for (let page = 0; page < 11; page++) {
       const puts = Array.from({ length: 100 }, (_, i) => `put k/${page}-${i} v`).join("\n");
       await tool.run([at(from), "txn"], { stdin: `\n${puts}\n\n\n` });
     }
@@ -146,11 +147,13 @@ test("make-mirror copies more than one page, and resumes with --rev after an int
       copy.map(({ text }) => text),
       source.map(({ text }) => text),
     );
-    return { ends, copied, left: copy.length };
+    // A run that has lasted 30 s on a slow machine has printed a count.
+    const quiet = ends.map((ended) => ({ ...ended, stdout: ended.stdout.replace(/^\d+\n/gm, "") }));
+    return { ends: quiet, copied, left: copy.length };
   };
   const { original, ours } = await both("etcdctl", scenario);
   assert.deepEqual(ours, original);
-  assert.deepEqual([ours.copied, ours.left], [2501, 2500]);
+  assert.deepEqual([ours.copied, ours.left], [1101, 1100]);
 });
 
 test("make-mirror says every 30 seconds how many keys it has mirrored", { skip, timeout: 120_000 }, async () => {
@@ -162,7 +165,7 @@ test("make-mirror says every 30 seconds how many keys it has mirrored", { skip, 
       `--dest-prefix=${tool.maker}/`,
       to.endpoint,
     ]);
-    await delay(31_000);
+    await running.prints("\n");
     running.signal("SIGINT");
     return running.ended;
   };
@@ -199,7 +202,10 @@ test("make-mirror with an endpoint where nothing listens", { skip, timeout: 120_
       outcome(tool, [`--endpoints=${dead}`, "make-mirror", to.endpoint]),
     ]);
   await put(new Tool("etcdctl", "ours"), "k", "v");
-  const { original, ours } = await both("etcdctl", scenario);
+  const [original, ours] = await Promise.all([
+    scenario(new Tool("etcdctl", "original")),
+    scenario(new Tool("etcdctl", "ours")),
+  ]);
   const masked = (all: Ended[]): string => JSON.stringify(all).replaceAll(dead, "DEAD");
   assert.equal(masked(ours), masked(original));
 });
@@ -266,11 +272,14 @@ test("make-mirror with users on both sides, and TLS at the destination", { skip,
       "a foreign authority, with a user": [...user, "--dest-user=some:body", `--dest-cacert=${files.strangerCa}`],
     };
     for (const [title, flags] of Object.entries(CASES_OF_ACCESS)) {
+      // Where the original has ended by itself, ours gets the time that it needs.
+      let limitMs = 4000;
       const { original: theirs, ours } = await both("etcdctl", async (tool) => {
         const running = tool.start([at(source), "make-mirror", ...flags, url], { stdin: "" });
-        const timer = setTimeout(() => running.signal("SIGINT"), 4000);
+        const timer = setTimeout(() => running.signal("SIGINT"), limitMs);
         const ended = await running.ended;
         clearTimeout(timer);
+        if (ended.end !== "SIGINT") limitMs = 60_000;
         return ended;
       });
       assert.deepEqual(ours, theirs, title);
@@ -281,31 +290,17 @@ test("make-mirror with users on both sides, and TLS at the destination", { skip,
   }
 });
 
-async function startSecure(url: string, files: Record<string, string>): Promise<{ stop(): Promise<void> }> {
+async function startSecure(url: string, files: Record<string, string>): Promise<ProxyProcess> {
   const peer = `http://127.0.0.1:${await freePort()}`;
-  const child = spawn(
-    reference("etcd")!,
-    [
-      ...["--data-dir", join(folder.path, "secure"), "--log-level=error", "--listen-client-urls", url],
-      ...["--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...[
-        "--initial-cluster",
-        `default=${peer}`,
-        "--cert-file",
-        files["serverCert"]!,
-        "--key-file",
-        files["serverKey"]!,
-      ],
+  return await startProxy({
+    command: [reference("etcd")!],
+    args: [
+      ...["--data-dir", join(folder.path, "secure"), "--listen-client-urls", url, "--advertise-client-urls", url],
+      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", `default=${peer}`],
+      ...["--cert-file", files["serverCert"]!, "--key-file", files["serverKey"]!],
       ...["--trusted-ca-file", files["ca"]!, "--client-cert-auth"],
     ],
-    { stdio: "ignore" },
-  );
-  await delay(2000);
-  return {
-    stop: () =>
-      new Promise((resolve) => {
-        child.once("exit", () => resolve());
-        child.kill("SIGTERM");
-      }),
-  };
+    address: new URL(url).host,
+    ready: "serving client traffic securely",
+  });
 }

@@ -8,9 +8,9 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { etcdPart } from "../support/etcd-part.ts";
 import { freePort } from "../support/free-port.ts";
+import { until } from "../support/until.ts";
 import { SCENARIO, type Step } from "./etcdctl-scenario.ts";
 
 export interface Outcome {
@@ -34,15 +34,10 @@ function tokenOfLongIds(peerUrl: string): string {
   }
 }
 
-async function reachable(port: number): Promise<void> {
-  for (let i = 0; i < 200; i++) {
-    // The port accepts connections before the server answers.
-    const response = await fetch(`http://127.0.0.1:${port}/version`).catch(() => undefined);
-    await response?.text();
-    if (response?.ok) return;
-    await delay(50);
-  }
-  throw new Error(`nothing listens on port ${port}`);
+/** The storage version is the last thing that a start sets. */
+async function hasStarted(clientUrl: string): Promise<boolean> {
+  const response = await fetch(`${clientUrl}/version`).catch(() => undefined);
+  return /"storage":"3\.7/.test((await response?.text()) ?? "");
 }
 
 /** Starts the server command on free ports, runs every step with the etcdctl command, and gives the masked outcomes. */
@@ -68,8 +63,7 @@ export async function runScenario(server: readonly string[], etcdctl: readonly s
     { stdio: ["ignore", "ignore", "ignore"] },
   ); // biome-ignore format: pairs
   try {
-    await reachable(port);
-    await delay(1500);
+    await until(() => hasStarted(clientUrl), "the server has started");
     const values: Record<string, string> = {
       EP: `127.0.0.1:${port}`,
       DEAD: `127.0.0.1:${deadPort}`,
@@ -104,7 +98,7 @@ function runStep(
   const done = spawnSync(program!, [...rest, ...args], {
     input: step.stdin ?? "",
     env,
-    timeout: 6_000,
+    timeout: 60_000,
     encoding: "latin1",
   });
   if (step.capture !== undefined) {

@@ -154,7 +154,7 @@ piped("txn", 'val("a") < "9"\nm("a") < "99999"\n\ndel none\n\nget a\n\n');
 piped("txn", "\nput k 'single quoted'\nput k2 \"esc\\taped\\x41\"\n\n\n");
 for (const wrong of [
   'nope("a") > "0"\n', "mod\n", 'mod("a") > 0\n', "mod(a) > 0\n", 'mod("a") > "x"\n', 'mod("a")\n', "", 'mod("a") > "0"\n\nput\n', "\nfly a b\n",
-  "\nput a 1\nput a 2\n\n\n", "\nget --nope x\n", 'mod("a" ) > "0"\n', "\nget a", "\nput a b c\n\n\n",
+  "\nput a 1\nput a 2\n\n\n", "\nget --nope x\n", 'mod("a" ) > "0"\n', "\nget a", "\nput a b\n\n\n",
 ]) piped("txn", wrong); // biome-ignore format: a list
 
 // Spaces matter around an operator only; what a put without a value reads is left of stdin after the lines were
@@ -183,7 +183,7 @@ run(
 ); // biome-ignore format: a list
 bare(
   "--endpoints=, --command-timeout=300ms get a", "--endpoints=,{EP} get a", "--endpoints={EP}, get a", "--endpoints=http://{EP}/path get a",
-  "--endpoints=ftp://{EP} --command-timeout=300ms get a", "--endpoints=unix://nosuch --command-timeout=300ms get a", "get -h=false a", "--=x", "--",
+  "--endpoints=ftp://{EP} --command-timeout=300ms get a", "--endpoints=unix://nosuch --command-timeout=300ms get a", "--endpoints={DEAD} --command-timeout=300ms get -h=false a", "--=x", "--",
   "-", "-- get a", "GET a", "gte a", "me list --nope", "help get x", "help lease nope", "help help", "version x", "options x", "version --nope",
   "__complete g", "__complete lease ''", "__complete member add x --l", "__complete get --consistency ''", "__completeNoDesc lease ''",
   "__complete get --", "__complete get -", "__complete help me", "__complete help member ''", "__complete help nope ''",
@@ -315,7 +315,7 @@ for (const line of ["get a", "put a b", "del a", "member list", "lease grant 1",
 bare(
   "--endpoints= get a",
   "--endpoints={DEAD},{EP} get a",
-  "--endpoints={DEAD},{EP} --command-timeout=300ms endpoint status",
+  "--endpoints={DEAD},{EP} --command-timeout=2s endpoint status",
 );
 bare("--endpoints={DEAD},{EP} snapshot save {TMP}/two.db", "--endpoints=127.0.0.1 --command-timeout=300ms get a");
 run("--insecure-transport=false --command-timeout=300ms get a", "--endpoints=https://{EP} --command-timeout=3s get a");

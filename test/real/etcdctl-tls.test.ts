@@ -1,15 +1,15 @@
 /** etcdctl with certificates, and with endpoints from SRV records, beside the original. */
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { type DnsServer, startDnsServer } from "../support/dns-server.ts";
 import { freePort } from "../support/free-port.ts";
+import { startProxy } from "./proxy-process.ts";
 import { missing, reference, temporaryFolder } from "./reference.ts";
-import { both, type Ended, type Tool } from "./side-by-side.ts";
+import { both, type Ended, Tool } from "./side-by-side.ts";
 
 const skip = missing("etcd", "etcdctl");
 const DAY_MS = 86_400_000;
@@ -53,21 +53,16 @@ async function secureMember(name: string, own: Pair, args: string[] = []): Promi
   const port = await freePort();
   const url = `https://localhost:${port}`;
   const peer = `http://127.0.0.1:${await freePort()}`;
-  const child = spawn(
-    reference("etcd")!,
-    [
-      ...[
-        "--data-dir",
-        join(folder.path, `${name}.etcd`),
-        "--log-level=error",
-        "--listen-client-urls",
-        `https://127.0.0.1:${port}`,
-      ],
+  const { process: child } = await startProxy({
+    command: [reference("etcd")!],
+    args: [
+      ...["--data-dir", join(folder.path, `${name}.etcd`), "--listen-client-urls", `https://127.0.0.1:${port}`],
       ...["--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ...["--initial-cluster", `default=${peer}`, "--cert-file", own.cert, "--key-file", own.key, ...args],
     ],
-    { stdio: "ignore" },
-  );
+    address: `127.0.0.1:${port}`,
+    ready: "serving client traffic securely",
+  });
   children.push(child);
   return `localhost:${port}`;
 }
@@ -81,13 +76,13 @@ before(async () => {
     authority.issue({ notAfterMs: Date.now() - DAY_MS, notBeforeMs: Date.now() - 2 * DAY_MS }),
   );
   const elsewhere = pair("elsewhere", authority.issue({ hosts: ["elsewhere.example"] }));
-  servers = {
-    plain: await secureMember("plain", server),
-    mutual: await secureMember("mutual", server, ["--trusted-ca-file", ca, "--client-cert-auth"]),
-    old: await secureMember("old", expired),
-    elsewhere: await secureMember("elsewhere", elsewhere),
-  };
-  await delay(3000);
+  const started = await Promise.all([
+    secureMember("plain", server),
+    secureMember("mutual", server, ["--trusted-ca-file", ca, "--client-cert-auth"]),
+    secureMember("old", expired),
+    secureMember("elsewhere", elsewhere),
+  ]);
+  servers = { plain: started[0], mutual: started[1], old: started[2], elsewhere: started[3] };
 });
 
 type Server = keyof typeof servers;
@@ -235,6 +230,7 @@ test("endpoints come from SRV records", { skip: skipSrv, timeout: 120_000 }, asy
     "a domain without records": ["-d", "none.example"],
     "endpoints are named as well": ["-d", "both.example", "--endpoints=localhost:1", "--insecure-skip-tls-verify"],
   };
+  const shell = `mount --bind ${resolv} /etc/resolv.conf && mount --bind ${hosts} /etc/hosts && exec "$@"`;
   try {
     for (const [title, flags] of Object.entries(cases)) {
       const { original, ours } = await both("etcdctl", async (tool) => {
@@ -247,11 +243,19 @@ test("endpoints come from SRV records", { skip: skipSrv, timeout: 120_000 }, asy
           "key",
           "value",
         ];
-        const shell = `mount --bind ${resolv} /etc/resolv.conf && mount --bind ${hosts} /etc/hosts && exec "$@"`;
         return masked(await tool.inside(["unshare", "-m", "sh", "-c", shell, "sh", ...words]));
       });
       assert.deepEqual(ours, original, title);
     }
+    // In both cases, the original goes to the default endpoint.
+    const tool = new Tool("etcdctl", "ours");
+    const run = (...words: string[]) =>
+      tool.inside(["unshare", "-m", "sh", "-c", shell, "sh", ...tool.command, ...words]);
+    const status = await run("-d", "plain.example", "endpoint", "status", "--command-timeout=1s");
+    assert.match(status.stdout + status.stderr, /http:\/\/plain\.example/);
+    const unusable = await run("-d", "plain.example", "--insecure-discovery=false", "get", "key");
+    assert.match(unusable.stderr, /name no usable endpoint/);
+    assert.equal(unusable.end, 1);
   } finally {
     await dns.close();
   }

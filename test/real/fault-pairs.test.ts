@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { claimDirectory } from "../../src/storage/marker-file.ts";
+import { claimDirectory } from "../../src/storage/member-record.ts";
 import { SeededRandom } from "../sim/random.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import {
@@ -116,7 +116,7 @@ async function runPlan(plan: Plan): Promise<void> {
         writeFileSync(join(dataDir, path), bytes);
       }
       // The faults have struck the member's own files.
-      if (files.has("member/identity"))
+      if (files.has("member/record.json"))
         await claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: dataDir } });
     }
     const { serving } = expectationOf(plan);

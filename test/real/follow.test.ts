@@ -39,6 +39,20 @@ class Scene {
     });
   }
 
+  /** Starts a standby that demands the certificate that it shows to its source, except at a local URL. */
+  async startWithTls(source: Record<"url" | "ca" | "cert" | "key", string>, readyPath?: string): Promise<Member> {
+    const clientPort = await freePort();
+    const args = [
+      `--follow=${source.url}`,
+      `--listen-client-urls=http://127.0.0.1:${clientPort},https://127.0.0.1:${await freePort()}`,
+      ...[`--trusted-ca-file=${source.ca}`, `--cert-file=${source.cert}`, `--key-file=${source.key}`],
+    ];
+    const dataDir = join(this.folder, "copy");
+    const member = await startMember({ command: OUR_ETCD, dataDir, readyPath, clientPort, args });
+    this.#members.push(member);
+    return member;
+  }
+
   async start(name: string, command: readonly string[], readyPath?: string): Promise<Member> {
     if (!this.#ports.has(name)) this.#ports.set(name, { clientPort: await freePort(), peerPort: await freePort() });
     const member = await startMember({
@@ -106,13 +120,17 @@ async function sourceWithTls(
   return { member, url, ca: ca!, cert: cert!, key: key! };
 }
 
-function untilStatus(copy: EtcdClient, holds: (status: FollowStatus) => boolean): Promise<FollowStatus> {
+function untilStatus(
+  copy: EtcdClient,
+  holds: (status: FollowStatus) => boolean,
+  limitMs = LIMIT_MS,
+): Promise<FollowStatus> {
   const attempt = async (): Promise<FollowStatus> => {
     const status = (await copy.maintenance.followStatus())!;
     assert.ok(holds(status), JSON.stringify(status));
     return status;
   };
-  return eventually(String(holds), attempt, LIMIT_MS);
+  return eventually(String(holds), attempt, limitMs);
 }
 
 /** The follower must find the source's own hash at the source's revision. */
@@ -237,8 +255,10 @@ async function printedChoice(member: Member, verb: "promote" | "reset"): Promise
   const { code, stdout } = await pasted(`etcdctl --endpoints=http://${member.endpoint} follow status`);
   assert.equal(code, 1);
   const [command] = new RegExp(`etcdctl .* follow ${verb}$`, "m").exec(stdout)!;
-  assert.ok(member.log().includes(JSON.stringify(command)), member.log());
-  return command;
+  const logged = `ETCDCTL_ENDPOINTS=http://${member.endpoint} etcdctl follow ${verb}`;
+  assert.ok(member.log().includes(JSON.stringify(logged)), member.log());
+  // One test pastes each form.
+  return verb === "promote" ? command : logged;
 }
 
 async function opensInStockEtcd({ scene, copy, copyMember }: Stopped): Promise<void> {
@@ -292,15 +312,17 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     const source = scene.client(member);
     // Well above the stream's window of 16 MiB, which still leaves after the freeze.
     for (let i = 0; i < 70; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
-    const flags = [`--follow=${url}`, `--join-cacert=${ca}`, `--join-cert=${cert}`, `--join-key=${key}`];
-    const copyMember = await scene.start("copy", [...OUR_ETCD, ...flags], "/livez");
+    const copyMember = await scene.startWithTls({ url, ca, cert, key }, "/livez");
     await until(() => member.log().includes("sending database snapshot"), "the snapshot begins", LIMIT_MS);
     copyMember.process.kill("SIGSTOP");
     await source.maintenance.defragment();
     await source.put("after", "the defragmentation");
     assert.doesNotMatch(member.log(), /successfully sent database snapshot/);
     copyMember.process.kill("SIGCONT");
-    await untilEqual({ source, copy: scene.client(copyMember) });
+    const copy = scene.client(copyMember);
+    // On a busy machine further snapshots miss their deadlines too, and the standby waits 40 s after each.
+    await untilStatus(copy, ({ state }) => state === "following", 5 * LIMIT_MS);
+    await untilEqual({ source, copy });
   });
 
   test("like backup run, warns only if stock etcd has no route that enforces a deadline", async (t) => {
@@ -312,15 +334,10 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
       const scene = new Scene(t);
       const { url, ca, cert, key } = await sourceWithTls(t, scene, gateway);
       const count = (text: string): number => text.match(/source with --listen-client-http-urls/g)?.length ?? 0;
-      const tls = (prefix: string): string[] => [
-        `${prefix}cacert=${ca}`,
-        `${prefix}cert=${cert}`,
-        `${prefix}key=${key}`,
-      ];
-      const copy = await scene.start("copy", [...OUR_ETCD, `--follow=${url}`, ...tls("--join-")]);
+      const copy = await scene.startWithTls({ url, ca, cert, key });
       assert.equal(count(copy.log()), warnings);
       const output = await mustPaste(
-        `etcdctl --endpoints=${url} ${tls("--").join(" ")} backup run ${scene.folder}/archive 2>&1`,
+        `etcdctl --endpoints=${url} --cacert=${ca} --cert=${cert} --key=${key} backup run ${scene.folder}/archive 2>&1`,
       );
       assert.equal(count(output), warnings);
     }

@@ -9,6 +9,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, describe, it } from "node:test";
+import { LocalCluster } from "../support/local-cluster.ts";
+import { until } from "../support/until.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { missing, OUR_ETCD, reference, repository, run, startMember, temporaryFolder } from "./reference.ts";
 
@@ -67,6 +69,40 @@ describe("etcd's Go client", { skip: noGo }, () => {
       child.stdin.end();
       assert.deepEqual(await ended, [0, null], lines.join("\n"));
       assert.match(lines.join("\n"), /^works\nwritten: [1-9]\d*$/);
+    } finally {
+      child.kill("SIGKILL");
+      await cluster.close();
+    }
+  });
+
+  it("leaves a member that sends it away if it has other endpoints, and is served there if it has none", async () => {
+    const cluster = await LocalCluster.start(3, { heartbeatIntervalMs: 100, electionTimeoutMs: 3000 });
+    const endpoints = cluster.members.map(({ clientUrl }) => clientUrl);
+    const child = spawn(program, ["moves", ...endpoints], { stdio: ["pipe", "pipe", "inherit"] });
+    try {
+      const ended = once(child, "close");
+      const lines: string[] = [];
+      const output = createInterface(child.stdout).on("line", (line) => lines.push(line));
+      await Promise.race([once(output, "line"), ended]);
+      const { shedder, member } = cluster.members[0]!.server!.running;
+      const connections = (): number => [...shedder.connections].length;
+      // One watch stream of each of the three clients.
+      assert.deepEqual([connections(), member.hub.streamCount], [3, 3]);
+      shedder.start();
+      await until(() => connections() === 2, "the spread client has left");
+      await until(() => lines.filter((line) => line === "idle: resumed").length === 2, "the idle watch was tried");
+      await until(() => member.hub.streamCount === 2, "only the pinned watches are left");
+      assert.equal(connections(), 2, "the spread client's redial is held");
+      shedder.stop();
+      await until(() => connections() === 3, "the spread client is back");
+      child.stdin.end();
+      assert.deepEqual(await ended, [0, null], lines.join("\n"));
+      assert.deepEqual(lines.filter((line) => !line.startsWith("idle: resumed")).sort(), [
+        "idle: 3 watch streams",
+        "pinned: 1 watch streams, most calls were sent once: true",
+        "spread: 4 watch streams",
+        "works",
+      ]);
     } finally {
       child.kill("SIGKILL");
       await cluster.close();

@@ -121,7 +121,7 @@ const EXPECTED = {
 const skip = chromium === undefined ? "not installed here: chromium-headless-shell" : false;
 
 test("a browser's fetch, streams and WebSocket use the gateway", { skip, timeout: 90_000 }, async (t) => {
-  await using etcd = await startEtcd({});
+  await using etcd = await startEtcd({ config: { cors: ["*"] } });
   assert.deepEqual(await inBrowser(t, etcd.clientUrl), EXPECTED);
 });
 
@@ -144,6 +144,7 @@ async function secureEtcd(
   const url = hostUrl("https", "127.0.0.1:0");
   const etcd = await startEtcd({
     config: {
+      cors: ["*"],
       listenClientUrls: [url],
       advertiseClientUrls: [url],
       clientTls: { ...DEFAULT_SERVER_CONFIG.clientTls, certFile: certFile!, keyFile: keyFile! },

@@ -18,7 +18,7 @@ interface Family {
   readonly bounds: Set<string>;
 }
 
-test("we export etcd's metric families, and add only those for the disk, maintenance and quotas", {
+test("we export etcd's metric families, and add only those for the disk, maintenance, quotas and shedding", {
   skip: missing("etcd", "etcdctl"),
 }, async () => {
   const folder = temporaryFolder("metrics");
@@ -31,7 +31,7 @@ test("we export etcd's metric families, and add only those for the disk, mainten
     const theirs = families((await http1(`http://${real.endpoint}/metrics`)).body, "go_");
     const mine = families((await http1(`${ours.clientUrl}/metrics`)).body, "nodejs_");
     const shared = [...mine.keys()].filter(
-      (name) => !/^etcd_ts_(build|cpu|disk|kubernetes|maintenance|memory|quota|resource|wal)_/.test(name),
+      (name) => !/^etcd_ts_(build|cpu|disk|kubernetes|maintenance|memory|quota|resource|shed|shedding|wal)_/.test(name),
     );
     assert.deepEqual(shared.sort(), [...theirs.keys()].sort());
     for (const [name, family] of theirs) assert.deepEqual(mine.get(name), family, name);

@@ -163,7 +163,7 @@ const STEPS: readonly Step[] = [
 test("every request gets the same response from etcd-ts as from etcd", { skip: missing("etcd") }, async () => {
   const folder = temporaryFolder("http");
   const real = await startMember({ command: [reference("etcd")!], dataDir: join(folder.path, "real") });
-  const ours = await startEtcd({ config: { bcryptCost: 4 } });
+  const ours = await startEtcd({ config: { bcryptCost: 4, cors: ["*"] } });
   try {
     await clusterVersionKnown(ours.clientUrl);
     await clusterVersionKnown(`http://${real.endpoint}`);

@@ -12,7 +12,7 @@ import { absent, missing, OUR_ETCD, reference, repository, startMember, temporar
 
 const SOURCES = join(repository, "test/real/java");
 /** Maven keeps what it got, so that a download that was cut here is shorter the next time. */
-const DOWNLOAD_MS = 45_000;
+const DOWNLOAD_MS = 300_000;
 const PROGRAM_MS = 180_000;
 
 /** What Jetcd.java prints, without the ids that each cluster draws for itself. */

@@ -11,8 +11,8 @@ import { SERVER_PROGRAM } from "../support/server-program.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { run } from "./reference.ts";
 
-/** Node 20 cannot, so that this wants the others. */
-const nodes = (process.env["ETCD_TS_NODES"] ?? "").split(":").filter((path) => path !== "");
+/** Node 20 cannot restart itself with a larger heap. */
+const nodes = (process.env["ETCD_TS_NODES"] ?? "").split(":").filter((path) => path !== "" && !path.includes("/20/"));
 const skip =
   nodes.length === 0
     ? "other versions of Node are not installed (ETCD_TS_NODES)"

@@ -3,7 +3,7 @@
  * beside etcd's.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -51,6 +51,15 @@ function linesOf(log: string, isCompared: (line: Record<string, unknown>) => boo
     .map((line) => JSON.stringify(line))
     .sort();
 }
+
+test("the list of shared messages has etcd's wording", { skip: missing("etcd", "etcdctl", "etcdutl") }, () => {
+  const programs = (["etcd", "etcdctl", "etcdutl"] as const).map((name) => readFileSync(reference(name)!));
+  const messages = readFileSync(new URL("../golden/etcd-log-messages.txt", import.meta.url), "utf8").match(/.+/g)!;
+  assert.deepEqual(
+    messages.filter((message) => !programs.some((program) => program.includes(message))),
+    [],
+  );
+});
 
 test("start, stop and restart log etcd's messages", { skip: missing("etcd") }, async () => {
   const ports = { clientPort: await freePort(), peerPort: await freePort() };
@@ -107,8 +116,8 @@ test("a start that fails ends with etcd's error and status", { skip: missing("et
       folder.remove();
       const isCompared = ({ level, msg }: Record<string, unknown>): boolean =>
         level === "fatal" || msg === "found invalid file under data directory";
-      // Ours names the cause in the message, and adds a step.
-      const log = stderr.replace(/"failed to start: [^"]+"/, '"discovery failed"').replace(/,"next-step":"[^"]+"/, "");
+      // We add a line with the cause, and a step.
+      const log = stderr.replace(/^.*"failed to start: .*$/m, "").replace(/,"next-step":"[^"]+"/, "");
       return { code, lines: linesOf(log.replaceAll(dataDir, "DATA"), isCompared) };
     });
     assert.equal(theirs!.lines.length, 2, name);

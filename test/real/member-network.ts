@@ -36,6 +36,9 @@ export class LoopbackNetwork implements MemberNetwork {
 }
 
 const NOBODY = "02:ee:ee:ee:ee:ee";
+/** Between the IDs of one process's networks. Neighbouring IDs belong to processes that started at the same time. */
+const ID_STEP = 1021;
+let networksMade = 0;
 
 /** Why no namespaces can be made here, or false. For a test's `skip`. */
 export function namespacesMissing(): false | string {
@@ -57,15 +60,20 @@ export class NamespaceNetwork implements MemberNetwork {
   #count: number;
 
   constructor() {
-    this.#id = process.pid % 65_536;
+    this.#id = (process.pid + ID_STEP * networksMade++) % 65_536;
     this.#bridge = `ets${this.#id}`;
     this.#count = 0;
+  }
+
+  /** The address at which members reach this process. */
+  get bridgeHost(): string {
+    return this.#host(254);
   }
 
   /** Makes the bridge. Throws with the output of `ip`. */
   open(): void {
     ip("link", "add", this.#bridge, "type", "bridge");
-    ip("addr", "add", `${this.#host(254)}/24`, "dev", this.#bridge);
+    ip("addr", "add", `${this.bridgeHost}/24`, "dev", this.#bridge);
     ip("link", "set", this.#bridge, "up");
   }
 
@@ -91,6 +99,11 @@ export class NamespaceNetwork implements MemberNetwork {
     };
   }
 
+  /** As the command of a member's address, but it keeps /sys, in which a member finds its control groups. */
+  enter(at: number): string[] {
+    return ["nsenter", `--net=/run/netns/${this.#namespace(at)}`];
+  }
+
   /** From now on nothing that one member sends reaches the other. */
   cut(from: number, to: number): void {
     this.#neighbour(from, to, NOBODY);
@@ -98,6 +111,22 @@ export class NamespaceNetwork implements MemberNetwork {
 
   connect(from: number, to: number): void {
     this.#neighbour(from, to, hardware(to));
+  }
+
+  /**
+   * Drops a random share of the packets to and from a member, and returns what ends that. Needs `iptables`.
+   * The receiver drops them, since TCP would learn of a drop at the sender.
+   */
+  losePackets(at: number, share: number): () => void {
+    const change = (verb: "--append" | "--delete"): void => {
+      for (let to = 0; to < this.#count; to++) {
+        const source = to === at ? ["!", "--source", this.bridgeHost] : ["--source", this.#host(at + 1)];
+        const rule = [...source, "-m", "statistic", "--mode", "random", "--probability", `${share}`, "-j", "DROP"];
+        ip("netns", "exec", this.#namespace(to), "iptables", verb, "INPUT", ...rule);
+      }
+    };
+    change("--append");
+    return () => change("--delete");
   }
 
   /** Limits the bandwidth of all that reaches a member. Needs `tc`. */
@@ -112,7 +141,11 @@ export class NamespaceNetwork implements MemberNetwork {
   }
 
   close(): void {
-    for (let at = 0; at < this.#count; at++) spawnSync("ip", ["netns", "del", this.#namespace(at)]);
+    for (let at = 0; at < this.#count; at++) {
+      // A socket that still retransmits would keep its namespace, and this link, for minutes.
+      spawnSync("ip", ["link", "del", `${this.#bridge}v${at}`]);
+      spawnSync("ip", ["netns", "del", this.#namespace(at)]);
+    }
     spawnSync("ip", ["link", "del", this.#bridge]);
   }
 

@@ -79,10 +79,11 @@ test(
     await member.hoard("watches", { bytes: BUDGET_BYTES, connections: 1 });
     await member.refusal();
     // Many small clients take the reserve.
-    await member.hoard("calls without a request", { bytes: 200_000, connections: 10 });
+    await member.hoard("calls without a request", { bytes: 400_000, connections: 20 });
     established.child.stdin.write("watch second --rev=1\n");
     const newcomer = member.etcdctl("watch", "newcomer", "--rev=1");
-    const keeper = member.etcdctl("lease", "keep-alive", lease![1]!);
+    // Go's client gives up on a lease if its first renewal takes a second longer than the dial timeout.
+    const keeper = member.etcdctl("lease", "keep-alive", lease![1]!, "--dial-timeout=60s");
     const operator = member.etcdctl("get", "old");
     await until(() => operator.out.includes("first"));
     // The watches that wait on open streams ask only eight times a second.

@@ -87,7 +87,7 @@ test("etcd's Go client routes reads and writes around a damaged member", {
     while (!readFileSync(database).includes("balance=1000")) await pause(100);
     while (!cluster.log(victim).includes("the database is damaged")) {
       const [bytes, fd] = [readFileSync(database), openSync(database, "r+")];
-      for (let at = -1; (at = bytes.indexOf("balance=1000", at + 1)) >= 0; ) writeSync(fd, "9", at + 8);
+      for (let at = -1; (at = bytes.indexOf("balance=1000", at + 1)) >= 0;) writeSync(fd, "9", at + 8);
       closeSync(fd);
       await pause(200);
     }

@@ -9,8 +9,10 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { ElectionService as Election } from "../../src/proto/generated/election.ts";
 import { LockService as Lock } from "../../src/proto/generated/lock.ts";
 import * as rpc from "../../src/proto/generated/rpc.ts";
+import { until } from "../support/until.ts";
+import { enveloped } from "./parity/grpc-wire.ts";
 import { SideBySideCalls } from "./parity/side-by-side-calls.ts";
-import { Twins } from "./parity/twins.ts";
+import { type Twin, Twins } from "./parity/twins.ts";
 import { WatchPair } from "./parity/watch-pair.ts";
 import { missing } from "./reference.ts";
 
@@ -154,7 +156,10 @@ situation("members of a cluster of one", [], async (calls) => {
 situation("a member without its majority", [], async (calls) => {
   await calls.ask(Cluster.memberAdd, { peerURLs: ["http://127.0.0.1:1"] }, { masked: ["ID"] });
   // It leads until it notices that nobody hears it.
-  await delay(3000);
+  const { path, response } = Maintenance.status;
+  const leaderOf = async ({ wire }: Twin): Promise<bigint> =>
+    response.decode((await wire.call(path, enveloped(new Uint8Array(0)), 20_000)).messages[0]!).leader;
+  await calls.twins.both((twin) => until(async () => (await leaderOf(twin)) === 0n));
   const soon = { headers: { "grpc-timeout": "1S" } };
   await calls.ask(KV.range, { key: utf8("a") }, soon);
   await calls.ask(KV.range, { key: utf8("a"), serializable: true }, soon);

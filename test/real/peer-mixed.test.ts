@@ -10,6 +10,7 @@ import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { TxnRequest } from "../../src/proto/generated/rpc.ts";
 import { nestedTxn } from "../support/nested-messages.ts";
+import { until } from "../support/until.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 import { etcdctl, eventually, missing, mustRun } from "./reference.ts";
 
@@ -88,12 +89,10 @@ for (const mix of mixes) {
         const { hashes } = await cluster.hashes();
         assert.equal(new Set(hashes).size, 1, `${sender.kind} to ${behind.kind}: ${hashes.join(" | ")}`);
         const lines = (log: string): string[] => log.split("\n").filter((line) => line.includes("database snapshot"));
-        const sent = lines(cluster.log(sender));
+        const isSent = (line: string): boolean =>
+          line.includes("sent database") && line.includes(behind.id.toString(16));
+        await until(() => lines(cluster.log(sender)).some(isSent), `${sender.name} says that it sent a snapshot`);
         const received = lines(cluster.log(behind).split("--- starts as").at(-1)!);
-        assert.ok(
-          sent.some((line) => line.includes("sent database") && line.includes(behind.id.toString(16))),
-          `${sender.name} says that it sent a snapshot: ${sent.join("\n")}`,
-        );
         assert.ok(
           received.some((line) => line.includes("received and saved")),
           `${behind.name} says that it received a snapshot: ${received.join("\n")}`,
@@ -201,7 +200,9 @@ test("all members agree on write permission for a transaction with a range that 
 });
 
 test("a member applies transactions that nest as deeply as etcd admits", { skip, timeout: 120_000 }, async (t) => {
-  const cluster = await ProcessCluster.start(["real", "ours"], { flags: ["--max-txn-ops=10000"] });
+  // The deepest one takes seconds of CPU. A request times out after 5 s and two election timeouts.
+  const flags = ["--max-txn-ops=10000", "--election-timeout=5000"];
+  const cluster = await ProcessCluster.start(["real", "ours"], { flags });
   t.after(() => cluster.close());
   const { hostname, port } = new URL(cluster.members[0]!.url);
   const channel = await GrpcChannel.dial({ clock: new NodeClock(), address: { host: hostname, port: Number(port) } });

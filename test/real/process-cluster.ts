@@ -46,6 +46,8 @@ export interface ProcessClusterOptions {
 }
 
 const STATUS_DEADLINE_MS = 400;
+/** Only a failing test waits so long. */
+const LIMIT_MS = 60_000;
 
 export class ProcessCluster {
   readonly members: ProcessMember[];
@@ -200,7 +202,7 @@ export class ProcessCluster {
   }
 
   /** Until all running members answer and name one leader. */
-  async ready(limitMs = 40_000): Promise<ProcessMember> {
+  async ready(limitMs: number = LIMIT_MS): Promise<ProcessMember> {
     const endMs = performance.now() + limitMs;
     for (;;) {
       const running = this.running;
@@ -228,7 +230,7 @@ export class ProcessCluster {
   async newLeader(
     old: ProcessMember,
     among: readonly ProcessMember[],
-    limitMs = 30_000,
+    limitMs: number = LIMIT_MS,
   ): Promise<{ leader: ProcessMember; atMs: number }> {
     const endMs = performance.now() + limitMs;
     while (performance.now() < endMs) {
@@ -242,7 +244,7 @@ export class ProcessCluster {
   }
 
   /** Makes a member lead. */
-  async moveLeader(to: ProcessMember, limitMs = 20_000): Promise<void> {
+  async moveLeader(to: ProcessMember, limitMs: number = LIMIT_MS): Promise<void> {
     const endMs = performance.now() + limitMs;
     for (;;) {
       const from = await this.ready();
@@ -256,7 +258,7 @@ export class ProcessCluster {
   }
 
   /** HashKV of every running member at the newest revision of all, once all have it. */
-  async hashes(limitMs = 20_000): Promise<{ revision: number; hashes: number[] }> {
+  async hashes(limitMs: number = LIMIT_MS): Promise<{ revision: number; hashes: number[] }> {
     const endMs = performance.now() + limitMs;
     for (;;) {
       const statuses = await Promise.all(this.running.map((member) => this.status(member)));

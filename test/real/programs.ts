@@ -71,6 +71,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   "etcd-3.5": { from: "go", module: "tools/etcd-3.5", programs: { "etcd-3.5": "go.etcd.io/etcd/server/v3" } },
   kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
   sweepload: { from: "go", module: "tools/etcd", programs: { sweepload: "./bench/sweep" } },
+  sickload: { from: "go", module: "tools/etcd", programs: { sickload: "./bench/sick-member" } },
   "kubernetes-1.38": {
     from: "go",
     module: "tools/kubernetes",
@@ -135,6 +136,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     },
   },
   namespaces: { from: "debian", programs: { ip: "iproute2", unshare: "util-linux" } },
+  iptables: { from: "debian", programs: { iptables: "iptables" } },
   sudo: { from: "debian-files", folder: cache("sudo"), packages: ["sudo"] },
   containers: {
     from: "debian",
@@ -157,15 +159,15 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     packages: ["kubernetes-server=1.34.0"],
   },
   coredns: { from: "conda-forge", folder: cache("coredns"), packages: ["coredns=1.8.4"] },
+  "node-20": { from: "npm", folder: cache("nodes/20"), packages: [`${NODE_PACKAGE}@20.19.6`] },
   "node-22": { from: "npm", folder: cache("nodes/22"), packages: [`${NODE_PACKAGE}@22.24.0`] },
   "node-24": { from: "npm", folder: cache("nodes/24"), packages: [`${NODE_PACKAGE}@24.24.0`] },
   "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
-  // Later releases need a newer Node.js than 20.
-  azurite: { from: "npm", folder: cache("azurite"), packages: ["azurite@3.35.0"] },
+  azurite: { from: "npm", folder: cache("azurite"), packages: ["azurite@3.38.0"] },
   etcd3: { from: "npm", folder: cache("etcd3"), packages: ["etcd3@1.1.2"] },
   python: { from: "pypi", folder: cache("python"), packages: ["aetcd==1.0.0", "etcd3gw==2.8.0"] },
   applications: { from: "conda-forge", folder: cache("applications"), packages: ["postgresql=18.6", "nginx=1.30.0"] },
-  patroni: { from: "pypi", folder: cache("patroni"), packages: ["patroni[etcd3]==4.1.5", "psycopg[binary]==3.2.10"] },
+  patroni: { from: "pypi", folder: cache("patroni"), packages: ["patroni[etcd3]==4.1.6", "psycopg[binary]==3.3.11"] },
 };
 
 /** Only `npm run test:cluster` needs these groups, so they are installed only when named. */
@@ -174,6 +176,9 @@ export const CLUSTER_GROUPS: readonly string[] = ["containers", "containerd", "c
 export const APPLICATION_GROUPS: readonly string[] = ["applications", "patroni"];
 /** Likewise for `npm run test:release`. */
 export const RELEASE_GROUPS: readonly string[] = ["qemu", "arm64-libraries"];
+
+/** Likewise for the benchmarks that name them. */
+export const BENCHMARK_GROUPS: readonly string[] = ["kubeload", "sweepload", "sickload", "iptables"];
 
 /** Sets the variables through which this process and its children find the programs. */
 export function exposePrograms(): void {
@@ -194,11 +199,11 @@ export function exposePrograms(): void {
 }
 
 /**
- * The environment of the go command for a folder of tools/. Kubernetes needs Go 1.27, which an older go command fetches
- * from the module proxy. etcd keeps the installed Go: its releases use 1.26, and some of its error texts are Go's.
+ * The environment of the go command for a folder of tools/. etcd is built with the Go of its releases, because some of
+ * its error texts are Go's. The go command fetches that version from the module proxy.
  */
 export function goEnvironment(module: string): NodeJS.ProcessEnv {
-  return module === "tools/kubernetes" ? { ...process.env, GOTOOLCHAIN: "go1.27.3" } : process.env;
+  return module.startsWith("tools/etcd") ? { ...process.env, GOTOOLCHAIN: "go1.26.10" } : process.env;
 }
 
 /** The installed Node.js programs of the table, oldest first. */

@@ -104,7 +104,7 @@ function walEntries(dir: string): { index: number; term: number; type: number; d
     .filter((n) => n.endsWith(".wal"))
     .sort()) {
     const bytes = readFileSync(join(dir, name));
-    for (let at = 0; at + 8 <= bytes.length; ) {
+    for (let at = 0; at + 8 <= bytes.length;) {
       const low = bytes.readUIntLE(at, 6);
       const pad = bytes[at + 7]! & 0x80 ? bytes[at + 7]! & 0x07 : 0;
       if (low === 0) break;

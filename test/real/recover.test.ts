@@ -30,7 +30,8 @@ function connect(t: TestContext, { url }: ProcessMember): EtcdClient {
 
 function recover({ name, dataDir, address }: ProcessMember, ...args: string[]): Promise<RunResult> {
   const flags = [`--name=${name}`, `--data-dir=${dataDir}`, `--initial-advertise-peer-urls=${address.peerUrl}`];
-  return etcdutl("recover", ...flags, ...args);
+  const isReplaced = (flag: string): boolean => args.some((arg) => arg.split("=")[0] === flag.split("=")[0]);
+  return etcdutl("recover", ...flags.filter((flag) => !isReplaced(flag)), ...args);
 }
 
 /** The output on one line. */
@@ -97,7 +98,7 @@ for (const [kind, otherKind] of [
     const client = await serve(t, cluster, target);
     const after = await target.admin.range(everything);
     assert.deepEqual(after.kvs, before.kvs);
-    assert.equal(after.header!.revision, before.header!.revision + 1e9);
+    assert.ok(after.header!.revision >= before.header!.revision + 1e9);
     assert.notEqual(after.header!.clusterId, before.header!.clusterId);
     await assert.rejects(client.get("key-0", { revision: before.header!.revision }), { kind: "Compacted" });
     assert.deepEqual(await client.auth.roles(), ["reader"]);

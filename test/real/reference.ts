@@ -108,7 +108,7 @@ export function etcdctl(endpoints: string, ...args: string[]): string {
 export async function eventually<T>(
   what: string,
   attempt: () => T | undefined | Promise<T | undefined>,
-  limitMs = 20_000,
+  limitMs = 60_000,
 ): Promise<T> {
   const endMs = Date.now() + limitMs;
   let last: unknown;

@@ -68,7 +68,7 @@ after(() => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-const PATIENCE_MS = 30_000;
+const PATIENCE_MS = 60_000;
 
 export class Running {
   readonly ended: Promise<Ended>;

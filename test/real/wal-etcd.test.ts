@@ -8,8 +8,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
+import { after, before, describe, it, type Mock, type TestContext } from "node:test";
+import type { File } from "../../src/io/file-system.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
@@ -56,6 +56,29 @@ async function writeOurs(directory: string, count: number, segmentBytes: number,
     await wal.save({ term, vote: VOTE, commit: index - 1 }, [{ type: 0, term, index, data: data(index) }]);
     if (index % 40 === 0) await wal.saveSnapshot({ index: index - 2, term: termOf(index - 2), confState: CONF_STATE });
   }
+  await wal.close();
+}
+
+/**
+ * Writes until a cut, which leaves its header in 0.tmp. A cut waits for the next segment to be ready, and its place
+ * decides the CRCs and so the length of both our header and etcd's. With that segment ready first, every run is alike.
+ */
+async function killDuringCut(t: TestContext, directory: string): Promise<void> {
+  const open = fileSystem.open.bind(fileSystem);
+  let sync: Mock<File["datasync"]> | undefined;
+  t.mock.method(fileSystem, "open", async (...args: Parameters<typeof open>) => {
+    const file = await open(...args);
+    if (file.path.endsWith("/0.tmp")) sync ??= t.mock.method(file, "datasync");
+    return file;
+  });
+  const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
+  await until(() => sync?.mock.callCount() === 1, "the next segment is synced");
+  await sync!.mock.calls[0]!.result;
+  t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
+  await assert.rejects(async () => {
+    for (let index = 1; ; index++)
+      await wal.save({ term: 1, vote: VOTE, commit: index - 1 }, [{ type: 0, term: 1, index, data: data(6) }]);
+  }, WalWriteError);
   await wal.close();
 }
 
@@ -152,21 +175,27 @@ describe("etcd's WAL package", { skip: noGo }, () => {
 
   it("continues in the next segment that we had started when we were killed", async (t) => {
     const directory = join(folder.path, "unnamed");
-    const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
-    t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
-    // With the next segment ready, the cut comes at the same entry in every run, and so both heads have the same
-    // length.
-    await until(() => readdirSync(directory).some((name) => name.endsWith(".tmp")));
-    await pause(300);
-    await assert.rejects(async () => {
-      for (let index = 1; ; index++)
-        await wal.save({ term: 1, vote: VOTE, commit: index - 1 }, [{ type: 0, term: 1, index, data: data(6) }]);
-    }, WalWriteError);
-    await wal.close();
+    await killDuringCut(t, directory);
     theirs("read", directory, "0", "0", "2000");
     assert.equal(readdirSync(directory).filter((name) => name.endsWith(".wal")).length, 2);
     const reading = JSON.parse(theirs("read", directory, "0", "0")) as TheirReading;
     assert.deepEqual(await ours(directory), reading);
+  });
+
+  it("leaves the end of our longer header in a segment that it reuses, which we read as a torn write", async (t) => {
+    const directory = join(folder.path, "longer");
+    await killDuringCut(t, directory);
+    // Make the header longer, as larger numbers in its hard state would.
+    const path = join(directory, "0.tmp");
+    const file = readFileSync(path);
+    const end = file.findLastIndex((byte) => byte !== 0) + 1;
+    writeFileSync(path, file.fill(0x81, end, 8 * Math.ceil(end / 8) + 8));
+    theirs("read", directory, "0", "0", "2000");
+    const read = await readWal(fileSystem, directory, ALL);
+    assert.ok(read.ok, JSON.stringify(read.ok || read.problem));
+    assert.match(read.torn!.reason, /earlier header/);
+    assert.ok((await repairWal(fileSystem, directory, SILENT_LOGGER)).ok);
+    assert.deepEqual(await ours(directory), JSON.parse(theirs("read", directory, "0", "0")));
   });
 
   it("repairs a torn log to the same bytes as we do", async () => {

@@ -25,7 +25,7 @@ const COMPARED = [
 /** The samples that are compared and not zero, once they stand still. */
 async function counts(base: string): Promise<string[]> {
   let last: string[] = [];
-  for (let equal = 0; equal < 3; ) {
+  for (let equal = 0; equal < 3;) {
     const { body } = await http1(`${base}/metrics`);
     const now = body.split("\n").filter((line) => COMPARED.some((each) => each.test(line)) && !line.endsWith(" 0"));
     now.sort();

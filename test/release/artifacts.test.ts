@@ -62,7 +62,7 @@ for (const [processor, arch] of [
 }
 
 test("Helm accepts the chart, and renders it like its source with this version's image", () => {
-  const values = ["--set=image.repository=localhost/etcd-ts"];
+  const values = ["--set=image.repository=localhost/etcd-ts,tls.existingSecret=tls"];
   must(["helm", "lint", "--strict", files.chart, ...values]);
   const render = (chart: string): string => must(["helm", "template", "store", chart, ...values]);
   assert.ok(render(files.chart).includes(`localhost/etcd-ts:${VERSION}`));

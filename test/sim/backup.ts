@@ -3,8 +3,8 @@
  * onto the disk of a new member.
  */
 
+import { restoreSnapshot } from "../../src/backup/restore/snapshot-source.ts";
 import { concatBytes } from "../../src/base/bytes.ts";
-import { restoreSnapshot } from "../../src/offline/snapshot/snapshot-restore.ts";
 import { SnapshotRequest, SnapshotResponse } from "../../src/proto/generated/rpc.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -50,8 +50,6 @@ export async function restore(
       peerURLs: peerUrls,
       initialCluster: nodes.map((node) => `${node.name}=${node.peerUrls.join()}`).join(),
       initialClusterToken: "restored",
-      skipHashCheck: false,
-      initialMemoryMapBytes: 0n,
       revisionBump: 0,
       walDir: "",
       ...options,

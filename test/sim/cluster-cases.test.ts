@@ -65,6 +65,8 @@ test("a proposal during a leadership transfer reaches the next leader exactly on
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const others = cluster.nodes.filter((node) => node !== leader);
+    // A founder takes part in later elections only once it has caught up.
+    await cluster.await(Promise.all(others.map(({ running }) => running!.member.ready)), 10_000, "the start");
     const { member } = leader.running!;
     const { revision } = member.state.store;
     member.transferLeader(others[seed % 2]!.running!.member.memberId);

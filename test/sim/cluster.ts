@@ -87,6 +87,10 @@ export class SimulatedCluster {
   onLongWrite: ((node: SimulatedNode) => void) | undefined;
   crashes: number;
   starts: number;
+  /** The starts that have replayed the WAL into the database first. */
+  replays = 0;
+  /** The names of the nodes that have begun such a replay since it was last checked. */
+  readonly #replaying: Set<string> = new Set();
 
   constructor(options: ClusterOptions) {
     this.seed = options.seed;
@@ -94,6 +98,11 @@ export class SimulatedCluster {
     this.world = new SimulatedClock();
     this.random = new SeededRandom(options.seed);
     this.log = new LogRing();
+    const add = this.log.add.bind(this.log);
+    this.log.add = (line) => {
+      if (line.message.endsWith("replaying it before the start")) this.#replaying.add(line.node);
+      add(line);
+    };
     this.findings = new Findings();
     this.network = new SimulatedNetwork(this.world, this.random.fork());
     this.raft = new RaftChecker(this.findings);
@@ -144,6 +153,7 @@ export class SimulatedCluster {
         prepare(events);
       };
       this.#options.plant?.(running);
+      if (this.#replaying.has(name)) this.#checkReplay(node, running);
     };
     node.onEnd = (reason) => {
       if (reason instanceof MemberRemovedError || isDiskError(reason)) return;
@@ -152,6 +162,16 @@ export class SimulatedCluster {
     this.nodes.push(node);
     this.network.add(node);
     return node;
+  }
+
+  #checkReplay({ name, lives }: SimulatedNode, running: RunningMember): void {
+    try {
+      this.revisions.checkReplayed(name, lives, running);
+      this.#replaying.delete(name);
+      this.replays++;
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+    }
   }
 
   #checkSavedIndex(name: string, state: LeasedStore): void {

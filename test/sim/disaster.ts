@@ -39,7 +39,8 @@ export async function loseMajority({ seed, durationMs }: DisasterOptions): Promi
     drawConfig: () => ({ forceNewCluster }),
     plant: ({ member }) => {
       // A database that the leader had sent may have been in place, and not in use yet.
-      const known = Math.max(revision, member.state.store.revision);
+      // A replay before the start may have made later revisions, which the cluster then records.
+      const known = Math.min(lost.revisions.newest, Math.max(revision, member.state.store.revision));
       if (cluster.revisions.newest === 1) cluster.revisions.goOnFrom(lost.revisions, known);
     },
   });

@@ -52,6 +52,8 @@ test("a stopping leader skips a follower whose disk stalls, and stays for the vo
     const place = seed % 2;
     const { cluster, leader } = await clusterOf(3, seed);
     const followers = cluster.nodes.filter((node) => node !== leader);
+    // A new member does not campaign before it has caught up.
+    assert.ok(await cluster.runUntil(() => followers.every(({ running }) => running!.member.isPublished), 5000));
     followers[place]!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 20_000 });
     cluster.blameDisk(followers[place]!);
     await put(cluster, leader, "key", "1");
@@ -264,7 +266,7 @@ function insisting({ running }: SimulatedNode): FakeCall | string {
 }
 
 test("a follower that lags because of a full disk rejects clients that require a leader, whose watches would get no events", async () => {
-  const { cluster, leader } = await clusterOf(3, 1);
+  const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 100_000 });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   const { member } = follower.running!;
   cluster.blameDisk(follower);
@@ -275,6 +277,9 @@ test("a follower that lags because of a full disk rejects clients that require a
   assert.deepEqual([member.outOfSpace, stream.error], [true, undefined], "it keeps up so far");
   follower.disk.inject({ operations: ["write"], path: ".wal", times: 1000, code: "ENOSPC" });
   await put(cluster, leader, "key", "2");
+  await cluster.run(10_000);
+  assert.deepEqual([member.state.store.revision, stream.error], [3, undefined], "it keeps up in memory");
+  for (let i = 0; i < 20; i++) await cluster.await(requestPut(leader, "key", 10_000), 2000, "a put");
   await cluster.run(10_000);
   assert.ok(member.state.store.revision < leader.running!.member.state.store.revision);
   assert.deepEqual([stream.error?.message, insisting(follower)], ["etcdserver: no leader", "etcdserver: no leader"]);
@@ -439,13 +444,15 @@ test("a member reports an unwritable WAL directory at startup, not when the segm
 
 test("a follower whose WAL or database stalls accepts a bounded amount of entries, and the rest later", async () => {
   for (const path of [".wal", "snap/db"]) {
-    const { cluster, leader } = await clusterOf(3, 1, { catchupBytes: 200_000, backendBatchBytes: 20_000 });
+    const config = { catchupBytes: 200_000, backendBatchBytes: 20_000, snapshotCatchupEntries: 5000, maxWals: 10 };
+    const { cluster, leader } = await clusterOf(3, 1, config);
     const follower = cluster.nodes.find((node) => node !== leader)!;
     const { member } = follower.running!;
     follower.disk.inject({ operations: ["datasync"], path, stallMs: 20_000 });
     cluster.blameDisk(follower);
     for (let i = 0; i < 90; i++) await cluster.await(requestPut(leader, "key", 10_000), 2000, "a put");
-    const held = member.raft.driver.node.basicStatus().hardState.commit - member.appliedIndex;
+    const entries = member.node.lastIndex - Math.min(member.appliedIndex, member.stored.storage.lastIndex());
+    const held = entries + member.state.backend.borrowedBytes / 10_000;
     assert.ok(held >= 15 && held <= 25, `${held} entries wait for ${path}`);
     await cluster.run(25_000);
     assert.equal(member.state.store.revision, leader.running!.member.state.store.revision, path);
@@ -463,7 +470,8 @@ test("a leader whose database is behind takes a bounded amount of its followers'
   let heldMax = 0;
   for (let i = 0; i < 90; i++) {
     await cluster.await(requestPut(follower, "key", 10_000), 5000, "a put");
-    heldMax = Math.max(heldMax, member.node.basicStatus().hardState.commit - member.appliedIndex);
+    const entries = member.node.basicStatus().hardState.commit - member.appliedIndex;
+    heldMax = Math.max(heldMax, entries + member.state.backend.borrowedBytes / 10_000);
   }
   assert.ok(heldMax >= 15 && heldMax <= 25, `${heldMax} entries waited`);
 });

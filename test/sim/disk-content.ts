@@ -66,7 +66,7 @@ export class DiskContent {
 
   read(into: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(into.length, this.#size - position));
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = position + done;
       const inPage = at % PAGE_BYTES;
       const n = Math.min(PAGE_BYTES - inPage, length - done);
@@ -83,7 +83,7 @@ export class DiskContent {
     this.#write++;
     const end = position + bytes.length;
     for (let sector = Math.floor(position / SECTOR_BYTES); sector * SECTOR_BYTES < end; sector++) this.#soil(sector);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const at = position + done;
       const inPage = at % PAGE_BYTES;
       const n = Math.min(PAGE_BYTES - inPage, bytes.length - done);

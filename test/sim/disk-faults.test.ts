@@ -315,6 +315,8 @@ test("a flipped bit at rest is either harmless, or reported with its file and ne
         `${where}: the other meta page is good: ${error.message}`,
       );
       const after = await files(world, node);
+      // Before it opens the database, a start may record that the state has to be proven.
+      before.delete("data/member/record.json");
       for (const [name, content] of before) {
         const now = after.get(name);
         assert.ok(

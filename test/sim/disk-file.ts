@@ -13,7 +13,8 @@ let inodes = 0;
 
 /** Of one width, so that the size of a file that holds it does not depend on earlier simulations. */
 export function newIdentity(): string {
-  return String(++inodes).padStart(12, "0");
+  const inode = String(++inodes).padStart(12, "0");
+  return `${inode}@${inode}`;
 }
 
 export class FileNode {

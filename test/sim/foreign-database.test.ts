@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConsistentIndex, saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
 import type { SimulatedCluster } from "./cluster.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put, settled } from "./serving-cluster.ts";
 
@@ -19,6 +20,7 @@ async function withDatabaseAhead(entries: number) {
   const node = cluster.nodes.find((each) => each !== leader)!;
   const { backend } = node.running!.member.state;
   const { index, term } = loadConsistentIndex(backend);
+  DurabilityChecker.of(node.running!.member).excuse();
   saveConsistentIndex(backend, index + entries, term);
   backend.endBatch();
   await cluster.await(backend.commit(), 1000, "the commit");

@@ -19,6 +19,8 @@ export async function laggingFollower(
 }> {
   const { cluster, leader } = await clusterOf(3, seed, { ...SNAPSHOTS, ...config });
   const follower = cluster.nodes.find((node) => node !== leader)!;
+  // A member that has never caught up cannot tell that it is not an old one that has lost its disk.
+  await cluster.await(follower.running!.member.ready, 10_000, "the follower's start");
   await fallBehind(cluster, leader, follower);
   return { cluster, leader, follower };
 }

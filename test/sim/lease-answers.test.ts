@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
+import { createMember } from "../../src/core/membership/member.ts";
 import {
   AlarmAction,
   AlarmType,
@@ -56,12 +57,15 @@ test("while an expired lease cannot be revoked, only renewals from connected cli
 });
 
 test("a leader with a slow disk does not renew a lease whose revocation two followers committed, and other renewals do not wait", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const { cluster, leader } = await clusterOf(3, 1, { strictReconfigCheck: false }, { busy: false });
   const follower = cluster.nodes.find((node) => node !== leader)!;
   for (const id of [77n, 78n]) await grant(cluster, leader, id, 60);
   await cluster.run(100);
   leader.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 400 });
   cluster.blameDisk(leader);
+  // What follows a membership change is applied only once the leader's own WAL has that change.
+  const learner = createMember({ id: 4n, peerURLs: ["http://n4:2380"], isLearner: true });
+  await cluster.await(follower.running!.cluster.addMember(learner), 100, "the addition");
   const revocation = LeaseRevokeRequest.encode({ id: 77n });
   await cluster.await(follower.running!.member.proposer.request(RequestField.LeaseRevoke, revocation), 200, "the end");
   const renewals = (id: bigint): FakeCall[] =>

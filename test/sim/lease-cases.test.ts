@@ -179,7 +179,8 @@ test("a leader with a slow disk renews a lease whose grant two followers committ
     const { member, leases } = cluster.nodes.find((node) => node !== leader)!.running!;
     const request = LeaseGrantRequest.encode({ id: 77n, ttl: 60 });
     await cluster.await(member.proposer.request(RequestField.LeaseGrant, request), 300, "a grant");
-    assert.ok(!leader.running!.member.state.lessor.has(77n), "the leader has not written it yet");
+    const { stored, node } = leader.running!.member;
+    assert.ok(stored.storage.lastIndex() < node.lastIndex, "the leader has not written it yet");
     assert.equal(await cluster.await(leases.renew(77n, undefined), 2000, "a renewal"), 60);
   }
 });

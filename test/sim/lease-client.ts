@@ -83,9 +83,9 @@ export class LeaseClient {
     const sentMs = world.now();
     running!.leases.timeToLive({ id: lease.id, keys: false }).then(({ ttl, grantedTTL }) => {
       if (!process.alive || !this.#leases.has(lease.key)) return;
-      // A new leader adds the time of an election.
+      // A new leader adds up to two election timeouts.
       findings.check(
-        grantedTTL * 1000 === lease.ttlMs && ttl <= grantedTTL + 2,
+        grantedTTL * 1000 === lease.ttlMs && ttl <= grantedTTL + Math.ceil(Math.max(...this.#shared.electionsMs) / 500),
         () => `${this.#name}: lease of ${lease.key} has ${ttl} of ${grantedTTL} s; it was granted ${lease.ttlMs} ms`,
       );
       lease.toldMs = Math.max(lease.toldMs, sentMs + ttl * 1000 * (1 - DRIFT_MAX));

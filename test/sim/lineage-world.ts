@@ -8,16 +8,16 @@ import { Archive } from "../../src/backup/archive/archive.ts";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { choiceNote } from "../../src/backup/lineage/new-notes.ts";
 import { newNoteName } from "../../src/backup/lineage/note.ts";
-import { defaultRevisionBump } from "../../src/backup/restore/restore-member.ts";
+import { archiveBump } from "../../src/backup/restore/backup-source.ts";
 import { planRestore, type RestorePlan, type RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
 import { snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
+import { restoreSnapshot } from "../../src/backup/restore/snapshot-source.ts";
 import { type ArchiveWriter, StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { latin1 } from "../../src/base/bytes.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { executeRange } from "../../src/core/kv/range.ts";
 import { sleep } from "../../src/io/clock.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
-import { restoreSnapshot } from "../../src/offline/snapshot/snapshot-restore.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 import { RangeRequest } from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
@@ -117,7 +117,8 @@ export class LineageWorld {
     // A forced start imports a module, which takes real time.
     if (config?.forceNewCluster === true) await import("../../src/server/member/bootstrap/force-new-cluster.ts");
     const starting = node.start();
-    if (config?.forceNewCluster === true) await until(() => this.world.run(20).then(() => node.alive));
+    if (config?.forceNewCluster === true)
+      await until(() => this.world.run(20).then(() => node.alive), "the start", Infinity);
     const { member } = await this.world.runUntil(starting);
     await this.world.runUntil(member.ready);
     await this.world.run(1500);
@@ -156,7 +157,7 @@ export class LineageWorld {
   /** A volume as `etcdutl backup restore` writes it. */
   async restore(target: RestoreTarget = {}): Promise<SimulatedDisk> {
     const plan = await this.plan(target);
-    const revisionBump = this.random.chance(0.5) ? defaultRevisionBump(plan) : 0;
+    const revisionBump = this.random.chance(0.5) ? archiveBump(plan) : 0;
     const bytes = await withTemporaryDirectory(async (directory) => {
       await snapshotAt(environment, this.archive, target, `${directory}/db`, { revisionBump });
       return await readFile(`${directory}/db`);
@@ -171,9 +172,9 @@ export class LineageWorld {
         {
           ...{ snapshotPath: "backup.db", name: "n1", dataDir: "data", walDir: "", peerURLs: peerUrls },
           ...{ initialCluster: `n1=${peerUrls.join()}`, initialClusterToken: `${plan.history.id} ${plan.point.index}` },
-          ...{ skipHashCheck: false, initialMemoryMapBytes: 0n, revisionBump: 0 },
-          origin: this.#defeats.losesOrigin === true ? undefined : () => plan.origin,
+          revisionBump: 0,
         },
+        { origin: (addresses) => (this.#defeats.losesOrigin === true ? undefined : { ...plan.origin, addresses }) },
       );
     };
     await this.world.runUntil(write());

@@ -43,10 +43,16 @@ export class MemberChanges {
     const { cluster, random, any, isActive } = this.#tools;
     const lost = cluster.nodes[random.integer(cluster.nodes.length)]!;
     const id = this.#memberOf(lost)?.id;
-    const voters = any()?.running?.member.state.cluster.votingMembers() ?? [];
+    // Only the leader knows the voters. A member that lags may still count one that was removed.
+    const leader = cluster.leader?.running?.member;
+    const voters = leader?.node.confChangeObstacle === undefined ? (leader?.state.cluster.votingMembers() ?? []) : [];
     // The others must be able to decide without it. Until a new voter has published itself, a crash may make a majority
     // forget that it was added.
-    const isBearable = voters.length >= 3 && voters.every(({ clientURLs }) => clientURLs.length > 0);
+    // A newcomer that has not caught up is in doubt, and does not vote while another voter is down.
+    const heard = new Set<bigint>();
+    leader?.node.withProgress((progress) => void (progress.match > 0 && heard.add(progress.id)));
+    const isBearable =
+      voters.length >= 3 && voters.every((voter) => voter.clientURLs.length > 0 && heard.has(voter.id));
     if (this.#replacing || this.#removing || id === undefined || !isBearable) return;
     this.#replacing = true;
     cluster.crash(lost, true);

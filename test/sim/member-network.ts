@@ -43,6 +43,7 @@ class SimulatedPeers implements PeerTransport, Listener {
   /** Members that connected and that this one does not know (yet). */
   readonly #remotes: Map<bigint, readonly string[]>;
   readonly #startMs: number;
+  #receiveReport: Listener["receiveReport"] | undefined = undefined;
   #stopped: boolean;
 
   constructor(network: SimulatedNetwork, node: SimulatedNode, member: MemberHost) {
@@ -96,6 +97,23 @@ class SimulatedPeers implements PeerTransport, Listener {
       // Another one may have its address by now.
       if (message.to === running.member.memberId) process.nextTurn(() => running.member.raft.step(message));
     }
+  }
+
+  sendReport(report: Uint8Array): void {
+    if (!this.#isUp) return;
+    for (const id of this.#urls.keys()) {
+      const target = this.#target(id);
+      if (target?.alive && target.running?.member.clusterId === this.#member.clusterId)
+        this.#network.carryReport(this.#node, target, this.#member.memberId, report);
+    }
+  }
+
+  onReports(receive: Listener["receiveReport"]): void {
+    this.#receiveReport = receive;
+  }
+
+  receiveReport(from: bigint, report: Uint8Array): void {
+    if (this.#isUp && this.#urls.has(from)) this.#receiveReport?.(from, report);
   }
 
   learn(id: bigint, urls: readonly string[]): void {
@@ -200,7 +218,12 @@ class SimulatedPeers implements PeerTransport, Listener {
   }
 
   isCutOff(id: bigint): boolean {
-    return this.#target(id)?.alive === false;
+    return this.#target(id)?.alive === false || this.isRefusing(id);
+  }
+
+  isRefusing(id: bigint): boolean {
+    const target = this.#target(id);
+    return target !== undefined && this.#network.refuses(this.#node.name, target);
   }
 
   stop(): void {

@@ -39,12 +39,16 @@ test("a leader that is to be removed hands over first: no write fails or waits f
     await cluster.run(6000);
     cluster.toBeRemoved.add(leader);
     const asked = cluster.nodes[seed % 3]!.running!.cluster;
+    const startMs = cluster.world.now();
     const calls: Promise<unknown>[] = [asked.removeMember(leader.running!.member.memberId)];
     for (let i = 0; i < 40; i++) {
       for (const node of cluster.nodes) calls.push(requestPut(node, `${node.name}-${i}`));
       await cluster.run(1);
     }
-    await cluster.await(Promise.all(calls), 900, `the removal and the puts, seed ${seed}`);
+    await cluster.await(Promise.all(calls), 2000, `the removal and the puts, seed ${seed}`);
+    // A transfer skips the pre-vote, with which every other election begins.
+    const timeouts = cluster.log.lines.filter(({ atMs, message }) => atMs >= startMs && /pre-candidate/.test(message));
+    assert.deepEqual(timeouts, []);
   }
 });
 
@@ -65,7 +69,8 @@ test("a follower that is behind, and is asked to remove the leader, has another 
 });
 
 test("a slow follower that removes the leader takes over itself if the other one does not", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, { snapshotCatchupEntries: 5000 });
+  // The strict check would refuse the removal, because the other follower's disk stalls.
+  const { cluster, leader } = await clusterOf(3, 1, { snapshotCatchupEntries: 5000, strictReconfigCheck: false });
   await cluster.run(6000);
   const [asked, other] = cluster.nodes.filter((node) => node !== leader);
   asked!.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 400 });

@@ -23,6 +23,7 @@ test("a leader whose files were moved away hands over, and catches up when they 
   await assert.rejects(requestPut(leader, "refused"), /was removed, moved or replaced/);
   await put(cluster, cluster.leader!, "meanwhile", "1");
   leader.disk.isMovedAway = false;
+  await cluster.run(2 * DATA_DIR_CHECK_MS);
   await settled(cluster);
   await put(cluster, leader, "after", "2");
 });

@@ -6,7 +6,7 @@ import { damageMetaPage } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { DiskHarm } from "./disk-harm.ts";
 import { drawFault, FAULTS, type Fault, type MemberFault } from "./faults.ts";
-import type { HarmTools } from "./harm-tools.ts";
+import { type HarmTools, ignore } from "./harm-tools.ts";
 import { LongCalls } from "./long-calls.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { NetworkHarm } from "./network-harm.ts";
@@ -14,6 +14,7 @@ import type { SimulatedNode } from "./node.ts";
 import { OperatorHarm } from "./operator-harm.ts";
 import { ProcessHarm } from "./process-harm.ts";
 import { SeededRandom } from "./random.ts";
+import { cutLink, losePackets, slowDisk, starve } from "./sick-harm.ts";
 
 /** What is done to a member in the middle of a long write, besides a change of the leader. */
 const IN_WRITE: readonly MemberFault[] = ["crash", "crash", "crash", "restart", "lag", "maintain", "diskError"];
@@ -29,6 +30,8 @@ export class Nemesis {
   readonly #processes: ProcessHarm;
   readonly #operator: OperatorHarm;
   readonly calls: LongCalls;
+  /** The functions that end the faults of sick members. */
+  readonly #cures: Set<() => void> = new Set();
   #active: boolean;
   /** How often each fault was done. */
   readonly counts: Map<Fault, number>;
@@ -151,6 +154,9 @@ export class Nemesis {
       case "crashAtDisk":
         this.#crashAtDisk(node);
         return;
+      case "firewall":
+        this.#links.reject(node);
+        return;
       case "diskError":
         this.#disks.fail(node);
         return;
@@ -178,6 +184,9 @@ export class Nemesis {
           times: 5 + this.#random.integer(40),
         });
         return;
+      case "sick":
+        this.#sicken(node);
+        return;
       case "restart":
         this.#stopGracefully(node);
         return;
@@ -191,6 +200,21 @@ export class Nemesis {
         this.#crash(node);
         damageMetaPage(node.disk, this.#random);
     }
+  }
+
+  #sicken(node: SimulatedNode): void {
+    const cluster = this.#cluster;
+    const random = this.#random;
+    const other = this.#any() ?? node;
+    const faults = [
+      () => slowDisk(cluster, node, [50, 1000, 5000][random.integer(3)]!),
+      () => starve(cluster, node),
+      () => losePackets(cluster, node),
+      () => (other === node ? ignore : cutLink(cluster, node, other)),
+    ];
+    const cure = faults[random.integer(faults.length)]!();
+    this.#cures.add(cure);
+    this.#later(10_000, () => this.#cures.delete(cure) && cure());
   }
 
   /** Backups have what a full disk does not take. */
@@ -298,6 +322,8 @@ export class Nemesis {
   calm(): void {
     this.#active = false;
     const { network, nodes } = this.#cluster;
+    for (const cure of this.#cures) cure();
+    this.#cures.clear();
     network.healAll();
     for (const node of nodes) network.rejoin(node);
     network.onVote = undefined;

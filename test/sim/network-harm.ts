@@ -16,6 +16,15 @@ export class NetworkHarm {
     this.#tools.later(withinMs, () => network.healAll());
   }
 
+  /** The member looks dead to the others, but goes on running. */
+  reject(node: SimulatedNode): void {
+    const { cluster, random } = this.#tools;
+    const spreadMs = random.chance(0.5) ? 1 : 1500;
+    for (const other of cluster.nodes)
+      if (other !== node) this.#tools.later(spreadMs, () => cluster.network.reject(node.name, other.name));
+    this.#tools.later(6000, () => cluster.network.healAll());
+  }
+
   partition(victim: () => SimulatedNode | undefined): void {
     const { network, nodes } = this.#tools.cluster;
     const names = nodes.map((node) => node.name);

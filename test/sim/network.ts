@@ -22,6 +22,7 @@ export interface NetworkWeather {
 export interface Listener {
   /** Hears who has connected, and where that one is. */
   learn(id: bigint, urls: readonly string[]): void;
+  receiveReport(from: bigint, report: Uint8Array): void;
 }
 
 export class SimulatedNetwork {
@@ -32,11 +33,16 @@ export class SimulatedNetwork {
   readonly #nodes: Map<string, SimulatedNode>;
   /** Directed links that carry nothing: "from>to". */
   readonly #blocked: Set<string>;
+  /** Blocked links on which a firewall refuses connections. */
+  readonly #rejected: Set<string>;
   /** Members whose links carry nothing, whatever is healed. */
   readonly #isolated: Set<string>;
   /** Time of the world at which a link last came back. */
   readonly #healedMs: Map<string, number>;
   readonly #lastArrivalMs: Map<string, number>;
+  /** Members whose links lose a tenth of their packets. As on TCP, each loss holds up the link for 200 ms. */
+  readonly lossy: Set<string> = new Set();
+  readonly #heldUntilMs: Map<string, number> = new Map();
   /** Of the newest lives. */
   readonly #listeners: Map<SimulatedNode, Listener>;
   /** Told when a member is sending its vote for another one. */
@@ -51,6 +57,7 @@ export class SimulatedNetwork {
     this.weather = { loss: 0, duplication: 0, delayMinMs: 0.1, delayMaxMs: 2, reorder: true };
     this.#nodes = new Map();
     this.#blocked = new Set();
+    this.#rejected = new Set();
     this.#isolated = new Set();
     this.#healedMs = new Map();
     this.#lastArrivalMs = new Map();
@@ -76,6 +83,20 @@ export class SimulatedNetwork {
     this.#blocked.add(`${from}>${to}`);
   }
 
+  /** Cuts the link in both directions, as a firewall does that resets and refuses connections. */
+  reject(a: string, b: string): void {
+    for (const link of [`${a}>${b}`, `${b}>${a}`]) {
+      this.#blocked.add(link);
+      this.#rejected.add(link);
+    }
+  }
+
+  /** True if a connection from the member `from` to this node is refused. */
+  refuses(from: string, { name, hasPower, running }: SimulatedNode): boolean {
+    if (this.#rejected.has(`${from}>${name}`)) return true;
+    return hasPower && running === undefined && this.openSinceMs(from, name) !== undefined;
+  }
+
   /** From now on this one is there when others connect to the node. */
   listen(node: SimulatedNode, listener: Listener): void {
     this.#listeners.set(node, listener);
@@ -89,6 +110,7 @@ export class SimulatedNetwork {
   healAll(): void {
     for (const link of this.#blocked) this.#healedMs.set(link, this.world.now());
     this.#blocked.clear();
+    this.#rejected.clear();
   }
 
   /** Cuts a member off until it rejoins. */
@@ -137,7 +159,7 @@ export class SimulatedNetwork {
       let delay = weather.delayMinMs + (random.integer(1000) / 1000) * spread;
       if (random.chance(0.01)) delay *= 10;
       const link = `${from}>${to}`;
-      let at = this.world.now() + delay;
+      let at = this.world.now() + delay + this.#heldMs(from, to);
       if (!weather.reorder) at = Math.max(at, this.#lastArrivalMs.get(link) ?? 0);
       this.#lastArrivalMs.set(link, at);
       this.world.setTimer(at - this.world.now(), () => {
@@ -145,6 +167,23 @@ export class SimulatedNetwork {
         if (this.isOpen(from, to)) deliver();
       });
     }
+  }
+
+  /** Carries a health report in the mean time of a packet. It draws no random number unless the link is lossy. */
+  carryReport(from: SimulatedNode, to: SimulatedNode, id: bigint, report: Uint8Array): void {
+    if (!this.isOpen(from.name, to.name)) return;
+    const delayMs = (this.weather.delayMinMs + this.weather.delayMaxMs) / 2 + this.#heldMs(from.name, to.name);
+    const listener = this.#listeners.get(to);
+    to.process.setTimer(delayMs, () => listener?.receiveReport(id, report));
+  }
+
+  /** How long a packet that is sent now waits for a retransmission. */
+  #heldMs(from: string, to: string): number {
+    if (!this.lossy.has(from) && !this.lossy.has(to)) return 0;
+    const [link, nowMs] = [`${from}>${to}`, this.world.now()];
+    const isFree = (this.#heldUntilMs.get(link) ?? 0) <= nowMs;
+    if (isFree && this.#random.chance(0.1)) this.#heldUntilMs.set(link, nowMs + 200);
+    return Math.max(0, (this.#heldUntilMs.get(link) ?? 0) - nowMs);
   }
 
   delayMs(): number {

@@ -156,7 +156,7 @@ const NOBODY: Pick<RepairEnvironment, Ways> = {
   withPeerDatabase: unreachable,
   archive: undefined,
   backup: undefined,
-  sourceDialer: { dial: unreachable, passwords: () => [""] as const },
+  sourceDialer: { dial: unreachable, password: () => "" },
 };
 
 export class SimulatedNode {
@@ -173,6 +173,8 @@ export class SimulatedNode {
   running: RunningMember | undefined;
   /** Why the last life ended by itself. */
   end: Error | undefined;
+  /** False from a power loss until the next start. The machine is then silent, instead of refusing connections. */
+  hasPower = true;
   lives: number;
   /** Time of the world when the present life began. */
   startedMs: number;
@@ -253,9 +255,16 @@ export class SimulatedNode {
     this.process = process;
     // Else it would begin a cluster of its own.
     this.disk.isMovedAway = false;
+    this.hasPower = true;
     this.end = undefined;
     const config = { ...this.config, ...options.config };
-    const platform = { clock: process, random: this.#random.fork(), fileSystem: this.disk, logger: this.logger };
+    const platform = {
+      clock: process,
+      random: this.#random.fork(),
+      fileSystem: this.disk,
+      logger: this.logger,
+      cpuWait: () => process.cpuWait(),
+    };
     const closing = new AbortController();
     const usual = {
       ...platform,
@@ -320,6 +329,7 @@ export class SimulatedNode {
   /** The process is gone at once; with power loss only what was synced is sure to be on the disk of the next life. */
   kill(options: { readonly powerLoss?: boolean; readonly clock?: ProcessClockOptions } = {}): void {
     this.process.kill();
+    this.hasPower = options.powerLoss === false;
     this.running = undefined;
     this.calls.clear();
     this.#isVacant = true;

@@ -1,5 +1,6 @@
 /** The requests that a simulated member sends to the peer URLs of the other members. */
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
+import type { SummaryRequest } from "../../src/core/corruption/state-summary.ts";
 import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
 import { sleep } from "../../src/io/clock.ts";
 import type { PeerServer } from "../../src/net/peer/peer-server.ts";
@@ -8,6 +9,7 @@ import type { InitialCluster } from "../../src/server/member/bootstrap/bootstrap
 import type { Member } from "../../src/server/member/member.ts";
 import type { PeerRequests } from "../../src/server/member/peer-transport.ts";
 import { peerServer } from "../../src/server/services/peer-server.ts";
+import { stateSummary } from "../../src/server/services/state-summaries.ts";
 import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import type { SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -46,10 +48,19 @@ export class SimulatedRequests implements PeerRequests {
     });
   }
 
-  diskState(peerUrls: readonly string[], asked: { memberId: bigint }): ReturnType<PeerRequests["diskState"]> {
-    return this.#ask(peerUrls, async (peer, { memberId }) =>
-      memberId === asked.memberId ? peer.diskState() : undefined,
-    ).catch(() => undefined);
+  stateSummary(
+    peerUrls: readonly string[],
+    asked: { clusterId: bigint; memberId: bigint },
+    request: SummaryRequest,
+  ): ReturnType<PeerRequests["stateSummary"]> {
+    return this.#ask(peerUrls, (_peer, member) => {
+      if (member.clusterId !== asked.clusterId || member.memberId !== asked.memberId) throw new Error("another member");
+      return stateSummary(member, request);
+    });
+  }
+
+  downgradeEnabled(peerUrls: readonly string[]): Promise<boolean | undefined> {
+    return this.#ask(peerUrls, (peer) => peer.downgradeEnabled()).catch(() => undefined);
   }
 
   async versions(peerUrls: readonly string[]): Promise<Awaited<ReturnType<PeerRequests["versions"]>>> {

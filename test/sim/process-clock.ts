@@ -7,6 +7,7 @@
  * run in order when it resumes.
  */
 import type { Clock, Timer } from "../../src/io/clock.ts";
+import type { CpuWait } from "../../src/io/node/cpu-wait.ts";
 import type { SimulatedClock } from "./clock.ts";
 
 export interface ProcessClockOptions {
@@ -28,6 +29,13 @@ export class ProcessClock implements Clock {
   #freeMs: number;
   #alive: boolean;
   #stopped: boolean;
+  /** Time of the world at which it was last stopped. */
+  #stoppedAtMs = 0;
+  #stoppedTotalMs = 0;
+  #isQueued = false;
+  #queuedMs = 0;
+  /** The limit that the process reads from its control group, in cores. The test enforces it with {@link stop}. */
+  cpuLimit: number = Number.POSITIVE_INFINITY;
   /** What came up while it was stopped or at work. */
   readonly #held: (() => void)[];
   /** For the first of them. */
@@ -129,8 +137,10 @@ export class ProcessClock implements Clock {
     });
   }
 
-  /** SIGSTOP. */
-  stop(): void {
+  /** SIGSTOP, or with `isQueued` a wait for a CPU. */
+  stop({ isQueued = false }: { isQueued?: boolean } = {}): void {
+    this.#isQueued = isQueued;
+    if (!this.#stopped) this.#stoppedAtMs = this.#world.now();
     this.#stopped = true;
     this.#next?.cancel();
   }
@@ -139,7 +149,24 @@ export class ProcessClock implements Clock {
   continue(): void {
     if (!this.#stopped) return;
     this.#stopped = false;
+    if (this.#isQueued) this.#queuedMs += this.#world.now() - this.#stoppedAtMs;
+    this.#stoppedTotalMs += this.#world.now() - this.#stoppedAtMs;
     this.#goOn();
+  }
+
+  /** Keeps the event loop busy for that long, as a garbage collection does. */
+  work(durationMs: number): void {
+    this.#freeMs = Math.max(this.#freeMs, this.#world.now()) + durationMs;
+  }
+
+  /** The process counts as running whenever it is not stopped. */
+  cpuWait(): CpuWait {
+    return {
+      queuedMs: this.#queuedMs,
+      throttledMs: 0,
+      readLimit: () => this.cpuLimit,
+      ranMs: Math.max(this.#world.now(), this.#freeMs) - this.#startMs - this.#stoppedTotalMs,
+    };
   }
 
   /** The process is gone. */

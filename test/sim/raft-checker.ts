@@ -7,6 +7,7 @@
  * - Commitment: a leader counts copies only of entries of its own term (5.4.2).
  * - One configuration change at a time: no log holds two that are not committed.
  * - Equal state at an equal applied index.
+ * - Nothing on disk is ahead of the member's WAL (`durability-checker.ts`).
  */
 import { versionText } from "../../src/base/text/semver.ts";
 import { loadConsistentIndex } from "../../src/core/apply/consistent-index.ts";
@@ -15,6 +16,7 @@ import { type Entry, EntryType, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from "
 import { AlarmType } from "../../src/proto/generated/rpc.ts";
 import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
 import type { Findings } from "./violation.ts";
 
 interface KnownEntry {
@@ -52,6 +54,7 @@ export class RaftChecker {
 
   /** Watches a member for one life, before it ticks. */
   attach(name: string, life: number, { member }: RunningMember): void {
+    new DurabilityChecker(member, this.#findings);
     const { node } = member;
     const who = `${name}/${life}`;
     const view: LogView = { terms: new Map(), changes: new Set() };

@@ -74,6 +74,23 @@ export class RevisionLog {
     };
   }
 
+  /**
+   * Call this for a member that has replayed its WAL before it started, which notifies no watcher. Its store's history
+   * is checked against the known revisions, and supplies those that no member has applied before.
+   */
+  checkReplayed(name: string, life: number, { member }: RunningMember): void {
+    const { store } = member.state;
+    const made = new Map<number, WatchEvent[]>();
+    const visit = (event: WatchEvent): undefined => {
+      if (!made.has(event.modRevision)) made.set(event.modRevision, []);
+      made.get(event.modRevision)!.push({ ...event, kv: event.kv.slice() });
+    };
+    const position = { revision: Math.max(1, store.compactRevision) + 1, subRevision: 0 };
+    while (position.revision <= store.revision)
+      store.scanEvents(position, store.revision, 1000, { wants: () => true, visit });
+    for (const [revision, events] of made) this.#applied(`the replay of ${name}/${life}`, events, revision);
+  }
+
   #applied(who: string, events: readonly WatchEvent[], revision: number): void {
     let hash = events.length;
     for (const event of events) {

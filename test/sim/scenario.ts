@@ -41,6 +41,7 @@ export interface ScenarioResult {
   readonly answered: number;
   readonly unanswered: number;
   readonly crashes: number;
+  readonly replays: number;
   readonly elections: number;
   readonly delivered: number;
   readonly renewals: number;
@@ -134,7 +135,10 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const savedIndexDatabaseBytesMin = random.chance(0.6) ? 0 : Number.POSITIVE_INFINITY;
   const bulkRestoreKeysMin = random.chance(0.5) ? 0 : Number.POSITIVE_INFINITY;
   const logMemoryEntries = [0, 5, 100][random.integer(3)]!;
+  // With -1, every start replays the WAL into the database before Raft runs.
+  const startReplayBytes = random.chance(0.3) ? -1 : 256 << 20;
   return {
+    startReplayBytes,
     heartbeatIntervalMs,
     electionTicks,
     preVote,
@@ -214,6 +218,7 @@ export async function runOn(
     answered: shared.answered,
     unanswered: shared.unanswered,
     crashes: cluster.crashes,
+    replays: cluster.replays,
     elections: raft.elections,
     delivered: crowd.watches.reduce((sum, watch) => sum + watch.delivered, 0),
     renewals: crowd.leases.reduce((sum, lease) => sum + lease.renewals, 0),

@@ -247,7 +247,7 @@ test("--force-new-cluster starts a new history, which later starts continue", as
     // A forced start imports a module, which takes real time.
     await Promise.all([
       node.start({ config: { forceNewCluster } }),
-      until(() => cluster.runUntil(() => node.alive, 200)),
+      until(() => cluster.runUntil(() => node.alive, 200), "the start", Infinity),
     ]);
     await shipping.write(5);
   }
@@ -313,4 +313,15 @@ test("a member counts as failing while its log or its bases cannot be written, a
     await shipping.cluster.run(40_000);
     assert.equal(shipping.failingMs, 0);
   }
+});
+
+test("a member whose data a majority has outvoted uploads no further base", async () => {
+  const shipping = await ShippingCluster.start({ tuning: { intervalMs: 100, baseEntries: 100 } });
+  const { cluster } = shipping;
+  await cluster.run(1000);
+  const before = (await shipping.verified())[0]!.bases.length;
+  cluster.leader!.running!.member.damage.outvote(1);
+  await shipping.write(300);
+  await cluster.run(1000);
+  assert.equal((await shipping.verified())[0]!.bases.length, before);
 });

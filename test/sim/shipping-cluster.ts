@@ -25,6 +25,7 @@ import type { Member } from "../../src/server/member/member.ts";
 import { type Gate, MemoryStore } from "../backup/memory-store.ts";
 import { checkBackup } from "./backup-check.ts";
 import { SimulatedCluster } from "./cluster.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
 import type { SimulatedNode } from "./node.ts";
 import { put } from "./serving-cluster.ts";
 
@@ -81,7 +82,17 @@ export class ShippingCluster {
       await sleep(member.clock, 1 + member.random.integer(10));
       await this.fault?.(node, ...operation);
     });
-    const backup = new ContinuousBackup(member, node.disk, { writer: new StoreWriter(store, encrypter), tuning });
+    const writer = new StoreWriter(store, encrypter);
+    const [putSegment, beginBase] = [writer.putSegment.bind(writer), writer.beginBase.bind(writer)];
+    writer.putSegment = (history, segment, entries) => {
+      DurabilityChecker.of(member).check("a backup segment", segment.name);
+      return putSegment(history, segment, entries);
+    };
+    writer.beginBase = (history, base) => {
+      DurabilityChecker.of(member).check("a backup base", base);
+      return beginBase(history, base);
+    };
+    const backup = new ContinuousBackup(member, node.disk, { writer, tuning });
     member.upkeep.add(backup);
     this.#backups.set(node, backup);
     const notify = member.hub.notify.bind(member.hub);

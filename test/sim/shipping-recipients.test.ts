@@ -70,11 +70,29 @@ for (const [change, first, isRecorded] of [
     }
   });
 
-test("a member that has lost its recipients does not hurry to upload all data in plaintext", async () => {
-  const { cluster, bases, restart } = await start(1, OLD);
+test("a member that has lost its recipients uploads nothing until it has them again", async () => {
+  const { shipping, cluster, restart, assertRestores } = await start(1, OLD);
   await restart(cluster.nodes[0]!, undefined);
+  const keys = async (): Promise<string[]> => {
+    const all: string[] = [];
+    for await (const { key } of shipping.archive.store.list("")) all.push(key);
+    return all;
+  };
+  const before = await keys();
+  await shipping.write(30);
   await cluster.run(60_000);
-  assert.equal(bases(), 1);
+  assert.deepEqual(await keys(), before);
+  await restart(cluster.nodes[0]!, OLD);
+  await cluster.run(60_000);
+  await assertRestores(OLD);
+});
+
+test("if the shipper has lost its recipients, another member takes over", async () => {
+  const { shipping, cluster, restart, assertRestores } = await start(3, OLD);
+  await restart(shipping.shippers[0]!, undefined);
+  await shipping.write(30);
+  await cluster.run(60_000);
+  await assertRestores(OLD);
 });
 
 test("after a rolling change on a shared archive, the new key restores what old members shipped as they stopped", async () => {

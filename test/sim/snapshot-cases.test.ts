@@ -158,7 +158,7 @@ test("a pending compaction completes if a snapshot replaces the database, even i
   await fallBehind(cluster, leader, follower);
   assert.ok(await cluster.runUntil(() => member.state !== before, 5000), "the snapshot is there");
   await cluster.run(100);
-  const isEnd = ({ node, message }: LogLine): boolean => node === follower.name && message === "compaction stopped";
+  const isEnd = ({ node, message }: LogLine): boolean => node === follower.name && message === "Failed compaction";
   assert.equal(cluster.log.lines.filter(isEnd).length, 1);
 });
 

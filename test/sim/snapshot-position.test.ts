@@ -170,6 +170,8 @@ test("the learner of a single voter starts with a database that is ahead of its 
 test("a leader that has applied nothing to a database of etcd 3.4 sends it with the term of its log", async () => {
   const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
   const [follower, other] = cluster.nodes.filter((node) => node !== leader);
+  // A founder that has never caught up would wait for the third member.
+  await cluster.run(1000);
   await fallBehind(cluster, leader, follower!);
   for (const node of [follower!, other!]) cluster.crash(node, false);
   const { backend } = leader.running!.member.state;

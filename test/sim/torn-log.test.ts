@@ -11,6 +11,7 @@ import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts
 import type { MemberLog } from "../../src/server/member/raft/member-log.ts";
 import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
 import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -156,6 +157,7 @@ async function aheadOfItsLog(write: (append: MemberLog["append"]) => MemberLog["
   await cluster.run(1000);
   const node = cluster.nodes.find((each) => each !== leader)!;
   const { raft, memberId } = node.running!.member;
+  DurabilityChecker.of(node.running!.member).excuse();
   raft.log.append = write(raft.log.append.bind(raft.log));
   await cluster.await(leader.running!.cluster.updateMember(memberId, node.peerUrls), 3000, "an update");
   await put(cluster, leader, "key", "value");

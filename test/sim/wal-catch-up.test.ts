@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { createMember } from "../../src/core/membership/member.ts";
 import { type Message, MessageType } from "../../src/core/raft/types.ts";
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import { Receipts } from "../../src/server/member/raft/receipts.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -119,7 +120,8 @@ test("beyond --snapshot-catchup-entries the log is sent while it is smaller than
   ] as const) {
     const { cluster, leader } = await clusterOf(3, 1, { ...CONFIG, snapshotCount: 1000 }, { busy: false });
     await write(cluster, 50, valueBytes);
-    await settled(cluster);
+    // Until the leader has the acknowledgements, it counts these large entries as part of the missing log.
+    await cluster.run(1000);
     const away = cluster.nodes.find((node) => node !== leader)!;
     cluster.crash(away, false);
     for (let round = 0; round < 12; round++) {
@@ -269,7 +271,7 @@ test("a new member needs one snapshot, however much is written while it arrives"
   assert.ok(leader.running!.member.metrics.disk.walServedBytes > 300_000);
 });
 
-test("a follower that does not respond is sent about 8 MiB from the WAL", async () => {
+test("a follower that does not respond is sent about 8 MiB from the WAL", async (t) => {
   const { cluster, leader, away } = await withOneAway(1, 3, { walSegmentBytes: 4 << 20, backendBatchBytes: 4 << 20 });
   await write(cluster, 180, 200_000);
   cluster.start(away);
@@ -278,6 +280,8 @@ test("a follower that does not respond is sent about 8 MiB from the WAL", async 
   const { match } = progress();
   while (progress().match === match) await cluster.run(1);
   away.disk.inject({ operations: ["write"], path: ".wal", stallMs: 3000 });
+  // Like etcd, it does not report what it has received.
+  t.mock.method(Receipts.prototype, "addTo", () => undefined);
   await cluster.run(2500);
   const { inflights } = progress();
   assert.ok(inflights.bytes >= 8 << 20 && inflights.bytes <= 9 << 20, `${inflights.bytes}`);

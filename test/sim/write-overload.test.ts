@@ -26,8 +26,8 @@ test("writes that wait at a follower are not lost with its leader", async () => 
   const follower = cluster.nodes.find((node) => node !== leader)!;
   cluster.network.isolate(leader);
   const puts = Array.from({ length: 20 }, () => requestPut(follower, "key", 100_000));
-  const outcomes = await cluster.await(Promise.allSettled(puts), 10_000, "the puts");
-  assert.equal(outcomes.filter(({ status }) => status === "fulfilled").length, 18);
+  await cluster.await(Promise.all(puts), 10_000, "the puts");
+  assert.equal(follower.running!.member.state.store.revision, 1 + puts.length);
 });
 
 test("a member whose syncs are slow batches more writes into each", async () => {

@@ -152,7 +152,10 @@ test("etcdutl verify distinguishes intact files, files without checksums and dam
 
 for (const [size, expected] of [
   [1, /^1 database: ok.*\nwal: damaged: .*the only voter has applied entry.*\nstart: .* would refuse/],
-  [2, /^1 database: ok.*\nwal: damaged: .*the database has applied entry.*\nstart: .*without a vote/],
+  [
+    2,
+    /^1 database: ok.*\nwal: damaged: .*the database has applied entry.*\nstart: .*does not vote until it has caught up/,
+  ],
 ] as const)
   test(`etcdutl verify judges the rolled-back WAL of one voter of ${size} as a start does`, { timeout }, async (t) => {
     const cluster = await LocalCluster.start(size, { walSegmentBytes: 1 << 20 });
@@ -196,7 +199,7 @@ test("recover reports the WAL problems that a start would find", { timeout }, as
   for (const mark of [`${id} 1000 0 0`, `${id} 1 0 1000`])
     assert.match(await plan(mark), /to 1000, which .* had, are lost/);
   rmSync(databaseOf(dataDir));
-  assert.match(await plan("\0"), /The last writes in .* the damaged member.wal-mark/);
+  assert.match(await plan("\0"), /The last writes in .* the damaged \S*member.wal-mark/);
 });
 
 test("a damaged database beside a WAL with the whole history: the named command brings it back", {

@@ -23,7 +23,7 @@ import { after, test } from "node:test";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { startEtcd } from "../../src/server/index.ts";
-import { claimDirectory } from "../../src/storage/marker-file.ts";
+import { claimDirectory } from "../../src/storage/member-record.ts";
 import { OUR_ETCD } from "../real/reference.ts";
 import { text64 } from "../support/gateway-client.ts";
 import { http1 } from "../support/http-client.ts";
@@ -244,7 +244,10 @@ test("data that lies one level too deep is refused, and served after the move th
   const dataDir = mkdtempSync(join(root, "nested-"));
   const [member, nested] = [join(dataDir, "member"), join(dataDir, "member/member")];
   cpSync(await plain, member, { recursive: true });
-  await assert.rejects(startEtcd({ dataDir }), /one level too deep\. Move the contents of that folder to .*member$/);
+  await assert.rejects(
+    startEtcd({ dataDir }),
+    /member.member has\. To use that data.*put its contents into the folder "member"/,
+  );
   for (const name of readdirSync(nested)) renameSync(join(nested, name), join(member, name));
   await using etcd = await startEtcd({ dataDir });
   assert.match((await http1(`${etcd.clientUrl}/v3/kv/range`, { body: '{"key":"azU5"}' })).body, /"count":"1"/);
@@ -351,4 +354,5 @@ test("a data directory that other users can read causes a warning", async () => 
   const found = warnings.filter((line) => line.startsWith("check file permission"));
   assert.equal(found.length, 1);
   assert.ok(found[0]!.includes(dataDir) && found[0]!.includes("0755"), found[0]);
+  assert.match(found[0]!, /exist, but the permission is \\"drwxr-xr-x\\"\. The recommended permission is/);
 });

@@ -30,7 +30,7 @@ async function memberIn(t: TestContext) {
     rmSync(folder, { recursive: true });
   });
   await client.put("before", "acknowledged");
-  // Else the member may prepare this next segment while its directory is removed, or before it has noticed another one.
+  // Else the member may prepare this next segment while its directory is removed.
   await until(() => existsSync(join(dataDir, "member/wal/0.tmp")));
   const statusOf = async (path: string): Promise<number> => (await http1(etcd.clientUrl + path)).status;
   const untilHealth = (status: number): Promise<void> => until(async () => (await statusOf("/health")) === status);
@@ -83,16 +83,22 @@ function checksums(folder: string): Record<string, number> {
 }
 
 // As when a backup is restored before the member is stopped.
-test("a member leaves alone the directory that has taken the place of its own", async (t) => {
-  const other = await memberIn(t);
-  await other.stop();
-  const { folder, dataDir, client, stop, untilHealth } = await memberIn(t);
-  const before = checksums(other.dataDir);
-  renameSync(dataDir, join(folder, "old"));
-  renameSync(other.dataDir, dataDir);
-  await untilHealth(503);
-  await assert.rejects(client.put("after", "lost"), REFUSAL);
-  await assert.rejects(client.maintenance.defragment(), /no such file or directory/);
-  await stop();
-  assert.deepEqual(checksums(dataDir), before);
-});
+for (const replaced of ["", "member"])
+  for (const isNoticed of [true, false])
+    test(`a member leaves alone what has replaced data/${replaced}, ${isNoticed ? "after" : "before"} it notices`, async (t) => {
+      const other = await memberIn(t);
+      await other.stop();
+      const { folder, dataDir, client, stop, untilHealth } = await memberIn(t);
+      const before = checksums(other.dataDir);
+      // The WAL mark and the record are out of date now, and a stop writes both.
+      await client.put("later", "acknowledged");
+      renameSync(join(dataDir, replaced), join(folder, "old"));
+      renameSync(join(other.dataDir, replaced), join(dataDir, replaced));
+      if (isNoticed) {
+        await untilHealth(503);
+        await assert.rejects(client.put("after", "lost"), REFUSAL);
+        await assert.rejects(client.maintenance.defragment(), /no such file or directory/);
+      }
+      await stop();
+      assert.deepEqual(checksums(dataDir), before);
+    });

@@ -205,7 +205,7 @@ test("the only member restores no backup that lacks writes which its files still
   // The writes are only after the WAL's damage, or only in a damaged database.
   assert.match(String(await lossAfter("new", flipLog, () => rmSync(database))), /the backup ends with entry/);
   assert.match(String(await lossAfter("new", cutLog, () => flip(database))), /the backup ends with entry/);
-  assert.match(String(await lossAfter("shipped", () => rmSync(`${wal}/../backup-origin`))), /not known to come from/);
+  assert.match(String(await lossAfter("shipped", () => rmSync(`${wal}/../record.json`))), /not known to come from/);
   assert.equal(await lossAfter("shipped", flipLog), undefined);
   putBack("old");
   await cluster.startMember(0);

@@ -25,8 +25,9 @@ export async function busyClient(url: string): Promise<AsyncDisposable & { close
     fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body), signal: ended.signal });
   const name = btoa(`lock${lease.id}`);
   await (await post("lock/lock", { name, lease: String(lease.id) })).text();
+  const waiter = await client.lease(60);
   const waiting = Promise.allSettled([
-    post("lock/lock", { name, lease: String((await client.lease(60)).id) }),
+    post("lock/lock", { name, lease: String(waiter.id) }),
     post("election/observe", { name }),
     post("watch", { create_request: { key: name } }),
   ]);

@@ -17,6 +17,16 @@ export interface MemoryGroup extends ControlGroup {
   anonymousBytes(): number;
 }
 
+export interface CpuGroup extends ControlGroup {
+  /** Changes the limit. 0 lifts it. */
+  limit(cpus: number): void;
+}
+
+export interface DiskGroup extends ControlGroup {
+  /** Changes the limits. 0 lifts one. */
+  limit(iops: number, writeBytesPerSecond?: number): void;
+}
+
 function controlGroup(controller: "blkio" | "cpu" | "memory", settings: Record<string, number | string>): ControlGroup {
   const line = new RegExp(`^\\d+:${controller}(?:,\\w+)*:(.*)$`, "m");
   const own = line.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
@@ -45,23 +55,28 @@ export function memoryGroup(megabytes: number): MemoryGroup | string {
 }
 
 /** A new group with the time of so many cores: 0.25 is a pod's `limits.cpu: 250m`. Throws if none can be made. */
-export function cpuGroup(cpus: number): ControlGroup {
-  return controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US, cfs_quota_us: Math.round(cpus * CPU_PERIOD_US) });
+export function cpuGroup(cpus: number): CpuGroup {
+  const group = controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US });
+  const limit = (cpus: number): void =>
+    writeFileSync(`${group.path}/cpu.cfs_quota_us`, String(cpus === 0 ? -1 : Math.round(cpus * CPU_PERIOD_US)));
+  limit(cpus);
+  return { ...group, limit };
 }
 
 /**
  * A new group with so many reads, and as many writes, a second on the disk of `path`. Throws if none can be made.
  * `readBytesPerSecond` is unlimited if 0.
  */
-export function diskGroup(path: string, iops: number, readBytesPerSecond = 0): ControlGroup {
+export function diskGroup(path: string, iops: number, readBytesPerSecond = 0): DiskGroup {
   const { dev } = statSync(path);
   const device = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
   // Only a whole disk takes a limit.
   const disk = readFileSync(existsSync(`${device}/partition`) ? `${device}/../dev` : `${device}/dev`, "utf8").trim();
-  const limit = `${disk} ${iops}`;
-  return controlGroup("blkio", {
-    "throttle.read_iops_device": limit,
-    "throttle.write_iops_device": limit,
-    "throttle.read_bps_device": `${disk} ${readBytesPerSecond}`,
-  });
+  const group = controlGroup("blkio", { "throttle.read_bps_device": `${disk} ${readBytesPerSecond}` });
+  const limit = (iops: number, writeBytesPerSecond = 0): void => {
+    for (const [name, value] of Object.entries({ read_iops: iops, write_iops: iops, write_bps: writeBytesPerSecond }))
+      writeFileSync(`${group.path}/blkio.throttle.${name}_device`, `${disk} ${value}`);
+  };
+  limit(iops);
+  return { ...group, limit };
 }

@@ -187,6 +187,14 @@ export class OpenGate implements CallGate {
     if (this.later === undefined) settle(this.identity, this.error);
     else this.later.push(() => settle(this.identity, this.error));
   }
+  trackLogin(): () => boolean {
+    return () => true;
+  }
+
+  whilePermitted(): void {
+    // Nothing changes users or roles behind this gate.
+  }
+
   holdToken(): () => void {
     this.holding++;
     return () => void this.holding--;

@@ -109,7 +109,7 @@ export async function hoard(
     if (!hoarder.readsNothing) socket.resume();
     const sender = hoarder.begin();
     socket.write(sender.first);
-    for (let left = Math.ceil(requests / connections); left > 0 && !socket.destroyed && !isOver(); ) {
+    for (let left = Math.ceil(requests / connections); left > 0 && !socket.destroyed && !isOver();) {
       const batch = Array.from({ length: Math.min(left, Math.ceil(MEGABYTE / hoarder.bytesPerRequest)) }, sender.next);
       left -= batch.length;
       if (!(await written(socket, Buffer.concat(batch)))) break;

@@ -14,6 +14,7 @@ import type { ServerConfig } from "../../src/server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { type EtcdServer, startEtcdServer } from "../../src/server/start/etcd-server.ts";
 import { freePort } from "./free-port.ts";
+import { until } from "./until.ts";
 
 export interface LocalMember {
   readonly name: string;
@@ -40,10 +41,10 @@ export class LocalCluster {
   ): Promise<LocalCluster> {
     const cluster = new LocalCluster(await mkdtemp(join(tmpdir(), "etcd-ts-cluster-")), logger);
     const ports = await Promise.all(Array.from({ length: size }, async () => [await freePort(), await freePort()]));
-    const peerUrls = ports.map(([, port]) => hostUrl("http", `127.0.0.1:${port}`));
+    const peerUrls = ports.map(([, port]) => hostUrl(config.peerTls ? "https" : "http", `127.0.0.1:${port}`));
     const initialCluster = peerUrls.map((url, at) => `m${at}=${url.text}`).join(",");
     for (const [at, [port]] of ports.entries()) {
-      const clientUrl = hostUrl("http", `127.0.0.1:${port}`);
+      const clientUrl = hostUrl(config.clientTls ? "https" : "http", `127.0.0.1:${port}`);
       const name = `m${at}`;
       const dataDir = join(cluster.#dir, name);
       cluster.members.push({ name, dataDir, clientUrl: clientUrl.text, server: undefined });
@@ -76,6 +77,13 @@ export class LocalCluster {
       logger: this.#logger,
     };
     this.members[at]!.server = await startEtcdServer({ ...this.#configs[at]!, ...config }, platform);
+  }
+
+  /** Resolves once every running member has applied all that any of them has applied so far. */
+  async settle(): Promise<void> {
+    const running = this.members.flatMap(({ server }) => server?.running.member ?? []);
+    const index = Math.max(...running.map(({ appliedIndex }) => appliedIndex));
+    await until(() => running.every(({ appliedIndex }) => appliedIndex >= index), `all have applied entry ${index}`);
   }
 
   async stopMember(at: number): Promise<void> {

@@ -288,7 +288,7 @@ export function crashImage(events: readonly DiskEvent[], random: Prng): Uint8Arr
     if (event.kind === "truncate") {
       if (synced || random.chance(0.5)) resize(event.size);
     } else if (event.kind === "write") {
-      for (let at = 0; at < event.bytes.length; ) {
+      for (let at = 0; at < event.bytes.length;) {
         const position = event.position + at;
         const length = Math.min(SECTOR_BYTES - (position % SECTOR_BYTES), event.bytes.length - at);
         if (synced || random.chance(0.5)) {

@@ -9,7 +9,7 @@ import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeDialer, type NodeDialerOptions } from "../../src/net/peer/node-dialer.ts";
 import { PeerNetwork } from "../../src/net/peer/peer-network.ts";
-import type { DatabaseCopy, DiskState, HashKv, PeerServer } from "../../src/net/peer/peer-server.ts";
+import type { DatabaseCopy, HashKv, PeerServer } from "../../src/net/peer/peer-server.ts";
 import { SNAPSHOT_PATH } from "../../src/net/peer/snapshot-body.ts";
 import { Transport } from "../../src/net/transport/server/transport.ts";
 import type { ListenerTls } from "../../src/net/transport/socket/tls-context.ts";
@@ -51,8 +51,8 @@ export class RememberingServer implements PeerServer {
   async openDatabase(): Promise<DatabaseCopy> {
     throw this.refusal ?? new Error("there is no database");
   }
-  diskState(): DiskState {
-    return "damaged";
+  async stateSummary(): Promise<"gone"> {
+    return "gone";
   }
   versions(): { cluster: string | undefined; storage: string | undefined } {
     return { cluster: "3.7.0", storage: undefined };

@@ -1,7 +1,7 @@
 /** Finds the commands in our source text, and feeds those of our own programs to their parsers. */
-import { Command, type ProgramSpec } from "../../src/cli/cobra/command.ts";
+import { Command, type Invocation, type ProgramSpec } from "../../src/cli/cobra/command.ts";
 import { withExtensions } from "../../src/cli/cobra/extension.ts";
-import { validInvocation } from "../../src/cli/cobra/program.ts";
+import { checkArgumentCount, validInvocation } from "../../src/cli/cobra/program.ts";
 import { DEV_PROGRAM } from "../../src/cli/dev/dev-command.ts";
 import { ETCDCTL } from "../../src/cli/etcdctl/etcdctl-program.ts";
 import { ETCDCTL_EXTENSIONS } from "../../src/cli/etcdctl/extensions.ts";
@@ -65,15 +65,28 @@ export function templatesIn(source: string): Template[] {
 }
 
 /** The command that the words run, such as "etcdctl member list"; undefined if our parser refuses them. */
-export function parsedPath([program, ...args]: readonly string[]): string | undefined {
+export function parsedPath(
+  [program, ...args]: readonly string[],
+  { mayRunOn = false }: { readonly mayRunOn?: boolean } = {},
+): string | undefined {
   const isServer = program === "etcd" && !/^[a-z]/.test(args[0] ?? "");
   for (const sample of samplesOf(args)) {
     if (!isServer) {
-      const path = validInvocation(PROGRAMS[program!]!, sample)?.command.path;
+      const invocation = validInvocation(PROGRAMS[program!]!, sample);
+      const path = invocation && (mayRunOn || hasArgumentCount(invocation)) ? invocation.command.path : undefined;
       if (path !== undefined && path !== program) return path;
     } else if (new FlagSet(SERVER_FLAGS).parse(sample.filter((word) => word !== "1")).kind === "ok") return "etcd";
   }
   return undefined;
+}
+
+function hasArgumentCount(invocation: Invocation): boolean {
+  try {
+    checkArgumentCount(invocation);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** The command that the words only name, perhaps with flags that it has; undefined if they give it arguments. */

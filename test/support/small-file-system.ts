@@ -1,6 +1,6 @@
 /** Mounts a small separate file system, in memory or on a loop device, to test a full disk or a power loss. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -56,6 +56,10 @@ export function smallFileSystem(megabytes: number, type: FileSystemType = "tmpfs
     async losePower() {
       assert.equal(failureOf("perl", "-e", SHUT_DOWN, path), undefined);
       await until(() => failureOf("umount", path) === undefined, `${path} can be unmounted`);
+      // A mount namespace that was created meanwhile has a copy of the mount. While that exists, mounting the image
+      // would reuse its loop device, and return the file system that is shut down.
+      const devices = (): string => execFileSync("losetup", ["--associated", image], { encoding: "utf8" });
+      await until(() => devices() === "", `no mount namespace holds ${path}`, 120_000);
       assert.equal(mount(), undefined);
     },
     remove,

@@ -97,7 +97,7 @@ export class LiveCluster {
     await run(release, "etcdctl", ...connection, "--dial-timeout=1m", "--command-timeout=1m", "snapshot", "save", path);
     await this.workload.progress();
     return async () => {
-      const data = await restoredData(THIS_TREE, ["snapshot", "restore", path]);
+      const data = await restoredData(THIS_TREE, ["snapshot", "restore", path, "--bump-revision=0"]);
       assert.ok(data.revision >= earliest, `the snapshot has revision ${data.revision}, not ${earliest} or later`);
       assert.deepEqual(data, this.workload.expected.at(data.revision));
     };

@@ -52,6 +52,21 @@ test("0.4.0 upgrades, and the saved indexes that it wrote are loaded", options, 
   for (const member of live.cluster.members) assert.match(live.cluster.log(member), /loaded the saved index/);
 });
 
+test("0.5.0 upgrades, its marker files become one record, and that outlasts a rollback", options, async (t) => {
+  const old = pastRelease("0.5.0");
+  const live = await LiveCluster.start(t, old);
+  const has = (name: string): boolean[] =>
+    live.cluster.members.map(({ dataDir }) => existsSync(join(dataDir, "member", name)));
+  for (let round = 0; round < 2; round++) {
+    const before = await live.restorePoint();
+    assert.deepEqual(has("identity"), [true, true, true]);
+    await live.check(THIS_TREE, [before, await live.replaceAll(THIS_TREE)]);
+    assert.deepEqual([...has("identity"), ...has("backup-origin")], Array(6).fill(false));
+    assert.deepEqual(has("record.json"), [true, true, true]);
+    if (round === 0) await live.replaceAll(old, "SIGKILL");
+  }
+});
+
 for (const version of ["0.3.0", "0.4.0"] as const)
   test(`a cluster and an archive that this tree created roll back to ${version}`, options, async (t) => {
     const old = pastRelease(version);

@@ -30,14 +30,18 @@ persistence:
   # Empty: the cluster's default.
   storageClass: ""
 
-# Mutual TLS for clients and peers. Set one of the two, at the installation.
+# Mutual TLS for clients and peers, chosen at the installation. The chart creates the certificates, unless you set
+# existingSecret or certManager.issuerRef. `helm template` and Argo CD need one of these two.
 tls:
+  # false: no TLS, so that every pod that reaches a member can read and change all data.
+  # enabled: true
+  # Names of the members besides those of the Services, such as a load balancer's.
+  extraDnsNames: []
   # A Secret with tls.crt, tls.key and ca.crt.
   existingSecret: ""
   certManager:
     # Such as {name: etcd-ca, kind: Issuer}. The issuer must provide ca.crt.
     issuerRef: {}
-    extraDnsNames: []
   # false: clients need no certificate. Peers always do.
   clientCertAuth: true
 
@@ -77,9 +81,11 @@ service:
 
 # Only members reach the peer port.
 networkPolicy:
-  enabled: false
-  # Who reaches the other two ports, as in a NetworkPolicy's `from`. Empty: the pods of this namespace.
+  # Unset: on if the chart creates the certificates.
+  # enabled: true
+  # Who reaches the client port, as in a NetworkPolicy's `from`. Empty: the pods of this namespace.
   clients: []
+  # The same for the metrics port. Empty: nobody, or with `enabled: true` the pods of this namespace.
   metrics: []
 
 # How much history to keep. Use "0" under a Kubernetes API server, which compacts.

@@ -31,6 +31,8 @@ const gate: CallGate = {
     settle(caller, undefined);
   },
   holdToken: () => () => undefined,
+  trackLogin: () => () => true,
+  whilePermitted: () => undefined,
   requireAdmin(identity) {
     const refusal = store.access.refuseAdmin(identity);
     if (refusal !== undefined) throw etcdError(refusal);

@@ -4,6 +4,7 @@
  * none. The client's API version must be valid. Finally, the caller is identified.
  */
 import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
+import { TransientMap } from "../../base/collections/transient-map.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
 import { damageOf } from "../../base/errors/damage-error.ts";
 import { damageRefusal } from "../../base/errors/damage-refusal.ts";
@@ -30,11 +31,38 @@ export interface CallGate {
   identify(call: ServerCall, settle: (identity: AuthInfo | undefined, error: EtcdError | undefined) => void): void;
   /** Keeps the token of a long-lived call from expiring through inactivity, until the returned function is called. */
   holdToken(call: ServerCall): () => void;
+  /**
+   * Returns a function that tells whether the call's login still stands, which it does until the user's password
+   * changes. A certificate is no login, and always stands.
+   */
+  trackLogin(call: ServerCall, identity: AuthInfo): () => boolean;
+  /**
+   * Ends an admitted stream when its grant ends. Whenever a permission may have been revoked, the stream fails with the
+   * error that `check` throws for its user, or with Unavailable if its client must log in again.
+   */
+  whilePermitted(call: ServerCall, identity: AuthInfo | undefined, check: (identity: AuthInfo) => void): void;
   /** Throws an EtcdError unless the caller is an administrator or authentication is off. */
   requireAdmin(identity: AuthInfo | undefined): void;
   /** Throws an EtcdError if the caller is anonymous and authentication is on. */
   requireUser(identity: AuthInfo | undefined): void;
   readonly timing?: UnaryTiming | undefined;
+}
+
+/**
+ * The error for a stream that was open when authentication was enabled, or when its user's password changed. A client
+ * can present a token only on a new stream, and Unavailable is the code after which it opens one.
+ */
+export function logInAgain(): EtcdError {
+  return textError(GrpcCode.Unavailable, "etcdserver: authentication has changed; log in and resume the stream");
+}
+
+/** Identifies the caller synchronously. Returns undefined if the token is invalid, or takes time to verify. */
+export function identifyNow(gate: CallGate, call: ServerCall): { identity: AuthInfo | undefined } | undefined {
+  let caller: { identity: AuthInfo | undefined } | undefined;
+  gate.identify(call, (identity, error) => {
+    if (error === undefined) caller = { identity };
+  });
+  return caller;
 }
 
 /** Detects and reports slow unary calls. */
@@ -63,6 +91,8 @@ export class CallAdmission {
   readonly clientVersions: ClientVersions;
   /** Streams whose clients require a leader (`hasleader: true`). */
   readonly #leaderStreams: TransientSet<ServerCall>;
+  /** Not a WeakMap, whose entries would reach V8's old generation. */
+  readonly #grants: TransientMap<ServerCall, () => EtcdError | undefined> = new TransientMap();
   readonly #streams: TransientSet<ServerCall>;
 
   constructor(source: GateSource) {
@@ -104,14 +134,30 @@ export class CallAdmission {
       onFinish: () => {
         this.#streams.delete(call);
         this.#leaderStreams.delete(call);
+        this.#grants.take(call);
       },
     });
   }
 
   /** Fails the open streams whose methods this member currently refuses. */
   failRefusedStreams(): void {
+    this.#failStreams((call) => this.#source.refusal?.(call.method));
+  }
+
+  /** Remembers, until the stream finishes, how to check that its caller may still use it. */
+  keepGrant(call: ServerCall, refusal: () => EtcdError | undefined): void {
+    if (!call.finished) this.#grants.set(call, refusal);
+  }
+
+  /** Fails the open streams whose grant has ended. */
+  failUngrantedStreams(): void {
+    this.#failStreams((call) => this.#grants.get(call)?.());
+  }
+
+  /** Fails each open stream for which `refusalOf` returns an error. */
+  #failStreams(refusalOf: (call: ServerCall) => EtcdError | undefined): void {
     for (const call of this.#streams) {
-      const refusal = this.#source.refusal?.(call.method);
+      const refusal = refusalOf(call);
       if (refusal === undefined) continue;
       call.onCancel?.();
       call.fail(refusal);

@@ -30,7 +30,7 @@ import {
   ResponseHeader,
   TxnRequest,
 } from "../../proto/generated/rpc.ts";
-import { type CallGate, wireError } from "./call-gate.ts";
+import { type CallGate, logInAgain, wireError } from "./call-gate.ts";
 import { CallerKv } from "./caller-kv.ts";
 import { DrainSignal } from "./drain-signal.ts";
 import {
@@ -194,7 +194,13 @@ function openObserve(gate: CallGate, kv: LocalKv, call: ServerCall): void {
       gate.identify(call, (identity, error) => {
         if (error !== undefined) call.fail(localError(error));
         else if (!call.charge.admits()) call.fail(NO_MEMORY);
-        else void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call, request.name));
+        else {
+          // The observer's own reads and watches check its permission. They keep the identity that it has now.
+          gate.whilePermitted(call, identity, () => {
+            if (identity === undefined) throw logInAgain();
+          });
+          void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call, request.name));
+        }
       });
     },
   });

@@ -166,6 +166,7 @@ export class KvReads {
         fail(thrown);
         return;
       }
+      this.#gate.whilePermitted(call, identity, (user) => this.#server.checkRange(user, request));
       this.#server.rangeStream(request, call).then(() => span?.end(), fail);
     });
     if (request.serializable) serve(undefined);

@@ -55,6 +55,7 @@ export function openSnapshot(gate: CallGate, source: SnapshotSource, chunkReads:
       gate.identify(call, (identity, error) => {
         const open = (): Promise<DatabaseSnapshot> => {
           gate.requireAdmin(identity);
+          gate.whilePermitted(call, identity, (user) => gate.requireAdmin(user));
           return source.snapshot((bytes) => call.lend(bytes));
         };
         if (error !== undefined) call.fail(error);

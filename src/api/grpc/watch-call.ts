@@ -6,7 +6,6 @@
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
-import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
@@ -18,7 +17,7 @@ import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { Charge } from "../../net/transport/socket/charge.ts";
 import { FilterType, type WatchCreateRequest, WatchRequest } from "../../proto/generated/rpc.ts";
-import type { CallGate } from "./call-gate.ts";
+import { type CallGate, logInAgain } from "./call-gate.ts";
 import { watchSpan } from "./call-spans.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { MessageBacklog } from "./message-backlog.ts";
@@ -36,11 +35,6 @@ const REQUESTS_PER_TURN = 256;
 /** The delay before retrying to create a watch that did not fit in the client memory budget. */
 const MEMORY_RETRY_MS = 250;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
-/**
- * The error for a stream that was open when authentication was enabled. It is sent as Unavailable, after which clients
- * open a new stream, log in if they can, and resume their watches.
- */
-const AUTH_ENABLED = "etcdserver: authentication was enabled; log in and resume the watch";
 
 /** The state that all Watch calls of a server share, and the scheduler that lets each of them send. */
 export interface WatchCalls {
@@ -69,8 +63,8 @@ export class WatchCall implements WatchSignals {
   #unsent: Uint8Array[][];
   /** A response that was dequeued but not sent, because the call's send buffer was full. */
   #held: WatchResponse | undefined;
-  /** A marker in the response queue at the point where authentication was enabled. Nothing after it is sent. */
-  #interruption: WatchResponse | undefined;
+  /** A marker in the response queue at the point where the stream fails with `error`. Nothing after it is sent. */
+  #interruption: { readonly marker: WatchResponse; readonly error: EtcdError } | undefined;
   /** True while this call is in the service's queue of ready calls. */
   #listed: boolean;
   #receivingPaused: boolean;
@@ -165,9 +159,9 @@ export class WatchCall implements WatchSignals {
       const response = this.#held ?? this.#hub.take(this.#stream);
       if (response === undefined) break;
       this.#held = undefined;
-      if (response === this.#interruption) {
+      if (response === this.#interruption?.marker) {
         this.#sendRun(run);
-        this.fail(textError(GrpcCode.Unavailable, AUTH_ENABLED));
+        this.fail(this.#interruption.error);
         break;
       }
       const headerField = this.#service.headerField(response.headerRevision);
@@ -346,8 +340,16 @@ export class WatchCall implements WatchSignals {
   }
 
   recheckPermissions(authRevision: number): void {
-    if (this.#interruption === undefined && !this.#caller.recheck(authRevision))
-      this.#interruption = this.#hub.interrupt(this.#stream);
+    if (this.#interruption === undefined && !this.#caller.recheck(authRevision)) this.interrupt(logInAgain());
+  }
+
+  get connection(): ServerCall["connection"] {
+    return this.#call.connection;
+  }
+
+  /** Fails the stream after the queued responses and a progress notification, from which the client resumes. */
+  interrupt(error: EtcdError): void {
+    this.#interruption ??= { marker: this.#hub.interrupt(this.#stream), error };
   }
 
   fail(error: EtcdError): void {

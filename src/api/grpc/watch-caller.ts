@@ -9,7 +9,7 @@ import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { WatchStream } from "../../core/watch/watch-stream.ts";
 import { type Watcher, WatcherState } from "../../core/watch/watcher.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import type { CallGate } from "./call-gate.ts";
+import { type CallGate, identifyNow } from "./call-gate.ts";
 import type { WatchServer } from "./watch-server.ts";
 
 /** The errors that clients receive unchanged. Any other rejection is reported as PermissionDenied. */
@@ -27,6 +27,7 @@ export class WatchCaller {
   /** The user whose watches were permitted. Undefined if they were created while authentication was off. */
   #identity: AuthInfo | undefined;
   #releaseToken: (() => void) | undefined;
+  #isLoggedIn: (() => boolean) | undefined;
 
   constructor(service: AuthServices, call: ServerCall, stream: WatchStream) {
     this.#service = service;
@@ -34,6 +35,7 @@ export class WatchCaller {
     this.#stream = stream;
     this.#identity = undefined;
     this.#releaseToken = undefined;
+    this.#isLoggedIn = undefined;
   }
 
   remember(identity: AuthInfo | undefined): void {
@@ -42,12 +44,13 @@ export class WatchCaller {
     // DIVERGES: keep the token alive. clientv3 puts all its watches on one stream, with the token of the first watch.
     // Once that token expires, etcd rejects every further watch.
     this.#releaseToken = this.#service.gate.holdToken(this.#call);
+    this.#isLoggedIn = this.#service.gate.trackLogin(this.#call, identity);
   }
 
   /**
-   * Cancels the watches that are no longer permitted. Returns false if authentication was enabled and the stream's
-   * caller cannot be identified synchronously. The stream must then be interrupted, because a client can only present a
-   * token on a new stream.
+   * Cancels the watches that are no longer permitted. Returns false if the others need a new login: authentication was
+   * enabled and the stream's caller cannot be identified synchronously, or the user's password has changed. The stream
+   * must then be interrupted, because a client can only present a token on a new stream.
    */
   recheck(authRevision: number): boolean {
     const watchers = [...this.#stream.watchers.values()];
@@ -56,20 +59,10 @@ export class WatchCaller {
     // its login, which is stale by this point.
     const caller =
       this.#identity === undefined
-        ? this.#identifySync()
+        ? identifyNow(this.#service.gate, this.#call)
         : { identity: { username: this.#identity.username, revision: authRevision } };
-    return caller !== undefined && watchers.every((watcher) => this.#check(watcher, caller.identity));
-  }
-
-  /**
-   * Identifies the caller synchronously. Returns undefined if the token is invalid or needs asynchronous verification.
-   */
-  #identifySync(): { identity: AuthInfo | undefined } | undefined {
-    let caller: { identity: AuthInfo | undefined } | undefined;
-    this.#service.gate.identify(this.#call, (identity, error) => {
-      if (error === undefined) caller = { identity };
-    });
-    return caller;
+    if (caller === undefined || !watchers.every((watcher) => this.#check(watcher, caller.identity))) return false;
+    return this.#stream.watchers.size === 0 || this.#isLoggedIn?.() !== false;
   }
 
   /** Cancels the watcher if it is no longer permitted. Returns false if the client must log in first. */

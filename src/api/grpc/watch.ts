@@ -99,6 +99,11 @@ export class WatchService implements WatchCalls {
     this.#local.close(error);
   }
 
+  /** Ends the streams of these connections, so that their clients resume them without missing or repeating an event. */
+  interrupt(connections: ReadonlySet<ServerCall["connection"]>, error: EtcdError): void {
+    for (const call of this.#calls) if (connections.has(call.connection)) call.interrupt(error);
+  }
+
   /** Registers an in-process stream, until {@link localEnded} is called. */
   localOpened(stream: LocalStream): void {
     this.#local.add(stream);

@@ -12,3 +12,12 @@ test("a long rejected host name is truncated in the log", () => {
     assert.equal(access.refusal({ path: "/", connection, header: () => "h".repeat(length) })?.status, 421);
   assert.ok(hosts.join() === `${"h".repeat(1024)},${"h".repeat(1024)}...`);
 });
+
+test("the refusal of an origin names --cors only in a program that has that flag", () => {
+  const connection = { remoteAddress: "", localAddress: "", tls: undefined };
+  const request = { path: "/", connection, header: () => "http://a.example" };
+  const refusal = (rules: { cors?: string[] }) =>
+    new AccessControl({ ...rules, hostWhitelist: [] }, SILENT_LOGGER).refusal(request);
+  assert.deepEqual(refusal({ cors: [] }), { status: 403, text: "the request's Origin is not in --cors" });
+  assert.deepEqual(refusal({}), { status: 403, text: "this server admits no request with an Origin" });
+});

@@ -3,21 +3,28 @@
  * Legacy paths are rewritten. On plaintext connections, hosts outside the whitelist are rejected (DNS rebinding,
  * CVE-2018-5702). Responses get CORS headers, and OPTIONS requests are handled here.
  *
+ * DIVERGES: on every listener, a web page gets in only from an origin that --cors names. etcd admits all origins by
+ * default, and executes the request of any other origin, too (SECURITY.md).
+ *
  * DIVERGES: while authentication is on, etcd's gateway rejects client certificates that have a common name. This
  * gateway ignores the common name (`gateway-call.ts`), so the client is anonymous until it logs in.
  */
-import { splitHostPort } from "../../base/go/go-address.ts";
+import { isIp, splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import type { GoUrl } from "../../base/go/go-url.ts";
 import { type Logger, truncateForLog } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 
 export interface AccessRules {
-  /** The allowed CORS origins. An empty list or "*" allows all. */
-  readonly cors: readonly string[];
+  /** The allowed CORS origins. "*" allows all. Absent in a program without --cors. */
+  readonly cors?: readonly string[];
   /** The allowed host names, without ports. An empty list or "*" allows all. */
   readonly hostWhitelist: readonly string[];
+  /** The server's own names, at which a browser may open its pages. */
+  readonly advertiseClientUrls?: readonly GoUrl[];
+  readonly advertisePeerUrls?: readonly GoUrl[];
 }
 
 /** The parts of a request that the access checks read. */
@@ -36,11 +43,18 @@ export class AccessControl {
   readonly #logger: Logger;
   readonly #hosts: ReadonlySet<string> | undefined;
   readonly #origins: ReadonlySet<string> | undefined;
+  readonly #originRefusal: AccessRefusal;
+  readonly #ownNames: ReadonlySet<string>;
 
   constructor(rules: AccessRules, logger: Logger) {
     this.#logger = logger;
     this.#hosts = setOf(rules.hostWhitelist);
-    this.#origins = setOf(rules.cors);
+    this.#origins = rules.cors?.includes("*") === true ? undefined : new Set(rules.cors?.flatMap(originForms));
+    const text = rules.cors ? "the request's Origin is not in --cors" : "this server admits no request with an Origin";
+    this.#originRefusal = { status: 403, text };
+    const advertised = [...(rules.advertiseClientUrls ?? []), ...(rules.advertisePeerUrls ?? [])];
+    const names = ["localhost", ...rules.hostWhitelist, ...advertised.map(({ hostname }) => hostname)];
+    this.#ownNames = new Set(names.map((name) => name.toLowerCase()));
   }
 
   /** Wraps `next` in a handler that applies the access rules first. */
@@ -58,11 +72,46 @@ export class AccessControl {
     };
   }
 
+  /** Like {@link guard} for a listener without the gateway: it only keeps out web pages. */
+  guardPages(next: HttpHandler, isBrowser: (request: AccessRequest) => boolean = looksLikeBrowser): HttpHandler {
+    return (exchange) => {
+      const refusal = this.#pageRefusal(exchange, isBrowser);
+      if (refusal === undefined) next(exchange);
+      else httpError(exchange, refusal.status, refusal.text);
+    };
+  }
+
+  /**
+   * A GET request to a peer port can return data, so the test for a browser must be one that no script can evade. Every
+   * browser sends Accept-Language, a script cannot remove it, and no member sends it.
+   */
+  guardPeers(next: HttpHandler): HttpHandler {
+    return this.guardPages(next, (request) => request.header("accept-language") !== undefined);
+  }
+
   /** Returns why the request is rejected, or undefined to admit it. `request.path` must already be rewritten. */
   refusal(request: AccessRequest): AccessRefusal | undefined {
-    if (request.connection.tls !== undefined) return undefined;
     const host = hostName(request.header("host") ?? "");
-    if (this.#hosts === undefined || this.#hosts.has(host)) return undefined;
+    const isListed = request.connection.tls !== undefined || this.#hosts === undefined || this.#hosts.has(host);
+    return isListed ? this.#pageRefusal(request, looksLikeBrowser) : this.#unknownHost(host);
+  }
+
+  /**
+   * A browser sends Origin with every WebSocket and POST, also to the page's own origin, which DNS rebinding can point
+   * at this server. Only a GET to the page's own origin lacks it, and then Host has the page's name.
+   */
+  #pageRefusal(request: AccessRequest, isBrowser: (request: AccessRequest) => boolean): AccessRefusal | undefined {
+    if (this.#origins === undefined) return undefined;
+    const origin = request.header("origin");
+    if (origin !== undefined) return this.#origins.has(origin) ? undefined : this.#originRefusal;
+    if (request.connection.tls !== undefined || !isBrowser(request)) return undefined;
+    const authority = request.header("host") ?? "";
+    const host = hostName(authority);
+    const isKnown = isIp(host) || this.#ownNames.has(host) || this.#origins.has(`http://${authority}`);
+    return isKnown ? undefined : this.#unknownHost(host);
+  }
+
+  #unknownHost(host: string): AccessRefusal {
     this.#logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host: truncateForLog(host) });
     return { status: 421, text: unknownHostText(host) };
   }
@@ -76,6 +125,19 @@ export class AccessControl {
       "access-control-allow-origin": this.#origins === undefined ? "*" : origin,
     };
   };
+}
+
+/** Browsers send an origin in lower case, and without its scheme's default port. WebSocket libraries may keep both. */
+function originForms(origin: string): string[] {
+  return [origin, origin.toLowerCase().replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2")];
+}
+
+/** Some programs send a browser's User-Agent, and others Accept-Language, but hardly any both. */
+function looksLikeBrowser(request: AccessRequest): boolean {
+  if (request.header("sec-fetch-site") !== undefined) return true;
+  return (
+    request.header("accept-language") !== undefined && request.header("user-agent")?.startsWith("Mozilla/") === true
+  );
 }
 
 /** Returns the allowed names as a set, or undefined if all names are allowed. */

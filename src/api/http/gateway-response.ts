@@ -1,5 +1,7 @@
 /** Writes the result of a JSON gateway call to its HTTP response, as fast as the client reads. */
+
 import { totalLength, utf8 } from "../../base/bytes.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -192,7 +194,7 @@ export class GatewayResponse implements GatewayReceiver {
   #onWriteError(error: unknown): void {
     this.#call.cancel();
     if (error instanceof ClientGoneError || this.#exchange.cancelled) return;
-    this.#logger.error("gateway response failed", { path: this.#exchange.path, error: String(error) });
+    this.#logger.error("gateway response failed", { path: this.#exchange.path, error: reasonOf(error) });
     this.#exchange.abort();
   }
 }

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DamageError } from "../../base/errors/damage-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
@@ -63,4 +64,14 @@ test("excluding one alarm does not hide another", async () => {
   const { ask } = pagesOf({ alarms: () => [{ alarm: AlarmType.NOSPACE }, { alarm: AlarmType.CORRUPT }] });
   assert.equal(await ask("/health?exclude=NOSPACE"), unhealthy("ALARM CORRUPT"));
   assert.equal(await ask("/health?exclude=NOSPACE&exclude=CORRUPT"), HEALTHY);
+});
+
+test("the health pages, which need no login, do not name a damaged entry", async () => {
+  const reason = 'bucket "authUsers": entry "alice" cannot be read: bad field';
+  const damage = new DamageError(`db: ${reason}`, { part: "database", path: "db", offset: -1, reason });
+  const { ask } = pagesOf({ damage: () => damage });
+  for (const page of [await ask("/health"), await ask("/readyz"), await ask("/readyz/data_corruption")]) {
+    assert.match(page, /^503 .*an entry cannot be read/);
+    assert.doesNotMatch(page, /alice/);
+  }
 });

@@ -2,6 +2,8 @@
  * /health, /livez and /readyz with their sub-checks (etcd server/etcdserver/api/etcdhttp/health.go).
  */
 
+import { type DamageError, withoutEntryNames } from "../../base/errors/damage-error.ts";
+import { DifferenceError } from "../../base/errors/damage-refusal.ts";
 import type { Logger } from "../../io/logger.ts";
 import { httpError, isMethod } from "../../net/transport/http/http-error.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
@@ -13,8 +15,8 @@ export interface HealthSource {
   hasLeader(): boolean;
   isLearner(): boolean;
   alarms(): readonly { readonly alarm: number }[];
-  /** Describes the damage found on the member's disk and its location, or returns undefined if there is none. */
-  damage?(): string | undefined;
+  /** Returns the damage found on the member's disk, or how its data differs from that of other voters. */
+  damage?(): DamageError | undefined;
   /** Returns whether the client port is serving yet. Omitted if the checks are served on the client port itself. */
   servesClients?(): boolean;
   /** Reads one key through the full read path. Resolves with the error message, or undefined on success. */
@@ -66,7 +68,8 @@ export class HealthPages {
           async () => {
             if (source.alarms().some((a) => a.alarm === AlarmType.CORRUPT)) return "alarm activated: CORRUPT";
             const damage = source.damage?.();
-            return damage === undefined ? undefined : `the disk is damaged: ${damage}`;
+            if (damage instanceof DifferenceError) return `this member serves no data: ${damage.reason}`;
+            return damage === undefined ? undefined : `the disk is damaged: ${withoutEntryNames(damage.message)}`;
           },
         ],
         ["serializable_read", reads.serializable],
@@ -192,7 +195,8 @@ async function healthReason(source: HealthSource, logger: Logger, query: HealthQ
   // Ignore damage for `serializable`, which liveness probes use. A damaged member still votes, and would fail to start
   // if the probe restarted it.
   const damage = query.serializable ? undefined : source.damage?.();
-  if (damage !== undefined) return `DISK DAMAGED:${damage}`;
+  if (damage instanceof DifferenceError) return `DATA DIFFERS:${damage.reason}`;
+  if (damage !== undefined) return `DISK DAMAGED:${withoutEntryNames(damage.message)}`;
   if (!query.serializable && !source.hasLeader()) {
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";

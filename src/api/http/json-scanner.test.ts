@@ -11,7 +11,7 @@ function scanAll(text: string, chunkBytes: number): { values: string[]; end: str
   const values: string[] = [];
   let base = 0;
   let scanned = 0;
-  for (let end = Math.min(chunkBytes, bytes.length); ; ) {
+  for (let end = Math.min(chunkBytes, bytes.length); ;) {
     const isFinal = end === bytes.length;
     const buffer = bytes.subarray(base, end);
     const result = scanner.scan(buffer, scanned, isFinal);

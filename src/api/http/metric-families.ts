@@ -49,6 +49,21 @@ export class MetricFamilies {
     this.#add({ type: "histogram", name, help, read });
   }
 
+  /** Returns a copy whose counters and gauges lack these labels. A family that is added to it replaces its namesake. */
+  withoutLabels(names: readonly string[]): MetricFamilies {
+    const copy = new MetricFamilies();
+    const strip = (read: number | readonly Sample[]): number | Sample[] =>
+      typeof read === "number"
+        ? read
+        : read.map(({ labels, value }) => ({
+            labels: Object.fromEntries(Object.entries(labels).filter(([name]) => !names.includes(name))),
+            value,
+          }));
+    for (const family of this.#families.values())
+      copy.#add(family.type === "histogram" ? family : { ...family, read: () => strip(family.read()) });
+    return copy;
+  }
+
   /** Renders all families. As in Go's registry, they are sorted by name, and those without samples are omitted. */
   text(): string {
     let out = "";

@@ -1,6 +1,7 @@
 /**
- * Serves /debug/pprof if --enable-pprof is set: `profile`, `heap` and `allocs` for `go tool pprof`, and `cpuprofile`,
- * `heapprofile` and `snapshot` for a browser's developer tools.
+ * Serves /debug/pprof if --enable-pprof is set: `profile`, `heap` and `allocs` for `go tool pprof`, and `cpuprofile`
+ * and `heapprofile` for a browser's developer tools. These pages need no login, so they show code and sizes, and never
+ * the contents of memory.
  */
 import type { Cancellable } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -34,8 +35,6 @@ export interface Profiler {
   holders(): readonly MemoryHolder[];
   /** Returns the result of `holders()` as a profile for `go tool pprof`. */
   holdersProfile(): Uint8Array;
-  /** Yields a heap snapshot in chunks. This blocks the process for about a second per gigabyte. */
-  heapSnapshot(): AsyncIterable<Uint8Array>;
   readonly commandLine: readonly string[];
 }
 
@@ -58,7 +57,6 @@ const INDEX = `<html>
 <p>For the developer tools of a browser:</p>
 <ul>
 <li><a href="cpuprofile?seconds=30">cpuprofile</a>, <a href="heapprofile?seconds=10">heapprofile</a>: the same as profile and heap</li>
-<li><a href="snapshot">snapshot</a>: every object of the heap; the server stands still meanwhile (.heapsnapshot)</li>
 </ul>
 </body>
 </html>
@@ -121,14 +119,6 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     else httpError(exchange, 404, "Unknown profile");
   });
   router.on("/debug/pprof/cmdline", (exchange) => exchange.respond(200, PLAIN_TEXT, profiler.commandLine.join("\0")));
-  router.on(
-    "/debug/pprof/snapshot",
-    exclusive(async (exchange) => {
-      exchange.start(200, attachment("etcd.heapsnapshot", "application/json"));
-      for await (const chunk of profiler.heapSnapshot()) await exchange.write(chunk);
-      exchange.end();
-    }),
-  );
 }
 
 /** Formats memory usage as a table, largest component first, with a total. */

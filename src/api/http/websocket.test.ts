@@ -7,7 +7,6 @@ import { HandClock } from "../../../test/support/fake-call.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { NodeClock } from "../../io/node/clock.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { Charge } from "../../net/transport/socket/charge.ts";
 import { AccessControl } from "./access-control.ts";
@@ -31,9 +30,12 @@ class StuckSocket extends Duplex {
   }
 }
 
+/** Its timers do not keep the process alive for the 30 s that a client gets to close. */
+const clockWithRealTurns = (): Clock => Object.assign(new HandClock(), { nextTurn: setImmediate });
+
 function opened(
   version = "13",
-  clock: Clock = new NodeClock(),
+  clock: Clock = clockWithRealTurns(),
   cookie = "",
 ): { socket: StuckSocket; exchange: HttpExchange } {
   const rules = {
@@ -161,11 +163,11 @@ test("a client that does not close after the last response is disconnected", asy
 
 test("the quotes around a cookie are not part of the token (RFC 6265 section 4.1.1)", () => {
   for (const cookie of ["a=b; token=abc.7", 'token="abc.7"; a=b'])
-    assert.equal(opened("13", new NodeClock(), cookie).exchange.header("authorization"), "Bearer abc.7");
+    assert.equal(opened("13", clockWithRealTurns(), cookie).exchange.header("authorization"), "Bearer abc.7");
 });
 
 test("the first cookie named token is used, among any number of others", () => {
-  const tokenOf = (cookie: string) => opened("13", new NodeClock(), cookie).exchange.header("authorization");
+  const tokenOf = (cookie: string) => opened("13", clockWithRealTurns(), cookie).exchange.header("authorization");
   assert.equal(tokenOf("xtoken=a; b=token=c; token2=d; token =e"), undefined);
   assert.equal(tokenOf("a;token=b=c ; token=d"), "Bearer b=c");
   const startMs = cpuMs();

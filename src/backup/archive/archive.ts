@@ -16,6 +16,7 @@ import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import type { Entry } from "../../core/raft/types.ts";
 import { withoutChecksum } from "../../offline/replay/snapshot-checksum.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";
+import { throughStream } from "./encryption.ts";
 import { decodeEntries } from "./entries.ts";
 import {
   type BaseManifest,
@@ -218,7 +219,9 @@ export class Archive {
   }
 
   async decodeSegment({ key, header, payload, afterIndex }: Segment): Promise<SegmentContents> {
-    const compressed = header.isEncrypted ? await this.#decrypt(key, (age) => age.decrypt(payload)) : payload;
+    const compressed = header.isEncrypted
+      ? await this.#decrypt(key, (age) => throughStream(payload, (input) => age.decrypt(input)))
+      : payload;
     const [checks, rest] = splitJsonLine(gunzipSync(compressed));
     return { ...(checks as Pick<SegmentContents, "hashes">), entries: decodeEntries(rest, afterIndex) };
   }

@@ -4,6 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import type { Decrypter, Encrypter } from "age-encryption";
+import { concatBytes } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { detectEncoding } from "../../base/text/byte-order-mark.ts";
@@ -57,6 +58,25 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
     }
   }
   return decrypter;
+}
+
+/**
+ * Encrypts or decrypts bytes through age's streams. Given an array, age would use `Response`, which loads Node's HTTP
+ * client. On Node 20 and 22, that ends a process without WebAssembly, as under `--jitless`.
+ */
+export async function throughStream(
+  bytes: Uint8Array,
+  transform: (input: ReadableStream<Uint8Array>) => Promise<ReadableStream<Uint8Array>>,
+): Promise<Uint8Array> {
+  const input = new ReadableStream<Uint8Array>({
+    start(controller) {
+      controller.enqueue(bytes);
+      controller.close();
+    },
+  });
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of await transform(input)) chunks.push(chunk);
+  return concatBytes(chunks);
 }
 
 async function readText(path: string): Promise<string> {

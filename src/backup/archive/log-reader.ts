@@ -42,7 +42,7 @@ export async function* readLog(archive: Archive, query: LogQuery): AsyncGenerato
     stored,
     ahead: isWanted ? await download(stored) : undefined,
   });
-  for (let mustList = true; mustList; ) {
+  for (let mustList = true; mustList;) {
     mustList = false;
     let hasVanished = false;
     for await (const { stored, ahead } of prefetched(listed(archive, { ...query, from }), fetch)) {

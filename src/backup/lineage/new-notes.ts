@@ -22,6 +22,8 @@ export interface Beginning {
   readonly kind: HistoryKind;
   readonly point: Pick<Point, "index" | "revision">;
   readonly origin?: Origin | undefined;
+  /** The peer and client URLs of the cluster's members. */
+  readonly addresses?: readonly string[];
   /** True if the member was started with --force-new-cluster. */
   readonly isForced?: boolean;
   /**
@@ -53,7 +55,10 @@ export function originNote(outlines: readonly Outline[], beginning: Beginning): 
   const known = outlines.find(({ id }) => id === historyOfOrigin(origin));
   const lineage = lineageOf(outlines, known === undefined ? [] : [known.id]);
   const restore = origin?.kind === "restore" && known !== undefined ? origin : undefined;
-  const direct = outlines.flatMap(
+  const targets = runsElsewhere(beginning)
+    ? outlines.filter(({ id }) => beginning.comparisons?.get(id) === "same")
+    : outlines;
+  const direct = targets.flatMap(
     (each) => (restore ? restoreClaim(lineage, each, restore) : claimOn(lineage, each, beginning, known)) ?? [],
   );
   const isEmpty = origin?.kind === "empty" || (direct.length === 0 && point.revision <= 1);
@@ -64,6 +69,15 @@ export function originNote(outlines: readonly Outline[], beginning: Beginning): 
     parent: restore?.parent,
     beganEmpty: isEmpty ? true : undefined,
   };
+}
+
+/**
+ * True if a restored cluster has none of its source's addresses. It may be a copy for a test, whose source still runs,
+ * so it supersedes only histories of its own Raft log. If it does replace the source, the operator chooses it.
+ */
+function runsElsewhere({ origin, addresses: own = [] }: Beginning): boolean {
+  const source = origin?.kind === "history" ? [] : (origin?.addresses ?? []);
+  return source.length > 0 && own.length > 0 && !own.some((url) => source.includes(url));
 }
 
 function ancestor({ id, end }: Outline, isCertain: boolean): Claim {

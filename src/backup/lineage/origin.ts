@@ -1,10 +1,11 @@
 /**
- * The file `member/backup-origin`, which records where a data directory's data came from. A restore needs only read
+ * The field `origin` of a member's record, which says where its data came from. A restore needs only read
  * access to the archive, so it stores the origin here, and the member that starts the next backup history writes it to
  * the archive. etcd ignores the file.
  *
  * A backup history is one cluster's continuous series of backups; a restore starts a new one.
  */
+import type { Member } from "../../core/membership/member.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { Point } from "../archive/object-names.ts";
@@ -21,7 +22,12 @@ export interface Sighting {
   readonly isDiscarded: boolean;
 }
 
-export interface RestoreOrigin {
+interface SourceAddresses {
+  /** The peer and client URLs of the members that the restored data had. Absent or empty if they are not known. */
+  readonly addresses?: readonly string[] | undefined;
+}
+
+export interface RestoreOrigin extends SourceAddresses {
   readonly kind: "restore";
   readonly parent: Parent;
   /**
@@ -41,17 +47,24 @@ export type Origin =
    * A new cluster, a cluster restored from a snapshot file, or the first copy that a standby (--follow) made of its
    * source cluster.
    */
-  | { readonly kind: "empty" | "snapshot" | "copy" }
+  | ({ readonly kind: "empty" | "snapshot" | "copy" } & SourceAddresses)
   | RestoreOrigin
-  /** The member has found its own Raft log in this backup history. */
-  | { readonly kind: "history"; readonly history: string };
+  /**
+   * The member has found its own Raft log in this backup history, in the archive at `url`. `isEnded` means that its
+   * backup was ended on purpose.
+   */
+  | { readonly kind: "history"; readonly history: string; readonly url?: string | undefined; readonly isEnded?: true };
+
+export function addressesOf(members: Iterable<Pick<Member, "peerURLs" | "clientURLs">>): string[] {
+  return [...members].flatMap(({ peerURLs, clientURLs }) => [...peerURLs, ...clientURLs]);
+}
 
 export function saveOrigin(fileSystem: FileSystem, dataDir: string, origin: Origin): Promise<void> {
   return writeMarker({ fileSystem, dirs: { root: dataDir } }, "origin", JSON.stringify(origin));
 }
 
 /**
- * Reads `member/backup-origin`. A damaged file is treated as absent. That can cause a warning or an error, but the
+ * Reads the origin. A damaged one is treated as absent. That can cause a warning or an error, but the
  * member then never records as certain that its backup history supersedes another.
  */
 export async function loadOrigin(fileSystem: FileSystem, dataDir: string): Promise<Origin | undefined> {

@@ -24,7 +24,8 @@ import { readLog } from "../archive/log-reader.ts";
 import { loadOrigin } from "../lineage/origin.ts";
 import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
-import { headsOf, planRestore } from "../restore/restore-plan.ts";
+import { planRestore } from "../restore/restore-plan.ts";
+import { type BackupLead, backupLead, type LeadQuery } from "./backup-lead.ts";
 
 export interface ArchiveQuery {
   /** The cluster ID in hexadecimal. */
@@ -41,7 +42,7 @@ export interface ArchivedDatabase {
 }
 
 export type RepairRequest =
-  | { readonly kind: "end"; readonly history: string }
+  | { readonly kind: "lead"; readonly query: LeadQuery }
   | { readonly kind: "loss"; readonly dirs: DataDir; readonly point: string }
   | {
       readonly kind: "build";
@@ -53,13 +54,13 @@ export type RepairRequest =
 export async function serveRepair(
   url: string,
   request: RepairRequest,
-): Promise<ArchivedDatabase | number | string | undefined> {
+): Promise<ArchivedDatabase | BackupLead | string | undefined> {
   if (request.kind === "loss") return await restoreLoss(new NodeFileSystem(), request.dirs, request.point);
   const archive = await openArchive(url, { ...(request.kind === "build" && request), mayBeMissing: true });
   try {
-    if (request.kind === "end") {
-      const heads = headsOf(await listEnds(archive));
-      return heads.length === 1 && heads[0]!.id === request.history ? heads[0]!.periods.at(-1)?.to.index : undefined;
+    if (request.kind === "lead") {
+      const { histories, lineage } = await listEnds(archive);
+      return backupLead({ histories, heads: lineage.heads }, request.query);
     }
     const environment = {
       fileSystem: new NodeFileSystem(),

@@ -20,8 +20,10 @@ import { isArchiveEmpty, isEmpty, listEnds } from "../archive/catalog.ts";
 import { momentText, pointText } from "../moment.ts";
 import { openArchive } from "../open-archive.ts";
 import { absoluteArchiveUrl } from "../store/archive-url.ts";
+import { archiveBump, backupSource } from "./backup-source.ts";
 import { HistoryChoiceError } from "./history-choice.ts";
-import { defaultRevisionBump, type MemberOptions, restoreMember } from "./restore-member.ts";
+import { restoreMember } from "./restore-member.ts";
+import type { NamedByFlags } from "./restore-options.ts";
 import { planRestore } from "./restore-plan.ts";
 
 export type FirstStartRequest =
@@ -103,7 +105,7 @@ async function restoreAdvice(
 export async function newestRestorePoint(archive: Archive, logger: Logger = SILENT_LOGGER): Promise<string> {
   const plan = await planRestore(archive, {});
   for (const warning of plan.warnings) logger.warn("chose the backup's newest state with a warning", { warning });
-  return `${plan.history.id}/${plan.point.index}/${defaultRevisionBump(plan)}`;
+  return `${plan.history.id}/${plan.point.index}/${archiveBump(plan)}`;
 }
 
 /**
@@ -115,16 +117,14 @@ async function restorePoint(
   environment: ToolEnvironment,
   archive: Archive,
   point: string,
-  options: Omit<MemberOptions, "revisionBump">,
+  options: Omit<NamedByFlags, "revisionBump">,
 ): Promise<void> {
   const [, history, index, bump] = /^([\w-]+)\/(\d+)\/(\d+)$/.exec(point) ?? [];
   if (history === undefined) throw new ToolError(`invalid restore point ${JSON.stringify(point)}`);
   const plan = await planRestore(archive, { history, index: Number(index) });
-  const { warnings, timeMs, revision } = await restoreMember(environment, archive, plan, {
-    ...options,
-    revisionBump: Number(bump),
-    keepsToken: true,
-  });
+  const source = backupSource(environment, archive, plan);
+  await restoreMember(environment, { ...options, revisionBump: Number(bump) }, source);
+  const { warnings, timeMs, revision } = source.reached();
   environment.logger.warn("restored the backup; later writes are lost", {
     history,
     revision,

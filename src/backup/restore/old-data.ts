@@ -1,5 +1,5 @@
 /**
- * Reads and sets aside the old data that a one-step restore (`restore --member`) finds in the member's directories. The
+ * Reads and sets aside the old data that a restore finds in the member's directories. The
  * data is moved (`storage/set-aside.ts`), never deleted. A member that rejoins its cluster also sets its data aside,
  * and keeps only a limited number of those folders. Folders with the prefix `restore-` are exempt from that limit.
  *
@@ -10,7 +10,7 @@
  * and the next attempt completes the move.
  */
 
-import { resolve, sep } from "node:path";
+import { dirname, resolve, sep } from "node:path";
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -20,7 +20,9 @@ import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { RESTORE_TERM } from "../../core/start/findings.ts";
-import { MARKERS, RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { FORMER_ROOT_FILES } from "../../core/start/former-markers.ts";
+import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { betweenRestarts } from "../../io/between-restarts.ts";
 import { runAllSteps, withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
@@ -31,6 +33,7 @@ import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { databasePath, dataDir as layoutOf, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { readMarker } from "../../storage/marker-file.ts";
 import { moveAside } from "../../storage/set-aside.ts";
 import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { ownerOf, surveyLog } from "../../storage/survey/log-survey.ts";
@@ -45,6 +48,7 @@ export interface OldData {
   /** The member and cluster IDs in the WAL's metadata. */
   readonly owner: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
   readonly members: readonly Member[];
+  readonly removedIds: ReadonlySet<bigint>;
   /** The database's revision, which may lag behind the WAL. Undefined if the database is unreadable. */
   readonly revision: number | undefined;
   /** True if a member has run on this data and seen an election. False for freshly restored files. */
@@ -62,7 +66,7 @@ export type Evidence = Omit<OldData, "laterWriteIndex">;
  * The entries of the data directory to move. Left in place, the two marker files, which record a rejoin and the first
  * start, would make the restored member start as if it were the old one.
  */
-const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
+const MOVED = [...FORMER_ROOT_FILES, "member"];
 /** Matches the `set-aside` folders of both restores (`restore-N`) and rejoins (`N`). */
 const ANY_FOLDER = /^(restore-)?[1-9]\d{0,8}$/;
 
@@ -80,7 +84,7 @@ async function segmentsIn(fileSystem: FileSystem, directory: string): Promise<st
 
 /** Locks the old data while `use` runs, so that no member can start on it. Throws ToolError if a member is running. */
 export async function withOldDataLocked<T>(
-  fileSystem: FileSystem,
+  { fileSystem, clock }: Pick<ToolEnvironment, "fileSystem" | "clock">,
   dirs: MemberDirs,
   use: () => Promise<T>,
 ): Promise<T> {
@@ -90,7 +94,7 @@ export async function withOldDataLocked<T>(
     for (const path of [databasePath(dirs.dataDir), ...segments]) {
       if ((await fileSystem.stat(path)) === undefined) continue;
       files.push(await fileSystem.open(path, "read"));
-      if (!(await files.at(-1)!.lock({ shared: true })))
+      if (!(await betweenRestarts(clock, () => files.at(-1)!.lock({ shared: true }), Boolean)))
         throw new ToolError(`a member still runs here: ${goQuote(path)} is locked`).withHint(
           "stop all members first, and keep them from restarting.",
         );
@@ -120,6 +124,7 @@ export async function readOldData(
     return {
       owner: log?.metadata && ownerOf(log.metadata),
       members: database?.members ?? [],
+      removedIds: database?.removedIds ?? new Set<bigint>(),
       revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
       hasRun: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0) > RESTORE_TERM,
       laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
@@ -149,6 +154,36 @@ export async function readCopies(environment: ToolEnvironment, dirs: MemberDirs)
   return copies;
 }
 
+/**
+ * Reads the old data that an operator has moved out of the way, or that a restore into a new folder leaves in place:
+ * the data directory that contains `dataDir`, and those beside it. Only one whose own member has one of `peerURLs`
+ * counts.
+ */
+export async function readMovedData(
+  environment: ToolEnvironment,
+  dataDir: string,
+  peerURLs: readonly string[],
+): Promise<Pick<Evidence, "revision">[]> {
+  const { fileSystem } = environment;
+  const parent = dirname(resolve(dataDir));
+  const names = (await orUnreadable(namesIn(fileSystem, parent))) ?? [];
+  const found: Pick<Evidence, "revision">[] = [];
+  for (const root of [parent, ...names.map((name) => joinPath(parent, name))]) {
+    const path = databasePath(root);
+    if (root === resolve(dataDir) || (await orUnreadable(fileSystem.stat(path))) === undefined) continue;
+    const database = await orUnreadable(surveyDatabase(environment, path, { isThorough: false }));
+    const own = database?.members.filter((member) => member.peerURLs.some((url) => peerURLs.includes(url))) ?? [];
+    if (own.length === 0) continue;
+    const { owner, hasRun, isIntact } = await readOutline(environment, { dataDir: root, walDir: "" });
+    // With a --wal-dir, only the WAL mark names the owner. Without both, the data may be a peer's on the same machine.
+    const mark = await orUnreadable(readMarker({ fileSystem, dirs: { root } }, "walMark"));
+    const ownerId = owner?.memberId ?? mark?.value?.memberId;
+    const isOwn = ownerId === undefined ? database!.members.length === 1 : own.some(({ id }) => id === ownerId);
+    if (hasRun && isIntact && isOwn) found.push({ revision: await orUnreadable(revisionOf(environment, path)) });
+  }
+  return found;
+}
+
 /** Reads a data directory's IDs and members cheaply: it scans no keys, and does not try to salvage a damaged WAL. */
 async function readOutline(
   environment: ToolEnvironment,
@@ -160,6 +195,7 @@ async function readOutline(
   return {
     owner: log?.owner,
     members: database?.members ?? [],
+    removedIds: database?.removedIds ?? new Set<bigint>(),
     hasRun: Math.max(database?.term ?? 0, log?.read?.contents.hardState?.term ?? 0) > RESTORE_TERM,
     isIntact: database?.state === "intact",
   };

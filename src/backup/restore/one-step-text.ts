@@ -3,7 +3,7 @@ import { idHex } from "../../base/bytes.ts";
 import type { PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { wrappedText } from "../../base/text/wrapped-text.ts";
-import type { OneStepOptions, Restored } from "./one-step.ts";
+import type { NamedBySource, Restored, SourceFindings } from "./restore-options.ts";
 import { initialClusterOf } from "./restored-cluster.ts";
 
 export interface SourceText {
@@ -19,17 +19,18 @@ export interface SourceText {
   readonly command: (flags: readonly string[]) => PrintedCommand;
 }
 
-const BUMP_STEP = 1e9;
+type Result = Restored & SourceFindings;
 
 /** Returns the lines of the report. Commands are never wrapped, so that they can be pasted or piped. */
-export function oneStepLines(restored: Restored, options: OneStepOptions, source: SourceText): string[] {
-  const { local, members, clusterId, neverStarted } = restored;
+export function oneStepLines(restored: Result, options: NamedBySource, source: SourceText): string[] {
+  const { local, members, clusterId, neverStarted, removed } = restored;
   const list = members.map((each) => `${each.name}${each.isLearner ? " (learner)" : ""}=${each.peerURLs.join(",")}`);
   const sentences = [
     `Restored ${source.state} to ${options.dataDir}, as member ${local.name}.`,
     `The new cluster ${idHex(clusterId)} has the members ${list.sort().join(", ")}.`,
     ...neverStarted.map(({ peerURLs }) => `The member at ${peerURLs.join(",")} never started, and is left out.`),
-    ...revisionSentences(restored, options),
+    ...removed.map(({ name }) => `The member ${name} was removed later, and is left out.`),
+    revisionSentence(restored),
     ...leaseSentences(restored, options),
   ];
   const commands = otherCommands(restored, options, source);
@@ -53,20 +54,16 @@ export function oneStepLines(restored: Restored, options: OneStepOptions, source
   ];
 }
 
-function revisionSentences({ newRevision, seenRevision }: Restored, { revisionBump }: OneStepOptions): string[] {
-  if (revisionBump === 0)
-    return ["The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart."];
-  const raised = `The revision is now ${newRevision}, and marked compacted.`;
-  if (seenRevision <= newRevision) return [raised];
-  const enough = (Math.ceil((seenRevision - newRevision + revisionBump) / BUMP_STEP) + 1) * BUMP_STEP;
-  return [
-    raised,
-    `Clients have seen revision ${seenRevision}, which is higher. Restart those that watch, such as Kubernetes, or ` +
-      `restore all members again with --bump-revision=${enough}.`,
-  ];
+export function revisionSentence({
+  newRevision,
+  revisionBump,
+}: Pick<Restored, "newRevision" | "revisionBump">): string {
+  return revisionBump === 0
+    ? "The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart."
+    : `The revision is now ${newRevision}, and marked compacted.`;
 }
 
-function leaseSentences({ leases: { leases, keys } }: Restored, { dropsLeases }: OneStepOptions): string[] {
+function leaseSentences({ leases: { leases, keys } }: Result, { dropsLeases }: NamedBySource): string[] {
   const count = `${keys} leased key${keys === 1 ? "" : "s"}`;
   if (dropsLeases) return [`Dropped ${count} and ${leases} lease${leases === 1 ? "" : "s"}.`];
   if (keys === 0) return ["No leased keys return."];
@@ -76,7 +73,7 @@ function leaseSentences({ leases: { leases, keys } }: Restored, { dropsLeases }:
   ];
 }
 
-function oldDataSentences({ old, aside, revision }: Restored, { walDir }: OneStepOptions): string[] {
+function oldDataSentences({ old, aside, revision }: Result, { walDir }: NamedBySource): string[] {
   if (aside === undefined) return ["This machine had no old data to compare."];
   const place = `This member's old data is now in ${aside.dataDir}${aside.walDir === "" ? "" : ` and ${aside.walDir}`}.`;
   if (old === undefined) return [place];
@@ -98,11 +95,12 @@ function oldDataSentences({ old, aside, revision }: Restored, { walDir }: OneSte
 }
 
 export function otherCommands(
-  { members, local, state }: Restored,
-  options: OneStepOptions,
+  { members, local, state, removed, revisionBump }: Result,
+  options: NamedBySource,
   { command }: SourceText,
 ): PrintedCommand[] {
-  const { dataDir, walDir, seats, token, revisionBump, dropsLeases } = options;
+  const { dataDir, walDir, initialClusterToken: token, dropsLeases } = options;
+  const seats = removed.length > 0 ? members : options.seats;
   const cluster = seats && initialClusterOf(seats);
   const others = members.map(({ name }) => name).filter((name) => name !== local.name);
   return others

@@ -1,67 +1,190 @@
 /**
- * Restores one member's data directory from a backup archive.
+ * The restore (ADR 0062). `snapshot restore`, `backup restore`, `recover` and a new cluster's first start all run it.
+ * They differ in the source, and in how the members are named (`restore-options.ts`).
  *
- * The cluster token is derived from the restored state. Members that restore the same state therefore form one cluster
- * with a new ID, and members that restore different states reject each other instead of diverging silently.
+ * The new database is built and verified next to any old data, which is moved aside only afterwards. So a rejected
+ * restore, or a damaged source, leaves the member unchanged.
  */
-import { rmdir } from "node:fs/promises";
+import { resolve, sep } from "node:path";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { parentOf } from "../../base/text/parent-path.ts";
+import { loadMembers } from "../../core/membership/membership-store.ts";
+import { Bucket } from "../../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { isRevisionKey, mainOf } from "../../core/mvcc/revision-key.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
-import { type RestoreOptions, restoreDatabase } from "../../offline/snapshot/snapshot-restore.ts";
-import type { ToolEnvironment } from "../../offline/tool-environment.ts";
-import { RESTORE_MARK } from "../../storage/data-dir.ts";
-import type { Archive } from "../archive/archive.ts";
-import { sha256 } from "../archive/envelope.ts";
-import type { ProgressOptions } from "./log-replay.ts";
-import type { RestorePlan } from "./restore-plan.ts";
-import { buildDatabase, type Reached } from "./snapshot-at.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { DEFAULT_PEER_URL } from "../../offline/snapshot/restore-advice.ts";
+import { requireCorrectDirectoryLevel } from "../../offline/snapshot/restore-place.ts";
+import { requireVacant, requireVacantLog, type Staging, withStaging } from "../../offline/snapshot/restore-staging.ts";
+import {
+  clearSpaceAlarms,
+  firstMissing,
+  handOverMember,
+  type NewCluster,
+  rewriteDatabase,
+  writeLog,
+} from "../../offline/snapshot/restored-files.ts";
+import { startObstacles } from "../../offline/start-obstacles.ts";
+import { type ToolEnvironment, withOpenErrors } from "../../offline/tool-environment.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
+import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
+import { databasePath, makeDurableDirectory } from "../../storage/data-dir.ts";
+import { addressesOf, type Origin, saveOrigin } from "../lineage/origin.ts";
+import { type MemberNaming, namingByFlags, namingBySource } from "./member-naming.ts";
+import { chooseBump } from "./new-revision.ts";
+import { logDir, type MemberDirs, readMovedData, setOldDataAside, withOldDataLocked } from "./old-data.ts";
+import type { NamedBySource, Restored, RestoreOptions, RestoreSource, SourceFindings } from "./restore-options.ts";
 
-export type MemberOptions = Omit<RestoreOptions, "snapshotPath" | "skipHashCheck" | "initialMemoryMapBytes">;
+/** The page cache size while the database is rewritten. It can be small, because the walk reads each page once. */
+const CACHE_BYTES = 32 << 20;
 
-/**
- * Returns the amount that raises the revision to a billion above every archived revision. Rounding keeps the result
- * stable while the old cluster is still writing to the archive.
- */
-export function defaultRevisionBump({ highestRevision, point }: RestorePlan): number {
-  return Math.ceil(highestRevision / 1e6) * 1e6 + 1e9 - point.revision;
+interface Built {
+  readonly result: Omit<Restored, "aside">;
+  readonly origin: Origin | undefined;
+  readonly obstacles: readonly string[];
 }
 
-/**
- * Restores the planned state. Rejects with ToolError or FileError. If the archive causes the failure, the data
- * directory is left unchanged.
- */
+/** Restores one member. Rejects with ToolError or FileError. */
+export function restoreMember(
+  environment: ToolEnvironment,
+  options: NamedBySource,
+  source: RestoreSource,
+): Promise<Restored & SourceFindings>;
+export function restoreMember(
+  environment: ToolEnvironment,
+  options: RestoreOptions,
+  source: RestoreSource,
+): Promise<Restored>;
 export async function restoreMember(
   environment: ToolEnvironment,
-  archive: Archive,
-  plan: RestorePlan,
-  options: MemberOptions & ProgressOptions & { readonly keepsToken?: boolean },
-): Promise<Reached> {
+  options: RestoreOptions,
+  source: RestoreSource,
+): Promise<Restored> {
   const { fileSystem } = environment;
-  const { dataDir, revisionBump } = options;
-  const stop = plan.untilRevision === undefined ? `index ${plan.point.index}` : `revision ${plan.untilRevision}`;
-  const restore = {
-    ...options,
-    initialClusterToken: options.keepsToken
-      ? options.initialClusterToken
-      : sha256(`${options.initialClusterToken} ${plan.history.id} ${stop} ${revisionBump}`),
-    snapshotPath: plan.history.id,
-    origin: () => plan.origin,
-    skipHashCheck: false,
-    initialMemoryMapBytes: 0n,
-    revisionBump: 0,
-  };
-  const isNew = (await fileSystem.stat(dataDir)) === undefined;
-  let isBuilding = false;
-  let reached: Reached | undefined;
-  try {
-    await restoreDatabase(environment, restore, async (path) => {
-      isBuilding = true;
-      reached = await buildDatabase(environment, archive, plan, path, options);
-      isBuilding = false;
+  const { dataDir, walDir } = options;
+  const naming =
+    "seats" in options ? namingBySource(environment, options, source) : await namingByFlags(environment, options);
+  const check = (): Promise<void> => requireDirectories(fileSystem, options);
+  await check();
+  const dataRoot = await firstMissing(environment, dataDir);
+  const logRoots = walDir === "" ? [] : [await firstMissing(environment, walDir)];
+  await source.check?.();
+  const use = async (staging: Staging): Promise<Restored> => {
+    const { result, origin, obstacles } = await withOldDataLocked(environment, options, async () => {
+      await source.fill(staging.databasePath);
+      return await build(environment, staging.databasePath, { options, source, naming });
     });
-    return reached!;
-  } finally {
-    if (isBuilding) await fileSystem.remove(joinPath(dataDir, RESTORE_MARK));
-    // Ignore a failure to remove the empty directory: the restore's own error matters more.
-    if (isBuilding && isNew) await rmdir(dataDir).catch(() => undefined);
+    const aside = await install(environment, staging, options, result, origin);
+    for (const obstacle of obstacles) environment.logger.warn(obstacle);
+    const added = aside === undefined ? [] : [joinPath(dataDir, SET_ASIDE_FOLDER)];
+    await handOverMember(environment, { dataDir, dataRoot, logRoots, added });
+    return { ...result, aside };
+  };
+  return await withStaging(fileSystem, dataDir, { check, use });
+}
+
+/** Drops etcdutl's info messages, for a command whose own report they would bury. */
+export function withWarningsOnly(environment: ToolEnvironment): ToolEnvironment {
+  return { ...environment, logger: { ...SILENT_LOGGER, warn: environment.logger.warn.bind(environment.logger) } };
+}
+
+async function requireDirectories(fileSystem: FileSystem, options: RestoreOptions): Promise<void> {
+  const { dataDir, walDir } = options;
+  if ("seats" in options) {
+    for (const path of walDir === "" ? [dataDir] : [dataDir, walDir])
+      if ((await fileSystem.stat(path))?.isDirectory === false) throw new ToolError(`${goQuote(path)} is no directory`);
+    await requireCorrectDirectoryLevel(fileSystem, dataDir);
+  } else {
+    await requireVacant(fileSystem, dataDir);
+    await requireVacantLog(fileSystem, logDir(options), dataDir);
   }
+  const holds = (path: string): boolean => `${resolve(path)}${sep}`.startsWith(`${resolve(walDir)}${sep}`);
+  if (walDir !== "" && holds(parentOf(databasePath(dataDir))))
+    throw new ToolError(`--wal-dir needs a directory of its own, but ${goQuote(walDir)} would hold the database`);
+}
+
+/** Decides the members and the revision, and writes them to the source's database at `path`, in one commit. */
+async function build(
+  environment: ToolEnvironment,
+  path: string,
+  { options, source, naming }: { options: RestoreOptions; source: RestoreSource; naming: MemberNaming },
+): Promise<Built> {
+  const { fileSystem, clock, logger } = environment;
+  const named = await naming(path);
+  const moved = await readMovedData(environment, options.dataDir, named.peerURLs);
+  let latest = 0;
+  const visit: EntryVisitor = (bucket, entry) => {
+    source.checkEntry?.(bucket, entry);
+    if (bucket === Bucket.Key && isRevisionKey(entry.key)) latest = mainOf(entry.key);
+  };
+  const backend = await withOpenErrors(
+    BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES }, visit),
+  );
+  return await withClosing(backend, async () => {
+    const { scheduled = 0, finished = 0 } = readCompactionMarks(backend);
+    const revision = Math.max(1, latest, scheduled, finished);
+    const localSeen = Math.max(
+      0,
+      ...[...named.known.filter(({ hasRun }) => hasRun), ...moved].map((each) => each.revision ?? 0),
+    );
+    // Nothing may throw after the first write: a backend cannot be closed between a write and its `endBatch()`.
+    const { amount, needed } = chooseBump({
+      latest,
+      requested: options.revisionBump,
+      sourceSeen: Math.max(revision, source.seenRevision ?? 0),
+      localSeen,
+      peers: named.peers,
+      nowMs: clock.wallNow(),
+      agreedMs: source.agreedMs,
+    });
+    const cluster = named.cluster(amount);
+    if (needed !== undefined) throw revisionRefusal(localSeen, needed, options);
+    // Every restore without a peer URL stores the default one, so that says nothing about where a cluster runs.
+    const origin = source.origin(addressesOf(loadMembers(backend).values()).filter((url) => url !== DEFAULT_PEER_URL));
+    // Alarms affect how entries are applied. Independent peers may be restored by etcd's etcdutl, which keeps them.
+    if (named.peers !== "independent") clearSpaceAlarms(environment, backend);
+    rewriteDatabase(environment, backend, cluster, { latest, amount });
+    const newRevision = amount === 0 ? revision : latest + amount;
+    const result = { revision, ...cluster, revisionBump: amount, newRevision };
+    return { result, origin, obstacles: startObstacles(backend) };
+  });
+}
+
+function revisionRefusal(seen: number, needed: number, options: RestoreOptions): ToolError {
+  const flags = `--bump-revision=${needed}`;
+  return new ToolError(
+    `this member's old data shows that clients have seen revision ${seen}, which this restore would repeat`,
+  ).withHint(
+    "seats" in options
+      ? `begin again on the first machine with ${flags}, and restore all members.`
+      : `restore all members, also those that are done, with ${flags} --mark-compacted.`,
+  );
+}
+
+async function install(
+  environment: ToolEnvironment,
+  staging: Staging,
+  options: RestoreOptions,
+  cluster: NewCluster,
+  origin: Origin | undefined,
+): Promise<MemberDirs | undefined> {
+  const { fileSystem } = environment;
+  const { dataDir } = options;
+  // Check the lock again: if the directory was empty, nothing was locked, and a member may have started meanwhile.
+  await withOldDataLocked(environment, options, async () => undefined);
+  return await staging.whileUnfinished(async (mark) => {
+    const aside = "seats" in options ? await setOldDataAside(environment, options, mark) : undefined;
+    const snapDir = parentOf(databasePath(dataDir));
+    await makeDurableDirectory(fileSystem, snapDir);
+    await fileSystem.rename(staging.databasePath, databasePath(dataDir));
+    await fileSystem.syncDirectory(snapDir);
+    await writeLog(environment, { walDir: logDir(options), snapDir }, cluster);
+    if (origin !== undefined) await saveOrigin(fileSystem, dataDir, origin);
+    return aside;
+  });
 }

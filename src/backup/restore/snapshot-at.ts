@@ -42,11 +42,22 @@ export async function snapshotAt(
   path: string,
   options: SnapshotOptions = {},
 ): Promise<Reached> {
-  const { fileSystem } = environment;
   const plan =
     options.oldestBase === true
       ? await planRestore(archive, target, await listArchive(archive, options.onProgress))
       : await listAndPlan(archive, target, options.onProgress);
+  return await writeSnapshot(environment, archive, plan, path, options);
+}
+
+/** Like {@link snapshotAt}, for a state that is already planned. */
+export async function writeSnapshot(
+  environment: ToolEnvironment,
+  archive: Archive,
+  plan: RestorePlan,
+  path: string,
+  options: SnapshotOptions,
+): Promise<Reached> {
+  const { fileSystem } = environment;
   const partial = `${path}.part`;
   try {
     const reached = await buildDatabase(environment, archive, plan, partial, options);

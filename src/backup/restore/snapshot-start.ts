@@ -9,33 +9,27 @@ import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { readErrorText } from "../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { restoreSnapshot } from "../../offline/snapshot/snapshot-restore.ts";
 import type { FirstStartRequest, LoggedWarning, PointWithWarnings } from "./first-start.ts";
-
-/** The revision is bumped, because clients may have seen revisions later than the snapshot's. */
-export const SNAPSHOT_REVISION_BUMP = 1e9;
+import { restoreSnapshot } from "./snapshot-source.ts";
 
 /**
- * The "restore point", which the initial members agree on before they restore, is the file's SHA-256. So they all
- * restore the same bytes.
+ * The "restore point", which the initial members agree on before they restore, is `sha256:DIGEST/UNIX_MS`. So they all
+ * restore the same bytes, and take their revision from the proposer's clock.
  */
 export async function serveSnapshotStart(path: string, request: FirstStartRequest): Promise<PointWithWarnings> {
-  const point = await digestOf(path);
+  const digest = await digestOf(path);
+  const clock = new NodeClock();
   const warnings: LoggedWarning[] = [];
-  if (request.kind !== "restore") return { point, warnings };
-  if (point !== request.point) throw new ToolError(`${path} has changed since the members agreed on it`);
+  if (request.kind !== "restore") return { point: `${digest}/${Math.floor(clock.wallNow())}`, warnings };
+  const [agreed, timeMs = "0"] = request.point.split("/");
+  if (digest !== agreed) throw new ToolError(`${path} has changed since the members agreed on it`);
   const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
   await restoreSnapshot(
-    { fileSystem: new NodeFileSystem(), clock: new NodeClock(), logger, resolve: async () => undefined },
-    {
-      ...request.member,
-      snapshotPath: path,
-      skipHashCheck: false,
-      initialMemoryMapBytes: 0n,
-      revisionBump: SNAPSHOT_REVISION_BUMP,
-    },
+    { fileSystem: new NodeFileSystem(), clock, logger, resolve: async () => undefined },
+    { ...request.member, snapshotPath: path, revisionBump: undefined },
+    { agreedMs: Number(timeMs) },
   );
-  return { point, warnings };
+  return { point: request.point, warnings };
 }
 
 async function digestOf(path: string): Promise<string> {

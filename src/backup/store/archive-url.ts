@@ -36,12 +36,12 @@ export interface AzureLocation {
 export type ArchiveLocation = S3Location | AzureLocation | { readonly kind: "file"; readonly path: string };
 
 export type ArchiveUrlResult =
-  | { readonly ok: true; readonly location: ArchiveLocation }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly location: ArchiveLocation } | { readonly ok: false; readonly reason: string };
 
 const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-metadata", "sse", "sse-kms-key-id"];
 const SSE_KINDS = ["AES256", "aws:kms"] as const;
 const AZURE_OPTIONS = ["account", "endpoint", "ca-file", "instance-metadata"];
+export const ARCHIVE_URL_OPTIONS: readonly string[] = [...S3_OPTIONS, ...AZURE_OPTIONS];
 export const AZURE_ACCOUNT: RegExp = /^[a-z0-9]{3,24}$/;
 const SCHEME = /^(?:(?:s3|azblob):\/\/|file:)/i;
 /**

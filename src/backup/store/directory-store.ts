@@ -8,6 +8,7 @@ import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { spaceOfSync } from "../../io/node/free-space.ts";
 import { mkdirForService, touchForService } from "../../io/node/service-owner.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, type StoredObject, type Upload } from "./object-store.ts";
 
@@ -49,7 +50,7 @@ export class DirectoryStore implements ObjectStore {
     const bytes = new Uint8Array(length);
     return this.#at(key, (path) =>
       withFile(path, "r", (file) => {
-        for (let at = 0; ; ) {
+        for (let at = 0; ;) {
           const read = fs.readSync(file, bytes, at, length - at, offset + at);
           at += read;
           if (read === 0 || at === length) return bytes.subarray(0, at);
@@ -113,9 +114,9 @@ export class DirectoryStore implements ObjectStore {
 }
 
 function append(path: string, bytes: Uint8Array): void {
-  const { bavail, blocks, bsize } = fs.statfsSync(path);
+  const { totalBytes, availableBytes } = spaceOfSync(path);
   // Skip the check if the total size is 0, as some network file systems report.
-  if (blocks > 0 && bavail * bsize - bytes.length < Math.min(FREE_BYTES_MIN, (blocks * bsize) / 4))
+  if (totalBytes > 0 && availableBytes - bytes.length < Math.min(FREE_BYTES_MIN, totalBytes / 4))
     throw new Error("the disk is almost full");
   withFile(path, "a", (file) => {
     fs.writeFileSync(file, bytes);

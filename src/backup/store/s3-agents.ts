@@ -12,6 +12,7 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { exclusions } from "../../net/transport/client/proxy-from-environment.ts";
 import { normalizeCaLabels } from "../../tls/pem-blocks.ts";
 import { readPemFile } from "../../tls/pem-file.ts";
+import { transientResponse } from "./back-off.ts";
 
 export const IDLE_TIMEOUT_MS = 20_000;
 const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
@@ -99,18 +100,33 @@ async function tunnelAgent(
       request.once("proxyConnect", ({ statusCode }: { statusCode: number }) => {
         status = statusCode;
       });
+      // The request's idle timeout starts only once it has a socket.
+      const silence = new AbortController();
+      const { signal } = silence;
+      const timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS).unref();
       try {
-        const socket = await new HttpsProxyAgent(proxy, { ...POOL, ...trust.proxy }).connect(request, options);
+        const socket = await new HttpsProxyAgent(proxy, { ...POOL, ...trust.proxy, signal }).connect(request, options);
         // https-proxy-agent would present the proxy's rejection as a response from the store.
         if (status !== 200) throw new Error(`it refused the tunnel with HTTP ${status}`);
         return socket;
       } catch (error) {
-        const { code } = error as NodeJS.ErrnoException;
-        throw Object.assign(new Error(`proxy ${proxy.host} (HTTPS_PROXY): ${reasonOf(error)}`), { code });
+        const [reason, code] = signal.aborted ? ["timed out", "ETIMEDOUT"] : [reasonOf(error), codeOf(error, status)];
+        throw Object.assign(new Error(`proxy ${proxy.host} (HTTPS_PROXY): ${reason}`), { code });
+      } finally {
+        clearTimeout(timer);
       }
     }
   }
   return new TunnelAgent(POOL);
+}
+
+/**
+ * Returns the error code for a tunnel that was not opened. The code decides whether the request is retried, because the
+ * SDKs pass on nothing else. `status` is 0 if the proxy did not respond.
+ */
+function codeOf(error: unknown, status: number): string | undefined {
+  if (status === 0) return (error as NodeJS.ErrnoException).code ?? "ECONNRESET";
+  return transientResponse({ status, isFromStore: false, retryAfter: undefined }) && "ECONNREFUSED";
 }
 
 /** Parses a proxy variable. The error does not quote the value, which may contain a password. */

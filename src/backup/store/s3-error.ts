@@ -3,9 +3,12 @@
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { type Transient, transientNetwork, transientResponse } from "./back-off.ts";
+import type { CredentialLog } from "./s3-credential-log.ts";
 
 const MESSAGE_LENGTH_MAX = 600;
 const REDACTED = "[redacted]";
+const NO_SOURCE =
+  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add instance-metadata=true to the URL for an instance role";
 
 /** Error codes that are transient even if the HTTP status is 400 or 409. */
 const BUSY_CODES = /^(SlowDown|RequestTimeout|OperationAborted|RequestLimitExceeded|(KMS\.)?Throttling(Exception)?)$/;
@@ -57,11 +60,11 @@ function transientOf(error: SdkError): Transient | undefined {
   });
 }
 
-export function describeFailure(error: SdkError, secrets: readonly string[]): string {
+export function describeFailure(error: SdkError, secrets: readonly string[], log: CredentialLog): string {
   const status = error.$metadata?.httpStatusCode;
   if (status !== undefined) return `${terminalText(error.name)} (HTTP ${status})${storeMessage(error, secrets)}`;
   if (error.name === "CredentialsProviderError")
-    return "no usable credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add instance-metadata=true to the URL for an instance role";
+    return `no usable credentials: ${withoutSecrets(log.explain(error), secrets) || NO_SOURCE}`;
   return error.name === "AbortError" ? "timed out" : error.message || (error.code ?? error.name);
 }
 
@@ -73,9 +76,13 @@ function storeMessage({ name, message }: SdkError, secrets: readonly string[]): 
   // The SDK uses these placeholders if the response body has no message.
   if (["", name, "Unknown", "UnknownError"].includes(message)) return "";
   if (message.includes("Deserialization error")) return ": the response is not from an S3 API";
+  return `: ${withoutSecrets(message, secrets)}`;
+}
+
+function withoutSecrets(message: string, secrets: readonly string[]): string {
   let text = message;
   for (const secret of secrets.toSorted((a, b) => b.length - a.length))
     text = text.replaceAll(secret, REDACTED).replaceAll(encodeURIComponent(secret), REDACTED);
   text = text.replace(/(?<=Signature=)\w+|[\w+/=%]{100,}/g, REDACTED).replace(/\s+/g, " ");
-  return `: ${terminalText(text.trim().slice(0, MESSAGE_LENGTH_MAX))}`;
+  return terminalText(text.trim().slice(0, MESSAGE_LENGTH_MAX));
 }

@@ -10,6 +10,7 @@ import type { S3Location } from "./archive-url.ts";
 import { BackOff, type BackOffOptions, brokenDownload } from "./back-off.ts";
 import type { ObjectStore, ObjectVersion, StoredObject, Upload } from "./object-store.ts";
 import { IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
+import { CredentialLog } from "./s3-credential-log.ts";
 import { describeFailure, S3Error, type SdkError } from "./s3-error.ts";
 import { type ObjectPage, OrderedListing } from "./s3-listing.ts";
 
@@ -27,18 +28,20 @@ type Page = Pick<ListObjectsV2Output, "Contents" | "CommonPrefixes"> & { readonl
 export class S3Store implements ObjectStore {
   readonly #client: S3;
   readonly #identity: S3;
+  readonly #credentialLog: CredentialLog;
   readonly #location: S3Location;
   readonly #options: S3StoreOptions;
   readonly #listing: OrderedListing;
   readonly #backOff: BackOff;
 
   private constructor(
-    { client, identity }: { client: S3; identity: S3 },
+    { client, identity, logger }: { client: S3; identity: S3; logger: CredentialLog },
     location: S3Location,
     options: S3StoreOptions,
   ) {
     this.#client = client;
     this.#identity = identity;
+    this.#credentialLog = logger;
     this.#location = location;
     this.#options = options;
     this.#listing = new OrderedListing((folder, after) => this.#objectPages(folder, after));
@@ -61,8 +64,9 @@ export class S3Store implements ObjectStore {
       region: location.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || "us-east-1",
       defaultsMode: "standard",
     } as const;
+    const logger = new CredentialLog();
     // Look up credentials with a separate client, because the SDK calls STS with that client's agents.
-    const identity = new sdk.S3({ ...common, requestHandler: { ...timeouts, ...agents.credentials } });
+    const identity = new sdk.S3({ ...common, logger, requestHandler: { ...timeouts, ...agents.credentials } });
     const client = new sdk.S3({
       ...common,
       ...(endpoint ? { endpoint } : {}),
@@ -86,7 +90,7 @@ export class S3Store implements ObjectStore {
         },
         { step: "build" },
       );
-    return new S3Store({ client, identity }, location, options);
+    return new S3Store({ client, identity, logger }, location, options);
   }
 
   async folders(folder: string): Promise<string[]> {
@@ -269,7 +273,8 @@ export class S3Store implements ObjectStore {
       async (error) => {
         const failure = error as SdkError;
         const secrets = failure.$metadata?.httpStatusCode === undefined ? [] : await this.#secrets();
-        return new S3Error(`cannot ${verb} ${this.#url(key)}: ${describeFailure(failure, secrets)}`, failure);
+        const reason = describeFailure(failure, secrets, this.#credentialLog);
+        return new S3Error(`cannot ${verb} ${this.#url(key)}: ${reason}`, failure);
       },
     );
   }

@@ -8,11 +8,12 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { Archive, orObjectError, type StoredSegment, VanishedError } from "../archive/archive.ts";
 import { Coverage } from "../archive/coverage.ts";
-import type { ArchiveEncrypter } from "../archive/encryption.ts";
+import { type ArchiveEncrypter, throughStream } from "../archive/encryption.ts";
 import {
   type BaseManifest,
   type Header,
@@ -22,6 +23,7 @@ import {
   snapshotKey,
   withJsonLine,
 } from "../archive/envelope.ts";
+import { eraseLogins } from "../archive/login-entries.ts";
 import {
   basePrefix,
   type HistoryKind,
@@ -98,6 +100,8 @@ export class StoreWriter implements ArchiveWriter {
   readonly #archive: Archive;
   readonly #encrypter: ArchiveEncrypter | undefined;
   readonly #yieldTurn: () => Promise<void>;
+  /** The writer ID of the last segment that this object stored, unless it has since seen another writer's segment. */
+  #soleWriter: string | undefined;
   #base:
     | { readonly upload: BaseUpload; readonly known: Position & Pick<BaseManifest, "key" | "isEncrypted"> }
     | undefined;
@@ -111,6 +115,7 @@ export class StoreWriter implements ArchiveWriter {
     this.#archive = new Archive(store);
     this.#encrypter = encrypter;
     this.#yieldTurn = yieldTurn;
+    this.#soleWriter = undefined;
     this.#base = undefined;
   }
 
@@ -131,8 +136,10 @@ export class StoreWriter implements ArchiveWriter {
     await this.#store.put(key, seal({ key, etcdVersion: SERVER_VERSION_TEXT, isEncrypted: false, ...note }));
   }
 
-  newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
-    return this.#archive.newestSegment(history, after);
+  async newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
+    const newest = await this.#archive.newestSegment(history, after);
+    if (newest !== undefined && newest.writer !== this.#soleWriter) this.#soleWriter = undefined;
+    return newest;
   }
 
   async newestBase(history: string): Promise<BaseManifest | undefined> {
@@ -192,6 +199,24 @@ export class StoreWriter implements ArchiveWriter {
     return { isEncrypted: true, recipientsDigest: this.#encrypter.recipientsDigest };
   }
 
+  /** Rejects if this writer has no recipients and the archive is encrypted, so that an omission exposes no data. */
+  async #requireSameProtection(): Promise<void> {
+    if (this.#encrypter !== undefined) return;
+    for (const history of await this.#store.folders(ROOT)) {
+      const { files } = await this.#archive.baseFiles(history);
+      // A segment can be encrypted before the first base is.
+      const newest = await this.#archive.newestSegment(history);
+      if (
+        files.some(({ key }) => key.endsWith(".age")) ||
+        (newest && (await this.#headerAt(history, newest))?.isEncrypted)
+      )
+        throw new ToolError(
+          "the archive is encrypted, and gets no plaintext: set --backup-recipient (for a backup job, --recipient), " +
+            "or back up to another URL",
+        );
+    }
+  }
+
   async #headerAt(history: string, position: Position): Promise<SegmentHeader | undefined> {
     for await (const stored of this.#archive.segments(history, position)) {
       const segments = await orObjectError(this.#archive.readSegments(stored));
@@ -201,13 +226,20 @@ export class StoreWriter implements ArchiveWriter {
   }
 
   async putSegment(history: string, { name, hashes, ...rest }: NewSegment, entries: Uint8Array): Promise<void> {
+    // The check takes several requests, so it is repeated only after another writer has been at work.
+    if (name.writer !== this.#soleWriter) await this.#requireSameProtection();
+    this.#soleWriter = name.writer;
+    eraseLogins(entries);
     const key = segmentKey(history, name);
     const header = { key, etcdVersion: SERVER_VERSION_TEXT, ...this.#encryption, ...rest };
     const compressed = compress(withJsonLine({ hashes }, entries));
-    await this.#store.put(key, seal(header, (await this.#encrypter?.encrypt(compressed)) ?? compressed));
+    const age = this.#encrypter;
+    const payload = age === undefined ? compressed : await throughStream(compressed, (input) => age.encrypt(input));
+    await this.#store.put(key, seal(header, payload));
   }
 
   async beginBase(history: string, base: NewBase): Promise<void> {
+    await this.#requireSameProtection();
     const key = `${basePrefix(history, base)}-${base.writer}.manifest`;
     const known = { key, ...this.#encryption, index: base.index, timeMs: base.timeMs };
     const upload = new BaseUpload(await this.#store.upload(snapshotKey(known)), base.databaseBytes, this.#encrypter);

@@ -43,3 +43,8 @@ export function damageOf(error: unknown): DamageError | undefined {
   if (error instanceof DamageError) return error;
   return error instanceof Error ? damageOf(error.cause) : undefined;
 }
+
+/** Removes the names of damaged database entries, such as a user's, from a text for a page that needs no login. */
+export function withoutEntryNames(text: string): string {
+  return text.replace(/entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g, "an entry cannot be read");
+}

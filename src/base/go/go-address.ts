@@ -2,8 +2,7 @@
 import { goQuote } from "./go-quote.ts";
 
 export type HostPort =
-  | { readonly ok: true; readonly host: string; readonly port: string }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly host: string; readonly port: string } | { readonly ok: false; readonly reason: string };
 
 /** Maps "localhost" to 127.0.0.1. Go binds and dials localhost over IPv4, while Node may choose ::1. */
 export function ipv4Localhost(host: string): string {

@@ -5,8 +5,7 @@
 import { utf8 } from "../bytes.ts";
 
 export type DurationResult =
-  | { readonly ok: true; readonly ns: bigint }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly ns: bigint } | { readonly ok: false; readonly reason: string };
 
 const UNIT_NS: ReadonlyMap<string, bigint> = new Map([
   ["ns", 1n],

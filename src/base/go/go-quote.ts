@@ -61,7 +61,7 @@ export function goQuoteBytes(bytes: Uint8Array): string {
   // creating a string per byte.
   const out = new Uint8Array(4 * bytes.length);
   let end = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sizeOfCharacter(bytes, at);
     if (size > 1) for (const byte of utf8(escaped(utf8Text(bytes.subarray(at, at + size))))) out[end++] = byte;
     else end = writeByte(out, end, bytes[at]!);

@@ -26,8 +26,7 @@ export interface GoUrl {
 
 export type UrlResult = { readonly ok: true; readonly url: GoUrl } | { readonly ok: false; readonly reason: string };
 export type UrlListResult =
-  | { readonly ok: true; readonly urls: GoUrl[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly urls: GoUrl[] } | { readonly ok: false; readonly reason: string };
 
 class Refusal extends Error {}
 
@@ -83,6 +82,11 @@ export function urlTexts(urls: readonly GoUrl[]): string[] {
 /** Whether the URL's scheme uses TLS. */
 export function isSecure({ scheme }: Pick<GoUrl, "scheme">): boolean {
   return scheme === "https" || scheme === "unixs";
+}
+
+/** True if only this machine can reach the URL: a Unix socket or a loopback address. */
+export function isLocal({ scheme, hostname }: Pick<GoUrl, "scheme" | "hostname">): boolean {
+  return scheme.startsWith("unix") || /^(localhost|(::ffff:)?127(\.\d+){3}|[0:]*:0*1)$/i.test(hostname);
 }
 
 /** Builds a URL from only a scheme and a host, such as `https://10.0.0.1:2380`. */

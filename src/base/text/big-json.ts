@@ -9,6 +9,7 @@
  * fields are omitted, which lets the caller implement Go's omitempty. Use a Map where keys may look like array indexes,
  * because JavaScript objects move those to the front.
  */
+import { convertInSlices } from "./slices.ts";
 
 export type JsonValue = null | boolean | number | bigint | string | JsonStructure;
 type JsonStructure = readonly JsonValue[] | LazyJsonList | JsonObject | JsonMap;
@@ -50,9 +51,12 @@ export type JsonResult =
 /** The maximum nesting depth that the parser accepts. */
 export const JSON_DEPTH_MAX = 500;
 
-/** Parses one JSON document; integers beyond 2^53 are bigint. The last of several equal keys wins, as in Go. */
-export function parseBigJson(text: string): JsonResult {
-  const reader = new JsonReader(text);
+/**
+ * Parses one JSON document; integers beyond 2^53 are bigint. The last of several equal keys wins, as in Go.
+ * `onValue` is called with the depth of each value before it is built, and may throw to enforce a limit.
+ */
+export function parseBigJson(text: string, onValue?: (depth: number) => void): JsonResult {
+  const reader = new JsonReader(text, onValue);
   try {
     return { ok: true, value: reader.document() };
   } catch (error) {
@@ -153,7 +157,11 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 
 /** A JSON string literal as Go's encoder writes it. */
 export function quoteJson(text: string): string {
-  return `"${text.replace(ESCAPED, escapeCharacter)}"`;
+  return `"${convertInSlices(text, escapeCharacters)}"`;
+}
+
+function escapeCharacters(text: string): string {
+  return text.replace(ESCAPED, escapeCharacter);
 }
 
 function escapeCharacter(character: string): string {
@@ -179,11 +187,13 @@ const PLAIN = /[ !#-[\]-\uffff]*/y;
 
 class JsonReader {
   readonly #text: string;
+  readonly #onValue: ((depth: number) => void) | undefined;
   #at: number;
   #depth: number;
 
-  constructor(text: string) {
+  constructor(text: string, onValue: ((depth: number) => void) | undefined) {
     this.#text = text;
+    this.#onValue = onValue;
     this.#at = 0;
     this.#depth = 0;
   }
@@ -197,6 +207,7 @@ class JsonReader {
   }
 
   #value(): ParsedJson {
+    this.#onValue?.(this.#depth);
     switch (this.#text[this.#at]) {
       case "{":
         return this.#object();
@@ -266,35 +277,29 @@ class JsonReader {
     return false;
   }
 
+  /** Validates a string, and lets JSON.parse build it. Appending each escape would cost 30 to 60 bytes for each. */
   #string(): string {
-    let out = "";
-    this.#at++;
-    for (;;) {
+    const start = this.#at++;
+    for (let hasEscapes = false; ; hasEscapes = true) {
       PLAIN.lastIndex = this.#at;
-      out += PLAIN.exec(this.#text)![0];
+      PLAIN.test(this.#text);
       this.#at = PLAIN.lastIndex;
       const stop = this.#text[this.#at];
       if (stop === '"') {
-        this.#at++;
-        return out;
+        const literal = this.#text.slice(start, ++this.#at);
+        return hasEscapes ? (JSON.parse(literal) as string) : literal.slice(1, -1);
       }
       if (stop !== "\\") this.#fail(stop === undefined ? "unterminated string" : "control character in a string");
-      out += this.#escape();
+      this.#skipEscape();
     }
   }
 
-  #escape(): string {
+  #skipEscape(): void {
     const letter = this.#text[this.#at + 1];
     if (letter === "u") {
-      const digits = this.#text.slice(this.#at + 2, this.#at + 6);
-      if (!/^[0-9a-fA-F]{4}$/.test(digits)) this.#fail("malformed \\u escape");
-      this.#at += 6;
-      return String.fromCharCode(Number.parseInt(digits, 16));
-    }
-    const place = letter === undefined ? -1 : '"\\/bfnrt'.indexOf(letter);
-    if (place < 0) this.#fail("unknown escape");
-    this.#at += 2;
-    return '"\\/\b\f\n\r\t'[place]!;
+      if (!/^[0-9a-fA-F]{4}$/.test(this.#text.slice(this.#at + 2, this.#at + 6))) this.#fail("malformed \\u escape");
+    } else if (letter === undefined || !'"\\/bfnrt'.includes(letter)) this.#fail("unknown escape");
+    this.#at += letter === "u" ? 6 : 2;
   }
 
   #number(): number | bigint {

@@ -2,8 +2,7 @@
 import { type DurationResult, parseGoDuration } from "../go/go-duration.ts";
 
 export type SizeResult =
-  | { readonly ok: true; readonly bytes: number }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly bytes: number } | { readonly ok: false; readonly reason: string };
 
 /**
  * A number of bytes: `8GiB` and `8Gi` are powers of 1024, `8GB` and `8G` powers of 1000, as in Kubernetes. Case does

@@ -21,7 +21,7 @@ export function rawText(bytes: Uint8Array): string {
   const whole = utf8TextStrict(bytes);
   if (whole !== undefined) return whole;
   let out = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sizeOfCharacter(bytes, at);
     out += size === 0 ? String.fromCharCode(0xdc00 + bytes[at]!) : utf8Text(bytes.subarray(at, at + size));
     at += Math.max(size, 1);

@@ -1,6 +1,11 @@
 /** The flags shared by all commands that read a backup archive. */
 import type { Archive } from "../../backup/archive/archive.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
+
+/** What `parseMoment()` accepts, for the help of a flag. */
+export const MOMENT_FORMS = "RFC 3339, '2027-01-01 14:05' (local time), Unix seconds or '10 minutes ago'";
 
 export const ARCHIVE_FLAGS: readonly FlagSpec[] = [
   {
@@ -11,6 +16,7 @@ export const ARCHIVE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "history",
+    aliases: [],
     kind: "string",
     default: "",
     usage: "History of the backup to use: its ID from 'etcdutl backup list', or a unique part of it",
@@ -27,6 +33,14 @@ export async function withArchive<T>(url: string, flags: FlagSet, use: (archive:
   }
 }
 
+/** Throws ToolError for an empty value: an unset shell variable in `--history=$ID` must not select other histories. */
 export function historyOf(flags: FlagSet): string | undefined {
-  return flags.text("history") || undefined;
+  if (!flags.changed("history")) return undefined;
+  if (flags.text("history") === "") throw new ToolError("--history is empty", ExitCode.BadArgs);
+  return flags.text("history");
+}
+
+/** Returns the name of one of {@link ARCHIVE_FLAGS} that is given, for a command that would read no archive. */
+export function givenArchiveFlag(flags: FlagSet): string | undefined {
+  return ARCHIVE_FLAGS.find(({ name }) => flags.changed(name))?.name;
 }

@@ -5,7 +5,7 @@ import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { MEMBER_FLAGS } from "../etcdutl/member-flags.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
-import { ARCHIVE_FLAGS } from "./archive-flags.ts";
+import { ARCHIVE_FLAGS, MOMENT_FORMS } from "./archive-flags.ts";
 
 const URL_HELP = `URL is a directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region,
 path-style, ca-file, instance-metadata, sse and sse-kms-key-id, as in
@@ -16,8 +16,7 @@ For Azure it is 'azblob://container/prefix?account=NAME', with the options endpo
 /** Overrides for the flags whose meaning in `backup restore` differs from `snapshot restore`. */
 const RESTORE_CHANGES: Readonly<Record<string, Partial<FlagSpec>>> = {
   "bump-revision": {
-    usage:
-      "How much to raise the revision; 0 keeps it (default for a data directory: to a billion above the archive's highest)",
+    usage: "How much to raise the revision; 0 keeps it (default: above all that the archive or the old data shows)",
   },
   "mark-compacted": { usage: "Has no effect: a raised revision is always marked compacted" },
   "initial-cluster-token": {
@@ -62,7 +61,7 @@ for each other member is printed. With --output it only writes a snapshot file, 
     example: `  # Restore the first member, then run the printed line on each other machine
   etcdutl backup restore /var/backups/etcd --member m1 --data-dir /var/lib/etcd
   # An encrypted backup, as it was before a mistake
-  etcdutl backup restore s3://bucket/etcd --member m1 --data-dir /var/lib/etcd --identity backup.key --to-time '10m ago'
+  etcdutl backup restore s3://bucket/etcd --member m1 --data-dir /var/lib/etcd --identity backup.key --at '10m ago'
   # Only a snapshot file
   etcdutl backup restore /var/backups/etcd --output snapshot.db`,
     flags: [
@@ -70,11 +69,18 @@ for each other member is printed. With --output it only writes a snapshot file, 
       ...MEMBER_FLAGS,
       {
         name: "to-time",
+        aliases: ["at"],
         kind: "string",
         default: "",
-        usage: "Time to restore: RFC 3339, '2027-01-01 14:05' (local time), Unix seconds or '10 minutes ago'",
+        usage: `Time to restore, also given as --at: ${MOMENT_FORMS}`,
       },
-      { name: "to-revision", kind: "uint64", default: "0", usage: "Revision to restore" },
+      {
+        name: "to-revision",
+        aliases: ["rev"],
+        kind: "uint64",
+        default: "0",
+        usage: "Revision to restore, also given as --rev",
+      },
       {
         name: "to-index",
         kind: "uint64",

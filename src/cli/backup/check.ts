@@ -3,13 +3,20 @@
  * behaviour that backups need.
  */
 import { checkStore } from "../../backup/check/store-check.ts";
+import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
+import { givenArchiveFlag } from "./archive-flags.ts";
 import { resultFormat } from "./backup-output.ts";
 
 export async function check({ stdout, stderr }: CommandContext, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
+  const unused = givenArchiveFlag(flags);
+  if (unused !== undefined)
+    throw new ToolError(`check reads no backup, and does not use --${unused}`, ExitCode.BadArgs).withHint(
+      "`etcdutl backup verify` checks a backup and its key.",
+    );
   const abort = new AbortController();
   const interrupt = (): void => {
     stderr("Removing the test objects; interrupt again to leave them.\n");

@@ -8,9 +8,11 @@ import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
+import { bareEndpoint } from "../../base/text/url-list.ts";
 import { absolutePath, absoluteValue } from "../absolute-paths.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { Flag } from "../cobra/flag-set.ts";
+import { SECRET_FLAGS } from "../etcdctl/connection/pasted-etcdctl.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 
 export interface ChoiceContext {
@@ -46,8 +48,8 @@ export async function withHistoryCommands<T>(
 }
 
 /**
- * Rebuilds the words of the user's command, with `fixed` flag values and absolute paths. Passwords are left out, so
- * etcdctl will prompt for them.
+ * Rebuilds the words of the user's command, with `fixed` flag values and absolute paths. Passwords and tokens are left
+ * out. etcdctl will prompt for a password.
  */
 export function repeatedCommand(
   { command, flags, args: givenArgs }: Invocation,
@@ -59,7 +61,8 @@ export function repeatedCommand(
   const given = flags
     .sorted()
     .filter(
-      ({ changed, spec: { name } }) => changed && name !== "password" && !(name in fixed) && !isInEnvironment(name),
+      ({ changed, spec: { name } }) =>
+        changed && !SECRET_FLAGS.includes(name) && !(name in fixed) && !isInEnvironment(name),
     );
   const words = [...given.map(flagWord), ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`)];
   const path = command.path.split(" ");
@@ -75,8 +78,12 @@ export function flagWord(flag: Flag): string {
   const { spec, value } = flag;
   if (value === true) return `--${spec.name}`;
   // Quote an empty element: a list of one empty string must not parse back as an empty list.
-  if (Array.isArray(value))
-    return `--${spec.name}=${value.map((text) => csvField(absoluteValue(spec.name, text)) || '""').join(",")}`;
+  if (Array.isArray(value)) {
+    const items = value.map((text) =>
+      spec.name === "endpoints" ? bareEndpoint(text) : absoluteValue(spec.name, text),
+    );
+    return `--${spec.name}=${items.map((text) => csvField(text) || '""').join(",")}`;
+  }
   return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : absoluteValue(spec.name, flag.valueText())}`;
 }
 

@@ -29,8 +29,6 @@ export async function prune({ environment, stdout }: CommandContext, invocation:
   const ageMs = flags.durationMs("older-than");
   const only = historyOf(flags);
   if (ageMs < 0) throw new ToolError("--older-than must not be negative", ExitCode.BadArgs);
-  // An unset shell variable in `--history=$ID` must not extend the removal to all backup histories.
-  if (flags.changed("history") && only === undefined) throw new ToolError("--history is empty", ExitCode.BadArgs);
   const nowMs = clock.wallNow();
   const cutoffMs = ageMs === 0 ? Number.POSITIVE_INFINITY : nowMs - ageMs;
   await withArchive(url, flags, async (archive) => {

@@ -7,21 +7,21 @@ import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
 import type { Archive } from "../../backup/archive/archive.ts";
+import { sha256 } from "../../backup/archive/envelope.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
-import { restoreInOneStep } from "../../backup/restore/one-step.ts";
-import { oneStepLines, otherCommands, type SourceText } from "../../backup/restore/one-step-text.ts";
+import { archiveBump, backupSource } from "../../backup/restore/backup-source.ts";
+import { bumpForFile } from "../../backup/restore/new-revision.ts";
+import { oneStepLines, otherCommands, revisionSentence, type SourceText } from "../../backup/restore/one-step-text.ts";
 import { planPrintedCommand, withCopyHint } from "../../backup/restore/own-archive.ts";
-import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
+import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
-import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
+import { type Reached, writeSnapshot } from "../../backup/restore/snapshot-at.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { OTHER_FORMS_NOTE } from "../../base/text/settings-form.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { cleanUrlList } from "../../base/text/url-list.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { DEFAULT_PEER_URL, warnOfDefaultPeerUrl } from "../../offline/snapshot/restore-advice.ts";
 import { requireVacant } from "../../offline/snapshot/restore-staging.ts";
@@ -29,8 +29,8 @@ import type { CommandContext, ToolEnvironment } from "../../offline/tool-environ
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
-import { isOneStep } from "../etcdutl/member-flags.ts";
-import { oneStepOptions } from "../etcdutl/one-step-options.ts";
+import { isOneStep, requestedBump } from "../etcdutl/member-flags.ts";
+import { etcdOptions, oneStepOptions } from "../etcdutl/one-step-options.ts";
 import { copyToStdout, TERMINAL_OUTPUT_ERROR } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
@@ -39,6 +39,16 @@ import { csvField, repeatedCommand, withHistoryCommands } from "./history-comman
 const REPEATED_RESTORE_ADVICE =
   "If this state was restored and started before, restore all members again with a new --initial-cluster-token. " +
   "Otherwise the cluster accepts a member of that attempt, which holds different data.";
+
+/** The flags that describe a new data directory. A snapshot file has no place for them. */
+const DIRECTORY_FLAGS = [
+  "data-dir",
+  "wal-dir",
+  "name",
+  "initial-cluster",
+  "initial-cluster-token",
+  "initial-advertise-peer-urls",
+];
 
 interface Request {
   readonly environment: ToolEnvironment;
@@ -55,6 +65,7 @@ interface Request {
 interface Outcome extends Reached {
   readonly path: string;
   readonly revisionBump: number;
+  readonly newRevision: number;
   readonly nextSteps: readonly string[];
   /** Set with --member: the lines that replace the usual report, and extra fields for the JSON output. */
   readonly oneStep?: { readonly lines: readonly string[]; readonly fields: object };
@@ -65,7 +76,7 @@ export async function restore({ environment, stdout, stderr }: CommandContext, i
   const url = absoluteArchiveUrl(args[0]!);
   const format = resultFormat(flags);
   requireAtMostOne(flags, ["to-time", "to-revision", "to-index"]);
-  requireAtMostOne(flags, ["output", "data-dir"]);
+  for (const name of DIRECTORY_FLAGS) requireAtMostOne(flags, ["output", name]);
   const target = {
     history: historyOf(flags),
     timeMs: flags.changed("to-time") ? parseMoment(flags.text("to-time"), environment.clock.wallNow()) : undefined,
@@ -88,13 +99,7 @@ export async function restore({ environment, stdout, stderr }: CommandContext, i
     const words = repeatedCommand(invocation, { ...fixed, ...alternativePaths(flags, outcome.path, history), history });
     stderr(`To restore the data of history ${history} instead, run:\n  ${shellCommand(changing`${words}`)}\n`);
   }
-  const lines = [
-    `Restored ${pointText(outcome)} to ${outcome.path}`,
-    outcome.revisionBump > 0
-      ? `The revision is now ${outcome.revision + outcome.revisionBump}, and marked compacted.`
-      : "The revision was not raised: clients that watch, such as Kubernetes, need --bump-revision or a restart.",
-    ...nextSteps,
-  ];
+  const lines = [`Restored ${pointText(outcome)} to ${outcome.path}`, revisionSentence(outcome), ...nextSteps];
   const report = isPiped ? stderr : stdout;
   report(format({ ...outcome, time: momentText(outcome.timeMs), ...oneStep?.fields }, oneStep?.lines ?? lines));
 }
@@ -141,28 +146,20 @@ async function toFile(
 ): Promise<Outcome> {
   if (path === "") throw new ToolError("--output needs a file name", ExitCode.BadArgs);
   if ((await environment.fileSystem.stat(path)) !== undefined) throw new ToolError(`${path} already exists`);
-  const revisionBump = givenNumber(flags, "bump-revision") ?? 0;
-  return {
-    ...(await snapshotAt(environment, archive, target, path, { revisionBump, onProgress })),
-    path,
-    revisionBump,
-    nextSteps: [],
-  };
+  const plan = await listAndPlan(archive, target, onProgress);
+  const revisionBump = requestedBump(flags) ?? bumpForFile({ latest: plan.point.revision, seen: plan.highestRevision });
+  const reached = await writeSnapshot(environment, archive, plan, path, { revisionBump, onProgress });
+  return { ...reached, path, revisionBump, newRevision: reached.revision + revisionBump, nextSteps: [] };
 }
 
 async function toMember(request: Request): Promise<Outcome> {
   const { environment, archive, url, flags, target, onProgress } = request;
   const plan = await (flags.changed("expect-state") ? planPrintedCommand : listAndPlan)(archive, target, onProgress);
-  const options = oneStepOptions(request.invocation, defaultRevisionBump(plan), request.fixed);
-  let built: Reached | undefined;
-  const restored = await restoreInOneStep(environment, options, {
-    async fill(path) {
-      built = await buildDatabase(environment, archive, plan, path, { onProgress });
-    },
-    origin: () => plan.origin,
-    clusterId: plan.history.clusterId,
-  });
-  const reached = built!;
+  const options = oneStepOptions(request.invocation, request.fixed);
+  const backup = backupSource(environment, archive, plan, { onProgress });
+  const restored = await restoreMember(withWarningsOnly(environment), options, backup);
+  const { revisionBump, newRevision } = restored;
+  const reached = backup.reached();
   const same = [
     ...flags.list("identity").map((path) => `--identity=${csvField(resolve(path))}`),
     `--history=${reached.history}`,
@@ -181,7 +178,7 @@ async function toMember(request: Request): Promise<Outcome> {
     otherMembers: otherCommands(restored, options, source).map(shellCommand),
   };
   const oneStep = { lines: oneStepLines(restored, options, source), fields };
-  return { ...reached, path: options.dataDir, revisionBump: options.revisionBump, nextSteps: [], oneStep };
+  return { ...reached, path: options.dataDir, revisionBump, newRevision, nextSteps: [], oneStep };
 }
 
 function laterWrites({ history: { id, end }, origin }: RestorePlan, { revision, index }: Reached): string[] {
@@ -198,32 +195,33 @@ function laterWrites({ history: { id, end }, origin }: RestorePlan, { revision, 
 }
 
 async function toDataDir({ environment, archive, flags, target, onProgress }: Request): Promise<Outcome> {
-  const name = flags.text("name");
-  const dataDir = flags.text("data-dir") || `${name}.etcd`;
-  const walDir = flags.text("wal-dir");
+  const options = etcdOptions(flags);
+  const { name, dataDir, walDir } = options;
   // Check this before choosing a backup history. If the choice is ambiguous, the error prints commands, and those must
   // not fail on an occupied directory.
   await requireVacant(environment.fileSystem, dataDir);
   const plan = await listAndPlan(archive, target, onProgress);
-  const members = cleanUrlList(flags.text("initial-cluster"));
-  const revisionBump = givenNumber(flags, "bump-revision") ?? defaultRevisionBump(plan);
-  const hasPeers = members.some((member) => !member.startsWith(`${name}=`));
+  const hasPeers = options.initialCluster.split(",").some((member) => !member.startsWith(`${name}=`));
   const hasToken = flags.changed("initial-cluster-token");
-  // Log only warnings: the info lines of `snapshot restore` would bury the result.
-  const logger = { ...SILENT_LOGGER, warn: environment.logger.warn.bind(environment.logger) };
-  const reached = await restoreMember({ ...environment, logger }, archive, plan, {
-    name,
-    dataDir,
-    walDir,
-    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
-    initialCluster: members.join(","),
-    // The cluster token must be the same on all members. A single member has no peers, so it gets a random token unless
-    // the user gave one. Each restore then has its own cluster ID and rejects members of an earlier restore.
-    initialClusterToken: hasPeers || hasToken ? flags.text("initial-cluster-token") : randomUUID(),
-    revisionBump,
-    onProgress,
-  });
-  if (!flags.changed("initial-advertise-peer-urls")) warnOfDefaultPeerUrl(logger, [DEFAULT_PEER_URL]);
+  const stop = plan.untilRevision === undefined ? `index ${plan.point.index}` : `revision ${plan.untilRevision}`;
+  // The token covers the restored state, so members that restore different states reject each other. A single member
+  // gets a random one unless the user gave one, and so also rejects the members of an earlier restore of that state.
+  const token = hasPeers || hasToken ? options.initialClusterToken : randomUUID();
+  const initialClusterToken = sha256(
+    `${token} ${plan.history.id} ${stop} ${options.revisionBump ?? archiveBump(plan)}`,
+  );
+  const source = backupSource(environment, archive, plan, { onProgress });
+  const { revisionBump, newRevision } = await restoreMember(
+    withWarningsOnly(environment),
+    {
+      ...options,
+      initialClusterToken,
+      revisionBump: options.revisionBump ?? (hasPeers ? archiveBump(plan) : undefined),
+    },
+    source,
+  );
+  const reached = source.reached();
+  if (!flags.changed("initial-advertise-peer-urls")) warnOfDefaultPeerUrl(environment.logger, [DEFAULT_PEER_URL]);
   const start = [
     `--name=${name}`,
     `--data-dir=${resolve(dataDir)}`,
@@ -231,13 +229,13 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
   ];
   const nextSteps = [`Start etcd with ${shellCommand(start)}`, OTHER_FORMS_NOTE];
   if (hasPeers) {
-    const stop = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;
-    const same = [`--history=${reached.history}`, stop, `--bump-revision=${revisionBump}`];
+    const end = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;
+    const same = [`--history=${reached.history}`, end, `--bump-revision=${revisionBump}`];
     if (hasToken) same.push(`--initial-cluster-token=${flags.text("initial-cluster-token")}`);
     nextSteps.unshift(
       `Restore the other members with ${shellCommand(same)}`,
       ...(hasToken ? [] : [REPEATED_RESTORE_ADVICE]),
     );
   }
-  return { ...reached, path: dataDir, revisionBump, nextSteps };
+  return { ...reached, path: dataDir, revisionBump, newRevision, nextSteps };
 }

@@ -4,6 +4,7 @@ import type { FetchedSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
+import { type Currency, SnapshotCurrency } from "../../client/admin/member-currency.ts";
 import { parseEndpoint } from "../../client/connection/endpoint.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { sleep } from "../../io/clock.ts";
@@ -23,9 +24,11 @@ export interface DownloadDeps extends CommandContext {
   readonly route: SnapshotRoute;
 }
 
+export type ChosenMember = StatusResponse & { readonly endpoint: string; readonly currency: Currency };
+
 export async function download(
   { client, hasTlsFlags, route, environment: { clock, fileSystem } }: DownloadDeps,
-  { endpoint, header, version, dbSize }: StatusResponse & { endpoint: string },
+  { endpoint, header, version, dbSize, currency }: ChosenMember,
   path: string,
   onBytes: (received: number) => void,
 ): Promise<FetchedSnapshot> {
@@ -42,10 +45,12 @@ export async function download(
         yield* responseBody(await client.maintenance.channel(endpoint), clock, { ...call, ...limits });
       },
       async *grpc() {
-        for await (const blob of client.maintenance.snapshot({ endpoint, ...limits })) yield [blob];
+        // The caller has checked that the member is up to date.
+        for await (const blob of client.maintenance.snapshot({ endpoint, serializable: true, ...limits })) yield [blob];
       },
     });
     let timeMs = 0;
+    const arriving = new SnapshotCurrency();
     async function* chunks(): AsyncGenerator<Uint8Array> {
       let received = 0;
       for await (const arrived of blobs) {
@@ -57,6 +62,7 @@ export async function download(
         received += chunk.length;
         onBytes(received);
         attempts.setBusy(true);
+        arriving.take(chunk);
         yield chunk;
         attempts.setBusy(false);
       }
@@ -64,12 +70,15 @@ export async function download(
     try {
       await writeChunks(fileSystem, path, withoutChecksum(chunks()));
       attempts.end();
-      return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
     } catch (error) {
       const isRepeated = attempts.end() || route.hasGatewayFailed;
       if (!isRepeated || clock.now() - lastDataMs >= STALL_MS) throw downloadError(error, endpoint);
       await client.maintenance.disconnect(endpoint);
+      continue;
     }
+    const doubt = arriving.doubt(currency);
+    if (doubt !== undefined) throw new ToolError(`the snapshot of ${endpoint} may lack acknowledged writes: ${doubt}`);
+    return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
   }
 }
 

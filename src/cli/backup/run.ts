@@ -17,7 +17,6 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { reading } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
 import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { mayFitCompressed } from "../../io/node/free-space.ts";
@@ -29,7 +28,7 @@ import { withClient } from "../etcdctl/connection/flag-client.ts";
 import { processContext } from "../etcdutl/process-context.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
-import { type DownloadDeps, download } from "./run-download.ts";
+import { type ChosenMember, type DownloadDeps, download } from "./run-download.ts";
 import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 const RETRY_MS = 60_000;
@@ -89,7 +88,7 @@ async function saveForever(schedule: Schedule, everyMs: number): Promise<never> 
   for (;;) {
     let nextMs = clock.now() + everyMs;
     try {
-      await saveOnce(schedule);
+      await saveOnce(schedule, true);
     } catch (error) {
       schedule.stderr(`Error: ${terminalText(reasonOf(error))}; will try again\n`);
       nextMs = Math.min(nextMs, clock.now() + RETRY_MS);
@@ -98,7 +97,7 @@ async function saveForever(schedule: Schedule, everyMs: number): Promise<never> 
   }
 }
 
-async function saveOnce(schedule: Schedule): Promise<void> {
+async function saveOnce(schedule: Schedule, isRepeated: boolean = false): Promise<void> {
   const { environment, archive, writer, policy, format, stdout, stderr } = schedule;
   const transfer = (begin: () => void) =>
     withTemporaryDirectory((directory) =>
@@ -127,29 +126,38 @@ async function saveOnce(schedule: Schedule): Promise<void> {
       "Warning: this cluster does not continue the other data in the backup, and may have lost its own. " +
         `Compare them with: ${shellCommand(reading`etcdutl backup list ${schedule.url}`)}\n`,
     );
-  // The snapshot is already stored. A failure to delete expired snapshots is only a warning, because an error would
-  // trigger a retry with another snapshot a minute later.
   const { problems } = await expireSnapshots({ archive, writer, history }, policy, base.timeMs).catch(
-    (error: unknown) => ({ problems: [reasonOf(error)] }),
+    (error: unknown) => {
+      // With --every, an error would trigger a retry with another snapshot a minute later.
+      if (isRepeated) return { problems: [reasonOf(error)] };
+      throw new ToolError(`the snapshot is saved, but expired ones were not removed: ${reasonOf(error)}`).withHint(
+        "if the store forbids deletions, add --retention=0.",
+      );
+    },
   );
   for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
 }
 
 /**
- * Picks the voter that has a leader and the highest applied index. Learners serve no snapshots, and a member without a
- * leader may be far behind.
+ * Picks a voter that is confirmed to be up to date, trying the highest applied index first. The archive dates a
+ * snapshot by the time of its download, so old data must not get there.
  */
-async function mostCurrentMember({ client, endpoints }: Schedule): Promise<StatusResponse & { endpoint: string }> {
+async function mostCurrentMember({ client, endpoints }: Schedule): Promise<ChosenMember> {
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({ ...(await client.maintenance.status({ endpoint })), endpoint })),
   );
   const members = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
   if (members.length === 0) throw (results[0] as PromiseRejectedResult).reason;
-  const [best] = members
+  const candidates = members
     .filter(({ isLearner, leader }) => !isLearner && leader !== 0n)
     .sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex);
-  if (best !== undefined) return best;
-  throw new ToolError("no endpoint is a voting member with a leader").withHint(
+  const doubts: string[] = [];
+  for (const candidate of candidates) {
+    const currency = await client.maintenance.checkCurrency(candidate.endpoint);
+    if (currency.doubt === undefined) return { ...candidate, currency };
+    doubts.push(`${candidate.endpoint}: ${currency.doubt}`);
+  }
+  throw new ToolError(doubts.join("; ") || "no endpoint is a voting member with a leader").withHint(
     "to save one member's data without a quorum, use `etcdctl snapshot save`.",
   );
 }

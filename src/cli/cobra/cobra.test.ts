@@ -30,8 +30,8 @@ describe("FlagSet.parse()", () => {
     assert.deepEqual(flags.list("list"), ["a", "b", "c,d", "e"]);
   });
 
-  it("parses only the first non-empty line of a list value, without its line ending", () => {
-    for (const text of ["a,b\nc", "a,b\r\nc\r\n", "\n\r\na,b", '"a","b"\r']) {
+  it("parses every line of a list value, without its line ending", () => {
+    for (const text of ["a\nb", "a\r\n\r\nb\r\n", "\n\r\na,b", '"a","b"\r']) {
       const flags = flagSet();
       flags.parse([`--list=${text}`]);
       assert.deepEqual(flags.list("list"), ["a", "b"]);
@@ -69,6 +69,7 @@ describe("runProgram()", () => {
         commands: [
           {
             use: "grant <ttl>",
+            args: { max: 1 },
             short: "Grants",
             run: ({ args, flags }) => void ran.push(`grant ${args.join(" ")} at ${flags.text("where")}`),
           },
@@ -100,6 +101,23 @@ describe("runProgram()", () => {
     ran.length = 0;
     assert.equal((await run("--where", "lock", "lea", "gr", "60")).code, 0);
     assert.deepEqual(ran, ["grant 60 at lock"]);
+  });
+
+  it("refuses more arguments than a command declares, without running it or quoting them", async () => {
+    ran.length = 0;
+    const { code, err } = await run("lease", "grant", "60", "secret");
+    assert.deepEqual([code, ran], [128, []]);
+    assert.match(err, /^Error: wrong number of arguments: prog lease grant takes at most 1, but got 2\nHint: /);
+    assert.doesNotMatch(err, /secret/);
+    assert.match((await run("mend", "--dir=d", "x")).err, /prog mend takes none, but got 1/);
+  });
+
+  it("fails for -h among arguments, where it may not be meant as the flag, and for an unknown help topic", async () => {
+    ran.length = 0;
+    const codes = [];
+    for (const line of ["lease grant 60 -h", "help nope", "lease grant 60 --help", "lease grant -h"])
+      codes.push((await run(...line.split(" "))).code);
+    assert.deepEqual([codes, ran], [[1, 1, 0, 0], []]);
   });
 
   it("suggests names for an ambiguous or misspelled command", async () => {

@@ -21,6 +21,14 @@ export interface CommandGroup {
   readonly title: string;
 }
 
+export interface ArgumentCount {
+  readonly min?: number;
+  /** Infinity for a command that uses or checks every argument itself. */
+  readonly max: number;
+  /** Replaces the general message for a wrong count, usually with etcd's text. */
+  readonly error?: string;
+}
+
 export interface CommandSpec {
   /** The usage line. Its first word is the command's name, and the rest documents the arguments. */
   readonly use: string;
@@ -33,7 +41,9 @@ export interface CommandSpec {
   readonly persistentFlags?: readonly FlagSpec[];
   readonly commands?: readonly CommandSpec[];
   readonly groups?: readonly CommandGroup[];
-  /** Validates the positional arguments. Returns an error message, or undefined if they are valid. */
+  /** How many positional arguments the command takes. Default: none, unless it has {@link checkArgs}. */
+  readonly args?: ArgumentCount;
+  /** Validates the positional arguments as cobra does. Returns an error to print with the usage text, or undefined. */
   readonly checkArgs?: (command: Command, args: readonly string[]) => string | undefined;
   /**
    * Returns the `--write-out` values that this command and its subcommands support with the given flags. Default: the
@@ -65,7 +75,7 @@ export interface ProgramSpec extends CommandSpec {
   readonly helpFooter?: string;
   /** Commands of other programs to suggest, such as "etcdctl snapshot save". */
   readonly relatedCommands?: readonly string[];
-  /** Hints for unknown flags, by name. */
+  /** Hints for unknown flags, by name. A key such as "etcdctl backup --data-dir" applies to one command, and wins. */
   readonly flagHints?: ReadonlyMap<string, string>;
   /** Returns a hint for a command that failed with `reason` and supplied no hint of its own. */
   readonly explain?: (reason: string | undefined) => Promise<string | undefined>;

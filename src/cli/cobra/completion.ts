@@ -130,14 +130,17 @@ function isMissing({ spec, changed }: Flag): boolean {
 /** The matching flag names: inherited flags first, then the command's own. */
 function flagNames(command: Command, typed: string, isWanted: (flag: Flag) => boolean): Candidate[] {
   const names: Candidate[] = [];
+  const aliases: Candidate[] = [];
   for (const flag of [...command.inheritedFlags().sorted(), ...command.localFlags().sorted()]) {
     const { hidden, name, shorthand } = flag.spec;
     const usage = flag.spec.usage + origin(flag);
     if (hidden === true || !isWanted(flag)) continue;
     names.push([`--${name}`, usage]);
     if (shorthand !== undefined) names.push([`-${shorthand}`, usage]);
+    for (const alias of flag.spec.aliases ?? []) aliases.push([`--${alias}`, usage]);
   }
-  return withPrefix(typed, names);
+  const matching = withPrefix(typed, names);
+  return matching.length > 0 ? matching : withPrefix(typed, aliases);
 }
 
 function withPrefix(start: string, candidates: readonly Candidate[]): Candidate[] {

@@ -30,6 +30,11 @@ export type FlagKind =
 export interface FlagSpec {
   readonly name: string;
   readonly shorthand?: string;
+  /**
+   * Other spellings of the name, which the help does not list. Unless it is a list, a flag that has them refuses a
+   * second, different value on one command line.
+   */
+  readonly aliases?: readonly string[];
   readonly kind: FlagKind;
   readonly default: string;
   readonly usage: string;
@@ -137,8 +142,7 @@ export class Flag {
 }
 
 export type FlagParseResult =
-  | { readonly ok: true; readonly args: readonly string[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly args: readonly string[] } | { readonly ok: false; readonly reason: string };
 
 /** pflag's error for `--help` or `-h` when the set defines no such flag. */
 const HELP_REQUESTED = "pflag: help requested";
@@ -146,22 +150,28 @@ const HELP_REQUESTED = "pflag: help requested";
 /** The flags that one command understands, by name and by shorthand. */
 export class FlagSet {
   readonly #byName: Map<string, Flag>;
+  readonly #byAlias: Map<string, Flag>;
   readonly #byShorthand: Map<string, Flag>;
+  /** The spelling by which each flag was last given. */
+  readonly #spellings: Map<Flag, string>;
 
   constructor(flags: Iterable<Flag> = []) {
     this.#byName = new Map();
+    this.#byAlias = new Map();
     this.#byShorthand = new Map();
+    this.#spellings = new Map();
     for (const flag of flags) this.add(flag);
   }
 
   add(flag: Flag): void {
     if (this.#byName.has(flag.spec.name)) return;
     this.#byName.set(flag.spec.name, flag);
+    for (const alias of flag.spec.aliases ?? []) this.#byAlias.set(alias, flag);
     if (flag.spec.shorthand !== undefined) this.#byShorthand.set(flag.spec.shorthand, flag);
   }
 
   lookup(name: string): Flag | undefined {
-    return this.#byName.get(name);
+    return this.#byName.get(name) ?? this.#byAlias.get(name);
   }
 
   lookupShorthand(letter: string): Flag | undefined {
@@ -233,15 +243,15 @@ export class FlagSet {
   /** Parses one `--name` flag. Returns the index of the next unparsed argument, or an error message. */
   #parseLong(arg: string, args: readonly string[], next: number): number | string {
     const body = arg.slice(2);
-    if (body.startsWith("-") || body.startsWith("=")) return `bad flag syntax: ${arg}`;
+    if (body.startsWith("-") || body.startsWith("=")) return `bad flag syntax: ${arg.replace(/(?<=\w)=.*/s, "")}`;
     const equals = body.indexOf("=");
     const name = equals < 0 ? body : body.slice(0, equals);
-    const flag = this.#byName.get(name);
+    const flag = this.lookup(name);
     if (flag === undefined) return name === "help" ? HELP_REQUESTED : `unknown flag: --${name}`;
-    if (equals >= 0) return assignGiven(flag, body.slice(equals + 1)) ?? next;
-    if (flag.spec.kind === "bool") return assignGiven(flag, "true") ?? next;
+    if (equals >= 0) return this.#give(flag, `--${name}`, body.slice(equals + 1)) ?? next;
+    if (flag.spec.kind === "bool") return this.#give(flag, `--${name}`, "true") ?? next;
     if (next >= args.length) return `flag needs an argument: --${name}`;
-    return assignGiven(flag, args[next]!) ?? next + 1;
+    return this.#give(flag, `--${name}`, args[next]!) ?? next + 1;
   }
 
   #parseShort(arg: string, args: readonly string[], next: number): number | string {
@@ -251,19 +261,38 @@ export class FlagSet {
       const rest = letters.slice(1);
       const flag = this.#byShorthand.get(letter);
       if (flag === undefined && letter === "h") return HELP_REQUESTED;
-      if (flag === undefined) return `unknown shorthand flag: ${goQuoteRune(letter)} in -${letters}`;
-      if (letters.length > 2 && rest.startsWith("=")) return assignGiven(flag, rest.slice(1)) ?? next;
+      if (flag === undefined) {
+        // DIVERGES: pflag prints all the letters, which in `-uroot:secret` or `-password=secret` include a password.
+        const name = letters.split("=", 1)[0]!;
+        return `unknown shorthand flag: ${goQuoteRune(letter)} in -${this.#byName.has(name) ? name : letter}`;
+      }
+      if (letters.length > 2 && rest.startsWith("=")) return this.#give(flag, `-${letter}`, rest.slice(1)) ?? next;
       if (flag.spec.kind === "bool") {
-        const reason = assignGiven(flag, "true");
+        const reason = this.#give(flag, `-${letter}`, "true");
         if (reason !== undefined) return reason;
         letters = rest;
         continue;
       }
-      if (rest !== "") return assignGiven(flag, rest) ?? next;
+      if (rest !== "") return this.#give(flag, `-${letter}`, rest) ?? next;
       if (next >= args.length) return `flag needs an argument: ${goQuoteRune(letter)} in -${letters}`;
-      return assignGiven(flag, args[next]!) ?? next + 1;
+      return this.#give(flag, `-${letter}`, args[next]!) ?? next + 1;
     }
     return next;
+  }
+
+  #give(flag: Flag, spelling: string, text: string): string | undefined {
+    const earlier = this.#spellings.get(flag);
+    const { aliases, kind } = flag.spec;
+    // A list that repeats all earlier entries drops nothing. Wrappers extend their defaults that way.
+    const keepsValue = (): boolean =>
+      flag.hasValue(text) ||
+      (typeof flag.value === "string" && flag.value.split(",").every((entry) => text.split(",").includes(entry)));
+    if (earlier !== undefined && aliases !== undefined && kind !== "stringSlice" && !keepsValue())
+      return earlier === spelling
+        ? `${spelling} is given twice with different values`
+        : `${earlier} and ${spelling} mean the same, but have different values`;
+    this.#spellings.set(flag, spelling);
+    return assignGiven(flag, text);
   }
 
   #flag(name: string): Flag {
@@ -278,7 +307,9 @@ function assignGiven(flag: Flag, text: string): string | undefined {
   if (reason !== undefined) {
     const { name, shorthand } = flag.spec;
     const names = shorthand === undefined ? `--${name}` : `-${shorthand}, --${name}`;
-    return `invalid argument ${goQuote(text)} for "${names}" flag: ${reason}`;
+    // DIVERGES: pflag prints the whole text. It may be a URL with credentials, or the next flag if a value is missing.
+    const shown = goQuote(text.replace(/(?<=^--[\w-]+=).+|^(?!--[\w-]+=).*(@|:\/\/.*\?).*/s, "REDACTED"));
+    return `invalid argument ${shown} for "${names}" flag: ${reason.replaceAll(goQuote(text), () => shown)}`;
   }
   flag.changed = true;
   return undefined;
@@ -291,9 +322,19 @@ function sliceDefault(text: string): readonly string[] {
 
 type CommaList = { readonly ok: true; readonly values: string[] } | { readonly ok: false; readonly reason: string };
 
-/** Parses the first non-empty line as comma-separated values with optional double quotes, as Go's encoding/csv does. */
+/** DIVERGES: pflag drops all lines but the first, as of `--endpoints="$(cat list)"` (ADR 0071). */
 function parseCommaList(lines: string): CommaList {
-  const text = lines.split(/\r?\n|\r$/).find((line) => line !== "") ?? "";
+  const values: string[] = [];
+  for (const [at, text] of lines.split(/\r?\n|\r$/).entries()) {
+    const parsed = parseCommaLine(text, at + 1);
+    if (!parsed.ok) return parsed;
+    values.push(...parsed.values);
+  }
+  return { ok: true, values };
+}
+
+/** Parses comma-separated values with optional double quotes, as Go's encoding/csv does. */
+function parseCommaLine(text: string, line: number): CommaList {
   const values: string[] = [];
   if (text === "") return { ok: true, values };
   let at = 0;
@@ -304,7 +345,7 @@ function parseCommaList(lines: string): CommaList {
         const column = text.length + 1;
         return {
           ok: false,
-          reason: `parse error on line 1, column ${column}: extraneous or missing " in quoted-field`,
+          reason: `parse error on line ${line}, column ${column}: extraneous or missing " in quoted-field`,
         };
       }
       values.push(field[1]!.replaceAll('""', '"'));
@@ -315,7 +356,10 @@ function parseCommaList(lines: string): CommaList {
       const field = text.slice(at, end);
       const quote = field.indexOf('"');
       if (quote >= 0)
-        return { ok: false, reason: `parse error on line 1, column ${at + quote + 1}: bare " in non-quoted-field` };
+        return {
+          ok: false,
+          reason: `parse error on line ${line}, column ${at + quote + 1}: bare " in non-quoted-field`,
+        };
       values.push(field);
       at = end;
     }

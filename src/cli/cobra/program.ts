@@ -64,13 +64,25 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
   if (!parsed.ok) return refuse(parsed.reason, flagHint(command, found.args));
   if (flags.bool("help") || command.spec.run === undefined) {
     writeHelp(command, output);
-    return ExitCode.Success;
+    // DIVERGES: cobra exits with 0, so `endpoint --cluster` passes for a health check (ADR 0071).
+    if (!command.runnable && !flags.bool("help") && stray === undefined && hasOwnFlag(command, flags))
+      return reportExit(new CommandExit(ExitCode.Error, `${command.path} needs a subcommand`), output);
+    if (!command.runnable || parsed.args.length === 0 || found.args.includes("--help")) return ExitCode.Success;
+    // DIVERGES: cobra exits with 0, so `lock db psql -h host` succeeds without running psql (ADR 0071).
+    const hint = "if -h is an argument, put -- before the arguments.";
+    return reportExit(new CommandExit(ExitCode.Error, "-h shows this help, and the command was not run", hint), output);
   }
   const wrongArgs = command.spec.checkArgs?.(command, parsed.args);
   if (wrongArgs !== undefined) return refuse(wrongArgs);
   const missing = command.missingFlags();
   if (missing.length > 0) return refuse(`required flag(s) ${missing.map((name) => `"${name}"`).join(", ")} not set`);
   return runInvocation({ command, flags, args: parsed.args }, output);
+}
+
+/** True if a flag other than the global ones is given. Wrappers add those to every command line. */
+function hasOwnFlag(command: Command, flags: Invocation["flags"]): boolean {
+  const global = command.root.persistentFlags();
+  return flags.sorted().some(({ changed, spec }) => changed && global.lookup(spec.name) === undefined);
 }
 
 /**
@@ -90,6 +102,7 @@ export function validInvocation(spec: ProgramSpec, args: readonly string[]): Inv
 /** Runs a command and resolves to its exit code. */
 export async function runInvocation(invocation: Invocation, output: ProgramOutput): Promise<number> {
   try {
+    checkArgumentCount(invocation);
     await invocation.command.spec.run?.(invocation);
     return ExitCode.Success;
   } catch (error) {
@@ -97,6 +110,24 @@ export async function runInvocation(invocation: Invocation, output: ProgramOutpu
     const hint = error.hint ?? (await invocation.command.program.explain?.(error.reason));
     return reportExit(new CommandExit(error.code, error.reason, hint), output);
   }
+}
+
+/**
+ * Throws unless the command takes that many arguments. The message does not quote them, since one may be a password.
+ * DIVERGES: many of etcd's commands ignore surplus arguments, so `put k a b` stores `a` (ADR 0071).
+ */
+export function checkArgumentCount({ command, args }: Invocation): void {
+  const { min = 0, max, error } = command.spec.args ?? { max: command.spec.checkArgs === undefined ? 0 : Infinity };
+  if (args.length >= min && args.length <= max) return;
+  if (error !== undefined) throw new CommandExit(ExitCode.BadArgs, error);
+  const limit = args.length < min ? `at least ${min}` : max === 0 ? "none" : `at most ${max}`;
+  throw new CommandExit(
+    ExitCode.BadArgs,
+    `wrong number of arguments: ${command.path.trim()} takes ${limit}, but got ${args.length}`,
+    args.length < min
+      ? undefined
+      : "nothing was done. Quote an argument that has spaces, and give a boolean flag its value after =.",
+  );
 }
 
 /** Prints the reason and the hint, and returns the exit code. */
@@ -114,6 +145,7 @@ function helpCommand(program: ProgramSpec, output: ProgramOutput): CommandSpec {
   const name = program.use.split(" ", 1)[0]!;
   return {
     use: "help [command]",
+    args: { max: Infinity },
     short: "Help about any command",
     long: `Help provides help for any command in the application.\nSimply type ${name} help [path to command] for full details.`,
     ...(program.helpGroup === undefined ? {} : { group: program.helpGroup }),
@@ -124,6 +156,7 @@ function helpCommand(program: ProgramSpec, output: ProgramOutput): CommandSpec {
         return;
       }
       output.stderr(`Unknown help topic [${args.map(backQuoted).join(" ")}]\n${usageText(command.root)}`);
+      throw new CommandExit(ExitCode.Error, undefined);
     },
   };
 }

@@ -50,7 +50,8 @@ export function flagHint(command: Command, args: readonly string[]): string | un
     const [, dashes, name] = /^(--?)(\w[^=]*)/.exec(arg) ?? [];
     if (name === undefined) continue;
     if ((dashes === "--" ? flags.lookup(name) : flags.lookupShorthand(name[0]!)) !== undefined) continue;
-    const known = command.program.flagHints?.get(name);
+    const hints = command.program.flagHints;
+    const known = hints?.get(`${command.path} --${name}`) ?? hints?.get(name);
     if (known !== undefined) return known;
     if (name === "version" && command === command.root) return didYouMean([`${command.path} version`]);
     const names = flags.sorted().map(({ spec }) => spec.name);

@@ -12,6 +12,8 @@ import { type MemberConfig, memberConfig } from "../../server/config/member-conf
 import { OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
 import { redactValue } from "../../server/config/options/secrets.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { standbyExposure } from "../../tls/standby-access.ts";
+import { unusedProtection } from "../../tls/unused-protection.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import { FILE_ONLY_OPTIONS } from "./config-file-keys.ts";
 import { fileErrors } from "./file-errors.ts";
@@ -39,6 +41,8 @@ export function checkConfig(config: ServerConfig, { program }: ConfigDraft, read
     ...FILE_ONLY_OPTIONS.map((option) => `# ${option.name}: ${valueText(option, effective)}\n`),
   ];
   const errors = [...fileErrors(config, readFile), ...missingCertificates(config)];
+  const exposure = unusedProtection(config) ?? standbyExposure(config);
+  if (exposure !== undefined) errors.push(exposure);
   if (initialCluster !== "" && !member.initialCluster.has(config.name))
     errors.push(`initial-cluster has no member with the name ${goQuote(config.name)}`);
   return { settings: lines.join(""), errors };

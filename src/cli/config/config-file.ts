@@ -1,8 +1,8 @@
 /** The configuration file: YAML or JSON. It replaces all flags. Source of behaviour: etcd embed.ConfigFromFile. */
 
-import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
+import { parseUrlList } from "../../base/go/go-url.ts";
 import { FlagSet } from "../flags/flag-set.ts";
-import { splitUrls } from "../flags/natural-values.ts";
+import { parseOrigins, splitUrls } from "../flags/natural-values.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import { type ConfigDraft, draftFromFlags, initialClusterOf } from "./config-draft.ts";
 import { DocumentDecoder, type DocumentValue, isMap } from "./document-decoder.ts";
@@ -26,7 +26,7 @@ export function draftFromFile(source: string, warnings: SettingWarning[] = []): 
   const document = readYaml(source);
   if (!document.ok) return refused(document.reason);
   const { root, written, unread } = document;
-  warnings.push(...unread.map(({ what, reason }) => noEffect(what, reason)));
+  warnings.push(...unread.map(({ what, reason, ignored }) => ({ ...noEffect(what, reason), ignored })));
   const flags = new FlagSet(SERVER_FLAGS);
   if (root === null || root === undefined) {
     warnings.push(noEffect("the configuration file", "it is empty, so all settings have their defaults"));
@@ -58,10 +58,11 @@ function draftFromValues(values: ReadonlyMap<string, DocumentValue>, flags: Flag
   const draft = draftFromFlags(flags);
   draft.given = new Set(values.keys());
   const cors = text("cors");
-  if (cors !== "" && cors !== "*") {
-    const parsed = parseUrlList(splitUrls(cors));
+  if (cors === "*") draft.cors = [cors];
+  else if (cors !== "") {
+    const parsed = parseOrigins(cors);
     if (!parsed.ok) return { kind: "exit", text: `unexpected error setting up cors: ${parsed.reason}\n`, status: 2 };
-    draft.cors = urlTexts(parsed.urls);
+    draft.cors = parsed.texts;
   }
   const hosts = text("host-whitelist");
   if (hosts !== "") draft.hostWhitelist = [...new Set(hosts.split(","))].sort();

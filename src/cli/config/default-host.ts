@@ -9,8 +9,7 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { systemText } from "../../io/node/system-text.ts";
 
 export type DefaultHost =
-  | { readonly ok: true; readonly host: string }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly host: string } | { readonly ok: false; readonly reason: string };
 
 export interface HostSources {
   /** The contents of /proc/net/route and /proc/net/ipv6_route; undefined if the file does not exist. */

@@ -9,7 +9,7 @@ import type { TableOption } from "../../server/config/options/option-table.ts";
 import { expectedValue } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { isSection, optionAt, unknownKeyReason } from "./config-file-keys.ts";
-import { noEffect, type SettingWarning } from "./setting-warnings.ts";
+import { notRead, type SettingWarning } from "./setting-warnings.ts";
 
 export type DocumentValue = string | boolean | number | readonly string[];
 type DocumentMap = Readonly<Record<string, unknown>>;
@@ -36,7 +36,7 @@ export class DocumentDecoder {
       const option = optionAt(path);
       const value = map[key];
       if (key.includes(".") || (option === undefined && !isSection(path)))
-        this.warnings.push(noEffect(path, unknownKeyReason(section, key)));
+        this.warnings.push(notRead(path, unknownKeyReason(section, key), value));
       else if (value === null || value === undefined) continue;
       else if (option !== undefined) this.#assign(option, path, { value, written: written[key] });
       else if (isMap(value)) this.decode(value, written[key] as DocumentMap, `${path}.`);

@@ -37,7 +37,7 @@ export function setFromEnvironment(
         "variable-name": variable,
         "variable-value": redactValue(name, value),
       });
-    else refusal = `invalid value ${goQuote(value)} for ${variable}: ${reason}`;
+    else refusal = `invalid value ${goQuote(redactValue(name, value))} for ${variable}: ${reason}`;
   }
   for (const [variable, value] of Object.entries(environment)) {
     if (used.has(variable)) continue;

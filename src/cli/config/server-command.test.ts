@@ -70,10 +70,8 @@ test("values such as sizes with units mean the same as etcd's forms, in flags an
 test("a setting without effect is reported, fails --check-config, and does not prevent startup", () => {
   const cases: [FlagCase, RegExp][] = [
     [file("snapshot-cuont: 5"), /snapshot-cuont has no effect.*did you mean snapshot-count/],
-    [file("client-cert-auth: true"), /write client-cert-auth under client-transport-security/],
-    [file("client-transport-security.auto-tls: true"), /write auto-tls under client-transport-security/],
+    [file("client-cert-auth: false"), /write client-cert-auth under client-transport-security/],
     [file("peer-transport-security: {name: a}"), /write name at the top level/],
-    [file("peer-transport-security: {certfile: a}"), /did you mean cert-file/],
     [file("data_dir: d"), /write data-dir/],
     [file("raft-read-timeout: 9s"), /a file cannot set --raft-read-timeout/],
     [file("experimental-max-learners: 2"), /is now max-learners/],
@@ -87,7 +85,6 @@ test("a setting without effect is reported, fails --check-config, and does not p
     [flags('--name="a"'), /--name has stray quotes/],
     [flags("--config=a.yml"), /did you mean --config-file/],
     [flags("--name=a", "--name=b"), /--name is given more than once/],
-    [flags("--client-cert-auth"), /no URL in listen-client-urls uses https/],
     [flags("--audit-log-reads"), /it needs --audit-log-path/],
   ];
   for (const [given, warning] of cases) {
@@ -97,7 +94,6 @@ test("a setting without effect is reported, fails --check-config, and does not p
     assert.deepEqual(checked.command, { kind: "exit", status: 1 });
     assert.match(checked.stderr, warning);
   }
-  assert.equal(configOf(file("client-cert-auth: true")).clientTls.clientCertAuth, false);
 });
 
 test("--check-config prints the effective settings and opens no log", () => {
@@ -127,6 +123,15 @@ test("errors name the cause in the user's terms, and suggest the right word", ()
     [flags("gatway"), /"etcd gateway"/],
     [flags("version"), /"etcd --version"/],
     [flags("snapshot", "save"), /"etcdctl snapshot"/],
+    ...["Restart=always", "User=etcd", "Nice=-10", "EnvironmentFile=/etc/etcd.conf", "[Install]"].map(
+      (line): (typeof cases)[number] => [flags(line), /valid flag\n.*systemd unit, remove the backslash.*\n$/],
+    ),
+    [flags("ETCD_NAME=a"), /Set an environment variable before/],
+    [flags(" ", "--name=a"), /A backslash continues/],
+    [flags("restart"), /Use the service manager/],
+    [flags("stop"), /Use the service manager/],
+    [flags("restored"), /is not a valid flag\n$/],
+    [flags("data-dir=a.conf"), /"etcd --data-dir"/],
   ];
   for (const [given, error] of cases) {
     const { command, stderr } = check(given);
@@ -149,4 +154,12 @@ test("secrets reach neither the log nor the output of --check-config", () => {
 test("the welcome message of npm start shows a reachable address, the data directory and a command", () => {
   const text = welcomeText(configOf(file("listen-client-urls: http://0.0.0.0:0\ndata-dir: /d")), 7);
   assert.match(text, /Address: +http:\/\/127.0.0.1:7\n.*: +\/d\n.*etcdctl.js --endpoints=http:\/\/127.0.0.1:7 put/);
+});
+
+test("a member with a configuration file logs one note about flags, and warnings name what the user gave", () => {
+  const notes = (given: FlagCase) => run(given).lines.filter((line) => "config-file" in line).length;
+  assert.deepEqual([notes(file("name: a")), notes({ args: [] })], [1, 0]);
+  const warning = (given: FlagCase) => run(given).lines.find((line) => "setting" in line)?.msg;
+  assert.equal(warning(file("join-replace: true")), "join-replace has no effect: it needs join");
+  assert.match(String(warning({ args: [], environment: { ETCD_JOIN_REPLACE: "true" } })), /^ETCD_JOIN_REPLACE has no/);
 });

@@ -10,19 +10,19 @@
 import { resolve } from "node:path";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
-import { FLAGS_FORM, optionName, reworded, type SettingsForm, type Wording } from "../../base/text/settings-form.ts";
+import { CONFIG_FILE_NOTE } from "../../base/text/settings-form.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config/config.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";
-import { redactArguments, redactUrls } from "../../server/config/options/secrets.ts";
+import { inlineKeyOption, redactArguments, redactUrls } from "../../server/config/options/secrets.ts";
+import { environmentName } from "../flags/flag-definition.ts";
 import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
 import { renamedFlags } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
-import { logText, rewordedLogger } from "../log/reworded-log.ts";
 import { createLogger, type LoggerResult, type ServerLogger } from "../log/zap-logger.ts";
 import { addressWarnings } from "./address-warnings.ts";
 import { certificateWarnings, peerPortWarning } from "./certificate-warnings.ts";
@@ -31,7 +31,7 @@ import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile } from "./config-file.ts";
 import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
-import { formWithoutFile, SERVER_OPTIONS } from "./given-form.ts";
+import { ignoredProtection } from "./ignored-protection.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { rotationWarnings, validateLogging } from "./validate-logging.ts";
@@ -57,9 +57,8 @@ export type ServerCommand =
   | {
       readonly kind: "start";
       readonly config: ServerConfig;
-      /** A logger that rewrites option names in advice to match `settingsForm` (flags, variables or file keys). */
       readonly logger: ServerLogger;
-      readonly settingsForm: SettingsForm;
+      readonly configFile: string | undefined;
       /** True when the data directory was not given and {@link ServerConfig.dataDir} is the default. */
       readonly defaultDataDir: boolean;
     };
@@ -69,7 +68,6 @@ interface Context extends ServerCommandDeps {
   readonly isCheck: boolean;
   /** Warnings collected so far, to be printed or logged later. */
   readonly warnings: SettingWarning[];
-  readonly wording: Wording;
 }
 
 const EXIT_REFUSED_CONFIG = 1;
@@ -92,8 +90,7 @@ export function serverCommand(deps: ServerCommandDeps): ServerCommand {
     return exit(EXIT_REFUSED_FLAGS);
   }
   const isCheck = flags.bool("check-config");
-  const wording = { form: FLAGS_FORM, options: SERVER_OPTIONS };
-  const context: Context = { ...deps, isCheck, warnings: [], wording, ...(isCheck && { openLogger: silentLogger }) };
+  const context: Context = { ...deps, isCheck, warnings: [], ...(isCheck && { openLogger: silentLogger }) };
   if (parsed.rest.length > 0) return rejectStrayArgument(context, deps.args.length - parsed.rest.length);
   if (flags.bool("version")) {
     deps.stdout(versionLines(deps.versions));
@@ -101,12 +98,7 @@ export function serverCommand(deps: ServerCommandDeps): ServerCommand {
   }
   const path = flags.text("config-file") || deps.environment.ETCD_CONFIG_FILE || "";
   context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(deps.environment, path));
-  const form: SettingsForm =
-    path === ""
-      ? formWithoutFile((name) => flags.given(name), deps.environment)
-      : { usual: "file", path: resolve(path), exceptions: [] };
-  const formed = { ...context, wording: { ...wording, form } };
-  return path === "" ? fromFlags(formed, flags) : fromFile(formed, path);
+  return path === "" ? fromFlags(context, flags) : fromFile(context, path);
 }
 
 function silentLogger(): LoggerResult {
@@ -225,15 +217,11 @@ function fromFile(context: Context, path: string): ServerCommand {
 
 /** Opens the logger, validates the remaining settings and fills in the defaults that depend on the machine. */
 function finish(context: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
-  const { wording } = context;
-  // Rewrite option names the way the user gave them: as flags, variables or file keys. In the log, messages that etcd
-  // also prints stay unchanged. The output of --check-config need not match etcd's, so there all messages are
-  // rewritten.
-  const advice = (text: string): string => (context.isCheck ? reworded : logText)(text, wording);
-  const warn = (warnings: readonly SettingWarning[]): void => {
-    for (const { setting, message } of warnings) context.warnings.push({ setting, message: advice(message) });
-  };
-  const nameOf = (name: string): string => optionName(name, wording);
+  const warn = (warnings: readonly SettingWarning[]): void => void context.warnings.push(...warnings);
+  const nameOf = (name: string): string => givenName(name, path !== undefined, context.environment);
+  const inline = inlineKeyOption(draft);
+  if (inline !== undefined)
+    return refuse(context, undefined, `${nameOf(inline.name)} holds the contents of a file, instead of its path`);
   warn(valueWarnings(draft, ({ name }) => nameOf(name)));
   warn(rotationWarnings(draft.program.log, nameOf("log-rotation-config-json")));
   const logging = validateLogging(draft.program.log);
@@ -241,7 +229,7 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
     context.stderr(logging.text);
     return exit(EXIT_REFUSED_FLAGS);
   }
-  if (logging.kind === "refused") return refuse(context, undefined, advice(logging.reason));
+  if (logging.kind === "refused") return refuse(context, undefined, logging.reason);
   context.onDataDir?.(draft.dataDir || `${draft.name}.etcd`);
   const opened = context.openLogger(logging.logging);
   if (!opened.ok) return refuse(context, undefined, opened.reason);
@@ -253,7 +241,7 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
   // As in etcd, an invalid configuration file is reported on stderr, not in the log that the file configures.
   if (!result.ok && path !== undefined) {
     logger.flushSync();
-    return refuse(context, undefined, advice(result.reason), result.advertiseMissing);
+    return refuse(context, undefined, result.reason, result.advertiseMissing);
   }
   const main = logger.with({ caller: "etcdmain/config.ts" });
   if (path !== undefined) {
@@ -263,7 +251,9 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
     );
   }
   for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
-  if (!result.ok) return refuse(context, logger, advice(result.reason), result.advertiseMissing);
+  if (!result.ok) return refuse(context, logger, result.reason, result.advertiseMissing);
+  const ignored = ignoredProtection(context.warnings, draft);
+  if (ignored !== undefined) return refuse(context, path === undefined ? logger : undefined, ignored);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(context.args) });
   const config = withDefaultHost(result.config, context.defaultHost(), log);
@@ -276,15 +266,23 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
     // itself.
     const shared = peerPortWarning(config, sources);
     if (shared?.hasUsers === true) warn([shared]);
-    const remark = shared?.hasUsers === false ? `# If authentication is enabled, ${advice(shared.message)}\n` : "";
+    const remark = shared?.hasUsers === false ? `# If authentication is enabled, ${shared.message}\n` : "";
     context.stdout(settings + remark);
-    return verdict(context, errors.map(advice));
+    return verdict(context, errors);
   }
   logWarnings(context, log);
   const defaultDataDir = config.dataDir === "";
   if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
-  const started = { config: { ...config, dataDir }, logger: rewordedLogger(logger, wording) };
-  return { kind: "start", ...started, settingsForm: wording.form, defaultDataDir };
+  const configFile = path === undefined ? undefined : resolve(path);
+  if (configFile !== undefined) log.info(CONFIG_FILE_NOTE, { "config-file": configFile });
+  return { kind: "start", config: { ...config, dataDir }, logger, configFile, defaultDataDir };
+}
+
+/** Returns the key, variable or flag by which the user has set an option. */
+function givenName(name: string, hasFile: boolean, environment: Context["environment"]): string {
+  if (hasFile) return OPTIONS.find((option) => option.name === name)?.key || name;
+  const variable = environmentName("ETCD", name);
+  return environment[variable] ? variable : `--${name}`;
 }
 
 /**

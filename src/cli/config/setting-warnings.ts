@@ -1,8 +1,8 @@
 /**
- * Finds settings that have no effect or look mistyped. These warnings never prevent startup, but they fail
- * `--check-config`.
+ * Finds settings that have no effect or look mistyped. These warnings fail `--check-config`, and prevent startup
+ * only if a protection is lost (`ignored-protection.ts`).
  */
-import { isSecure, urlTexts } from "../../base/go/go-url.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
@@ -16,6 +16,8 @@ export interface SettingWarning {
   readonly setting: string;
   /** The warning text. It names the setting and contains no secret. */
   readonly message: string;
+  /** If the server does not read the setting: its name and its value, which is never printed. */
+  readonly ignored?: Readonly<Record<string, unknown>>;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -31,12 +33,17 @@ export function noEffect(setting: string, reason: string): SettingWarning {
   return { setting, message: `${setting} has no effect: ${reason}` };
 }
 
+export function notRead(setting: string, reason: string, value: unknown): SettingWarning {
+  return { ...noEffect(setting, reason), ignored: { [setting]: value } };
+}
+
 /** Warns about flags that are ignored or repeated. Call it before environment variables are applied to `flags`. */
 export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[] {
   return SERVER_FLAGS.filter(({ name }) => flags.given(name)).flatMap(({ name, kind }) => {
     const flag = `--${name}`;
     if (kind === "ignored") return noEffect(flag, name === "config" ? "did you mean --config-file?" : "it is obsolete");
-    if (hasFile && OPTIONS.some((option) => option.name === name)) return noEffect(flag, IGNORED_WITH_FILE);
+    const option = OPTIONS.find((each) => each.name === name);
+    if (hasFile && option !== undefined) return notRead(flag, IGNORED_WITH_FILE, flags.setting(option));
     if (!flags.overridden.has(name)) return [];
     return { setting: flag, message: `${flag} is given more than once, and only its last value has an effect` };
   });
@@ -53,13 +60,13 @@ export function variableWarnings(environment: Environment, file: string): Settin
   return set.flatMap((variable) => {
     if (variable === "ETCD_CONFIG_FILE")
       return environment[variable] === file ? [] : noEffect(variable, "--config-file overrides it");
-    if (known.includes(variable)) return file === "" ? [] : noEffect(variable, IGNORED_WITH_FILE);
+    if (known.includes(variable)) return file === "" ? [] : notRead(variable, IGNORED_WITH_FILE, environment[variable]);
     if (FOREIGN_VARIABLE.test(variable)) return [];
     const name = variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
     const [closest] = closestNames(variable, known);
     const unknown = closest === undefined ? "unknown variable" : `unknown variable; did you mean ${closest}?`;
     const renamed = successorOf(name)?.replace(/^[^=]+/, (flag) => environmentName("ETCD", flag));
-    return noEffect(variable, renamed === undefined ? unknown : `it is now ${renamed}`);
+    return notRead(variable, renamed === undefined ? unknown : `it is now ${renamed}`, environment[variable]);
   });
 }
 
@@ -96,7 +103,7 @@ function strayCharacters(value: unknown): string | undefined {
   return /[\p{Cc}\p{Cf}]/u.test(value) ? "an invisible character" : undefined;
 }
 
-function isOff(value: unknown): boolean {
+export function isOff(value: unknown): boolean {
   return Array.isArray(value) ? value.length === 0 : !value || value === "0";
 }
 
@@ -111,15 +118,6 @@ function unusedReason(name: string, draft: ConfigDraft): string | undefined {
     case "compact-hash-check-time":
       if (draft.features.enabled("CompactHashCheck") || draft.autoMaintenance) return undefined;
       return "it needs the feature gate CompactHashCheck, or --auto-maintenance";
-    case "cert-file":
-    case "client-cert-auth":
-    case "trusted-ca-file":
-    case "auto-tls": {
-      const urls = [...draft.listenClientUrls, ...draft.listenClientHttpUrls, ...draft.listenMetricsUrls];
-      return urls.some(isSecure) ? undefined : "no URL in listen-client-urls uses https";
-    }
-    case "peer-client-cert-auth":
-      return draft.listenPeerUrls.some(isSecure) ? undefined : "no URL in listen-peer-urls uses https";
     case "auth-token-ttl":
       return draft.authToken.startsWith("jwt") ? "a JWT lasts for the ttl in auth-token" : undefined;
     case "grpc-keepalive-interval":
@@ -137,13 +135,9 @@ function unusedTlsReason(name: string, draft: ConfigDraft): string | undefined {
   const hasFiles = tls.certFile !== "" || tls.keyFile !== "";
   const option = name.slice(prefix.length);
   if (option === "auto-tls") return hasFiles ? `${prefix}cert-file takes its place` : undefined;
-  const verifiesCallers = /^(client-)?(crl-file|cert-allowed-\w+)$|^skip-client-san-verification$/.test(option);
-  if (!verifiesCallers && option !== "client-cert-auth" && option !== "trusted-ca-file") return undefined;
-  if (tls.autoTls && !hasFiles) return `with ${prefix}auto-tls, no certificate is checked`;
-  // Peer allow lists and revocation lists do not get this "no effect" warning, because they also apply to outgoing
-  // connections. `harmfulValue` runs first and has its own warning for them.
-  const isRequested = tls.clientCertAuth || tls.trustedCaFile !== "";
-  return isRequested ? undefined : `callers are not asked for a certificate without ${prefix}trusted-ca-file`;
+  return option === "skip-client-san-verification" && tls.trustedCaFile === ""
+    ? `callers are not asked for a certificate without ${prefix}trusted-ca-file`
+    : undefined;
 }
 
 /** The size of the smallest database file: four pages. */
@@ -158,7 +152,7 @@ const PUBLICATION_OVERHEAD_BYTES = 48;
  * returned text.
  */
 function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
-  const { peerTls, autoCompaction } = draft;
+  const { autoCompaction } = draft;
   switch (name) {
     case "max-txn-ops":
       return draft.maxTxnOps === 0 ? "is 0, which refuses every transaction with an operation" : undefined;
@@ -180,27 +174,6 @@ function harmfulValue(name: string, draft: ConfigDraft): string | undefined {
       return autoCompaction.mode === "revision" && /[1-9].*[hms]$/.test(autoCompaction.retention)
         ? "is a duration, whose nanoseconds auto-compaction-mode=revision takes as revisions to keep: use the mode periodic"
         : undefined;
-    case "peer-cert-file":
-    case "peer-auto-tls": {
-      const isSet = name === "peer-auto-tls" ? peerTls.autoTls : peerTls.certFile !== "";
-      // The certificate is not useless: it is still used to dial peers that use TLS, for example during a migration to
-      // TLS.
-      return isSet && !draft.listenPeerUrls.some(isSecure)
-        ? "does not protect this member's peer port: no URL in listen-peer-urls uses https"
-        : undefined;
-    }
-    case "peer-cert-allowed-cn":
-    case "peer-cert-allowed-hostname":
-    case "peer-crl-file": {
-      const value = {
-        "peer-cert-allowed-cn": peerTls.allowedCNs,
-        "peer-cert-allowed-hostname": peerTls.allowedHostnames,
-        "peer-crl-file": peerTls.crlFile,
-      }[name];
-      return value.length > 0 && !peerTls.clientCertAuth && peerTls.trustedCaFile === ""
-        ? "keeps nobody out: callers are not asked for a certificate without peer-trusted-ca-file"
-        : undefined;
-    }
     default:
       return undefined;
   }

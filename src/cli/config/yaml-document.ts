@@ -13,6 +13,8 @@ interface RefusedYaml {
 interface UnreadPart {
   readonly what: string;
   readonly reason: string;
+  /** The settings in this part. */
+  readonly ignored: Readonly<Record<string, unknown>>;
 }
 
 export type YamlResult =
@@ -25,6 +27,12 @@ export type YamlResult =
     }
   | RefusedYaml;
 
+/** Parsing takes up to 1 kB of memory for each byte. */
+export const YAML_BYTES_MAX: number = 256 << 10;
+/** Settings are nested three levels deep. The cost of visiting a node grows with its depth. */
+const DEPTH_MAX = 32;
+const ALIASES_MAX = 100;
+
 function refused(reason: string): RefusedYaml {
   return { ok: false, reason: `error converting YAML to JSON: yaml: ${reason}` };
 }
@@ -34,6 +42,8 @@ function refused(reason: string): RefusedYaml {
  * would be misread.
  */
 export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text: string } | RefusedYaml {
+  if (bytes.length > YAML_BYTES_MAX)
+    return { ok: false, reason: `the configuration file has ${bytes.length} bytes, over the limit of 256 KiB` };
   const encoding = detectEncoding(bytes);
   try {
     return { ok: true, text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
@@ -92,6 +102,8 @@ export function readYaml(text: string): YamlResult {
   // If the file has several documents, only the first is used, as in etcd.
   const error = document.errors.find(({ code }) => code !== "MULTIPLE_DOCS");
   if (error !== undefined) return refused(yamlReason(error, source));
+  const limit = exceededLimit(yaml, document);
+  if (limit !== undefined) return refused(limit);
   // The `yaml` package ends a block scalar (`>`, `|`) with a line break even if the file has none. Remove it, because
   // it would change a path or a token.
   if (source.slice(source.lastIndexOf("\n") + 1).trim() !== "")
@@ -120,21 +132,53 @@ export function readYaml(text: string): YamlResult {
   }
 }
 
+/**
+ * Returns the limit that the document exceeds once its aliases are expanded. The library's own count of aliases misses
+ * those of empty collections, whose merges can take for ever.
+ */
+function exceededLimit(yaml: typeof import("yaml"), document: Document.Parsed): string | undefined {
+  const anchors = new Map<string, unknown>();
+  const targets = new Map<unknown, unknown>();
+  let aliases = 0;
+  const check = (node: unknown, depth: number, isExpanded: boolean): string | undefined => {
+    if (yaml.isAlias(node)) {
+      if (!isExpanded) targets.set(node, anchors.get(node.source));
+      return ++aliases > ALIASES_MAX ? "document contains excessive aliasing" : check(targets.get(node), depth, true);
+    }
+    if (yaml.isPair(node)) return check(node.key, depth, isExpanded) ?? check(node.value, depth, isExpanded);
+    if (!yaml.isCollection(node)) return undefined;
+    if (depth >= DEPTH_MAX) return `exceeded max depth of ${DEPTH_MAX}`;
+    if (node.anchor !== undefined && !isExpanded) anchors.set(node.anchor, node);
+    let reason: string | undefined;
+    for (const item of node.items) reason ??= check(item, depth + 1, isExpanded);
+    return reason;
+  };
+  return check(document.contents, 0, false);
+}
+
 function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, source: string): UnreadPart[] {
   const parts: UnreadPart[] = [];
   yaml.visit(document, {
-    Map(_key, { items }) {
-      const seen = new Set<string>();
-      for (const { key } of items) {
+    Map(_key, { items }, path) {
+      const seen = new Map<string, unknown>();
+      const sections = path.flatMap((each) => (yaml.isPair(each) ? String(each.key) : []));
+      for (const { key, value } of items) {
         if (!yaml.isScalar(key) || typeof key.value !== "string") continue;
         const name = key.value.toLowerCase();
-        if (seen.has(name)) parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated" });
-        seen.add(name);
+        if (seen.has(name)) {
+          const earlier = seen.get(name);
+          const ignored = { [[...sections, name].join(".")]: yaml.isNode(earlier) ? earlier.toJSON() : undefined };
+          parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated", ignored });
+        }
+        seen.set(name, value);
       }
     },
   });
-  if (/^[ \t]*["{\w]/m.test(source.slice(document.range[2])))
-    parts.push({ what: "the text after ---", reason: "only the first YAML document is read" });
+  const rest = source.slice(document.range[2]);
+  if (/^[ \t]*["{\w]/m.test(rest)) {
+    const ignored = { document: yaml.parseDocument(rest).contents?.toJSON() as unknown };
+    parts.push({ what: "the text after ---", reason: "only the first YAML document is read", ignored });
+  }
   return parts;
 }
 

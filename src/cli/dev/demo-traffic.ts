@@ -109,7 +109,7 @@ async function repeat(meanPauseMs: number, step: () => Promise<unknown>): Promis
  * Runs `step`, retrying while the cluster is unavailable (an election, stopped members). A step that the cluster
  * rejects, for example after `auth enable`, is dropped.
  */
-async function retried(step: () => Promise<unknown>): Promise<void> {
+export async function retried(step: () => Promise<unknown>): Promise<void> {
   try {
     await step();
   } catch (error) {

@@ -3,8 +3,9 @@
  * after its data is wiped.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -20,9 +21,13 @@ interface DevMember extends MemberProcess {
   child?: ChildProcess;
 }
 
+const PASSWORD_FILE = "password";
+
 export class DevCluster implements MemberControl {
   readonly endpoints: readonly string[];
   readonly backupUrl: string;
+  /** A user with the root role, so that the console and a wiped member keep access once authentication is enabled. */
+  readonly auth: { readonly username: string; readonly password: string };
   readonly #directory: string;
   readonly #members: readonly DevMember[];
   #isClosed = false;
@@ -41,6 +46,8 @@ export class DevCluster implements MemberControl {
     this.backupUrl = pathToFileURL(join(directory, "backup")).href;
     // Create the backup directory here, because the console may read it before any member has written to it.
     mkdirSync(join(directory, "backup"), { recursive: true, mode: 0o700 });
+    this.auth = { username: "etcd-dev", password: randomBytes(24).toString("hex") };
+    writeFileSync(join(directory, PASSWORD_FILE), this.auth.password, { mode: 0o600 });
   }
 
   processes(): MemberProcess[] {
@@ -97,6 +104,8 @@ export class DevCluster implements MemberControl {
       `--initial-cluster-token=${basename(this.#directory)}`,
       "--initial-cluster-state=auto",
       "--initial-cluster-from-backup",
+      `--join-user=${this.auth.username}`,
+      `--join-password-file=${join(this.#directory, PASSWORD_FILE)}`,
       `--backup-url=${this.backupUrl}`,
       "--auto-compaction-retention=1h",
     ];

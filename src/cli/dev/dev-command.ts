@@ -10,7 +10,8 @@ export const DEV_PROGRAM: ProgramSpec = {
       use: "dev",
       short: "Starts a temporary local cluster with backups and the console",
       long: `Starts a cluster of real processes on 127.0.0.1, with continuous backups and the web console.
-The console can stop, start and wipe its members. Ctrl-C stops the cluster and deletes its data.
+The console can stop and start its members and, with --allow-writes, wipe them.
+Ctrl-C stops the cluster and deletes its data.
 `,
       flags: [
         { name: "members", kind: "int", default: "3", usage: "Number of members, from 1 to 7" },

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import { type ConsoleOptions, startConsole } from "../../console/start-console.ts";
+import { fetchPage } from "../../doctor/socket-probes.ts";
 import { withClosing } from "../../io/closing.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
@@ -11,7 +12,7 @@ import { consoleSettings, flagInRange, interruption } from "../console-flags.ts"
 import { processContext } from "../etcdutl/process-context.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { writeOut } from "../print/output.ts";
-import { startDemo } from "./demo-traffic.ts";
+import { retried, startDemo } from "./demo-traffic.ts";
 import { DevCluster, freePorts } from "./dev-cluster.ts";
 
 const READY_MS = 120_000;
@@ -43,8 +44,8 @@ async function start(
   members: DevCluster,
   settings: Pick<ConsoleOptions, "port" | "allowWrites" | "isDemo">,
 ): Promise<void> {
-  const { endpoints, backupUrl } = members;
-  const cluster = { endpoints, timeoutMs: CALL_TIMEOUT_MS };
+  const { endpoints, backupUrl, auth } = members;
+  const cluster = { endpoints, auth, timeoutMs: CALL_TIMEOUT_MS };
   const { url } = await startConsole({
     ...settings,
     environment: { ...processContext().environment, logger: SILENT_LOGGER },
@@ -54,7 +55,11 @@ async function start(
   });
   for (const { name } of members.processes()) await members.control(name, "start");
   await Promise.all(endpoints.map((endpoint) => untilReady(members, endpoint)));
-  if (settings.isDemo) await startDemo(new EtcdClient(cluster));
+  const client = new EtcdClient(cluster);
+  await retried(() => client.auth.addUser(auth.username, auth.password));
+  // The role root can be granted before it exists, so `etcdctl role add root` still succeeds.
+  await retried(() => client.auth.grantRole(auth.username, "root"));
+  await (settings.isDemo ? startDemo(client) : client.close());
   writeOut(`
   Console:    ${url}
   Endpoints:  ${endpoints.join(",")}
@@ -68,10 +73,8 @@ async function untilReady(members: DevCluster, endpoint: string): Promise<void> 
   for (const deadlineMs = performance.now() + READY_MS; performance.now() < deadlineMs; await delay(100)) {
     const failed = members.processes().find(({ failure }) => failure !== undefined);
     if (failed !== undefined) throw new ToolError(`${failed.name} did not start: ${failed.failure}`);
-    const response = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }).catch(
-      () => undefined,
-    );
-    if (response?.ok) return;
+    const page = await fetchPage(endpoint, "/health", { dialTimeoutMs: CALL_TIMEOUT_MS });
+    if (page.ok && page.value.status === 200) return;
   }
   throw new ToolError(`${endpoint} was not ready after ${READY_MS / 1000} s`);
 }

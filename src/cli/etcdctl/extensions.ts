@@ -20,6 +20,7 @@ function snapshotFileCommands(): Extension {
   const adapt = (spec: CommandSpec): CommandSpec => ({
     ...spec,
     async run(invocation) {
+      (await import("./connection/session.ts")).warnOfUnknownVariables(invocation);
       try {
         await spec.run?.(invocation);
       } catch (error) {
@@ -35,13 +36,26 @@ const MEMBER_SHRINK: Extension = {
   commands: [
     {
       use: "shrink",
+      args: { max: 0, error: "member shrink takes no arguments: use --keep and --remove" },
       short: "Removes several members safely",
       long: `Checks that the members that stay are healthy voters, moves the leadership to one of them,
 and removes the others one at a time. It can be repeated.
 `,
       flags: [
-        { name: "keep", kind: "string", default: "", usage: "Comma-separated peer URLs of the members that stay" },
-        { name: "remove", kind: "string", default: "", usage: "Peer URLs of the members that leave, if present" },
+        {
+          name: "keep",
+          aliases: [],
+          kind: "string",
+          default: "",
+          usage: "Comma-separated peer URLs of the members that stay",
+        },
+        {
+          name: "remove",
+          aliases: [],
+          kind: "string",
+          default: "",
+          usage: "Peer URLs of the members that leave, if present",
+        },
         { name: "wait", kind: "longDuration", default: "1m", usage: "How long to retry" },
         {
           name: "size-file",
@@ -56,10 +70,24 @@ and removes the others one at a time. It can be repeated.
   ],
 };
 
+const MIRROR_FLAGS: Extension = {
+  under: "make-mirror",
+  flags: [
+    {
+      name: "dest-only-keys",
+      kind: "string",
+      default: "refuse",
+      usage: 'If the destination has keys that the source lacks: "refuse" to start, "delete" them or "keep" them',
+      choices: ["refuse", "delete", "keep"],
+    },
+  ],
+};
+
 const DOCTOR: Extension = {
   commands: [
     {
       use: "doctor",
+      args: { max: 0, error: "doctor takes no arguments: name the members with --endpoints" },
       short: "Checks the whole cluster and suggests a fix for each problem",
       long: `Checks all members of the cluster that --endpoints belong to, and changes nothing.
 Works with stock etcd and without a quorum. --write-out=json prints the report for scripts.
@@ -98,6 +126,8 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
   ],
 };
 
+const FOLLOW_ARGS = { max: 0, error: "follow takes no arguments: name the standby with --endpoints" };
+
 const FOLLOW: Extension = {
   commands: [
     {
@@ -106,6 +136,7 @@ const FOLLOW: Extension = {
       commands: [
         {
           use: "status",
+          args: FOLLOW_ARGS,
           short: "Shows how far the copy is, and when it last equalled its source",
           long: "Exits with 1 unless the member is following. --write-out=json prints the status for scripts.\n",
           formats: () => ["simple", "json"],
@@ -113,6 +144,7 @@ const FOLLOW: Extension = {
         },
         {
           use: "promote",
+          args: FOLLOW_ARGS,
           short: "Ends following, and lets the member take writes",
           long: `If the source is reachable and quiet, verifies that nothing is missing, and keeps the revision.
 Otherwise shows what may be lost, and bumps the revision. Refuses while the source takes writes.
@@ -130,6 +162,7 @@ Otherwise shows what may be lost, and bumps the revision. Refuses while the sour
         },
         {
           use: "reset",
+          args: FOLLOW_ARGS,
           short: "Makes a stopped standby set its copy aside, and copy the source as it is now",
           formats: () => ["simple"],
           run: async (invocation) => (await import("./commands/follow/follow.ts")).runReset(invocation),
@@ -143,6 +176,7 @@ const CONSOLE: Extension = {
   commands: [
     {
       use: "console",
+      args: { max: 0, error: "console takes no arguments: use --endpoints for a cluster, or --from for a file" },
       short: "Serves a web console for a cluster, a snapshot or a backup",
       long: `Serves a web console on 127.0.0.1 and prints its address, which includes an access token.
 It connects with etcdctl's endpoints, certificates and user, and is read-only without --allow-writes.
@@ -150,6 +184,7 @@ It connects with etcdctl's endpoints, certificates and user, and is read-only wi
       flags: [
         ...CONSOLE_FLAGS,
         ...SOURCE_FLAGS,
+        { name: "rev", kind: "int64", default: "0", usage: "Show the keys as they were at this revision" },
         {
           name: "backup-url",
           kind: "string",
@@ -167,6 +202,7 @@ export const ETCDCTL_EXTENSIONS: readonly Extension[] = [
   // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
   snapshotFileCommands(),
   MEMBER_SHRINK,
+  MIRROR_FLAGS,
   DOCTOR,
   FOLLOW,
   ETCDCTL_BACKUP,

@@ -8,18 +8,20 @@ import { entry, opened } from "../../../test/support/simulated-wal.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/index.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
-import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
+import { assess } from "../../core/start/findings.ts";
+import { DEFAULT_MODE } from "../../core/start/mode.ts";
 import type { Timer } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { RestoreStaging } from "../../offline/snapshot/restore-staging.ts";
+import { withStaging } from "../../offline/snapshot/restore-staging.ts";
 import { startEtcd } from "../../server/index.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { surveyDataDir } from "../../storage/survey/survey.ts";
 import { runEtcdutl } from "./run-etcdutl.ts";
 
-const RESTORE = ["snapshot", "restore", "snapshot.db", "--data-dir"];
+/** The bump is given, because the default depends on the clock. */
+const RESTORE = ["snapshot", "restore", "snapshot.db", "--bump-revision=9", "--mark-compacted", "--data-dir"];
 const DATABASE = "data/member/snap/db";
 
 /**
@@ -27,7 +29,7 @@ const DATABASE = "data/member/snap/db";
  */
 async function pendingAtStart(fileSystem: SimulatedDisk, root: string): Promise<string> {
   const location = { fileSystem, clock: new NodeClock(), dirs: dataDir(root, "") };
-  return assess(await surveyDataDir(location, { isThorough: false }), DEFAULT_SETTINGS).pending;
+  return assess(await surveyDataDir(location, { isThorough: false }), DEFAULT_MODE).pending;
 }
 const COMMANDS = [
   [...RESTORE, "other"],
@@ -153,8 +155,11 @@ test("a restore durably marks its directory before copying anything, even if the
   for (let seed = 1; seed <= 10; seed++) {
     const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
     await disk.makeDirectory("data");
-    await RestoreStaging.claim(disk, "data");
-    assert.equal(await pendingAtStart(disk.crash(), "data"), "restore");
+    const crashed = await new Promise<SimulatedDisk>((resolve) => {
+      const use = (): Promise<never> => new Promise(() => resolve(disk.crash()));
+      void withStaging(disk, "data", { check: async () => undefined, use });
+    });
+    assert.equal(await pendingAtStart(crashed, "data"), "restore");
   }
 });
 
@@ -193,7 +198,12 @@ test("a rejected restore leaves the directory unchanged, and an empty directory 
 test("a restore overwrites the leftovers of a killed restore, but not a member", async () => {
   const { disk, etcdutl } = await machine();
   await disk.makeDirectory("other");
-  for (const path of ["other/restore.unfinished", "other/restore.db", "data/restore.unfinished"])
+  for (const path of [
+    "other/restore.unfinished",
+    "other/restore.next.db",
+    "other/restore.lock",
+    "data/restore.unfinished",
+  ])
     await (await disk.open(path, "create")).close();
   assert.equal((await etcdutl(...RESTORE, "other")).code, 0);
   assert.match((await etcdutl(...RESTORE, "data")).text, /not empty/);

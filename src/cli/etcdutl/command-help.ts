@@ -22,9 +22,10 @@ It needs no running cluster. For one that runs, use etcdctl.`,
   {
     under: "snapshot restore",
     long: `Writes a member's data directory from a snapshot, as part of a new cluster. Stop all members first.
-With --member, the members and their addresses come from the snapshot, the old data is set aside, the revision is
-raised, and the command for each other member is printed. Without it, --name and the --initial-* flags describe
-the cluster, and the directory must be empty. The file name - means stdin.`,
+The revision is raised and marked compacted, so that watchers read again; --bump-revision=0 keeps it.
+With --member, the members and their addresses come from the snapshot, the old data is set aside, and the command
+for each other member is printed. Without it, --name and the --initial-* flags describe the cluster, and the
+directory must be empty. The file name - means stdin.`,
     example: `  # Restore the first member, then run the printed line on each other machine
   etcdutl snapshot restore snapshot.db --member m1 --data-dir /var/lib/etcd
   # A cluster of one on localhost, to look at the data

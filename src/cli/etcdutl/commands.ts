@@ -55,6 +55,7 @@ function defragCommand({ environment }: CommandContext): CommandSpec {
     flags: [
       {
         name: "data-dir",
+        aliases: [],
         kind: "string",
         default: "",
         usage: "Required. Defragments a data directory not in use by etcd.",
@@ -86,6 +87,8 @@ function hashKvCommand({ environment, stdout }: CommandContext): CommandSpec {
     flags: [{ name: "rev", kind: "int64", default: "0", usage: "maximum revision to hash (default: latest revision)" }],
     async run({ args, flags }) {
       const form = outputForm(flags.text("write-out"));
+      // DIVERGES: etcdutl prints the hash of no keys, on which all files agree (ADR 0071).
+      if (flags.number("rev") < 0) throw new ToolError("--rev must not be negative", ExitCode.BadArgs);
       const { hashKeyValues } = await import("./key-value-hash.ts");
       const result = await hashKeyValues(environment, {
         path: args[0]!,
@@ -115,6 +118,7 @@ function migrateCommand({ environment }: CommandContext): CommandSpec {
     flags: [
       {
         name: "data-dir",
+        aliases: [],
         kind: "string",
         default: "",
         usage: "Path to the etcd data dir",

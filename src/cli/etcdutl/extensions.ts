@@ -12,6 +12,8 @@ import { MEMBER_FLAGS } from "./member-flags.ts";
 import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
+/** A flag whose repetition reads as a list, so that a second value is refused. */
+const sole = (name: string, usage: string): FlagSpec => ({ ...text(name, usage), aliases: [] });
 const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
 
 function recoverCommand(commandContext: CommandContext): Extension {
@@ -19,6 +21,7 @@ function recoverCommand(commandContext: CommandContext): Extension {
     commands: [
       {
         use: "recover <stopped member's data dir>... --data-dir {output dir} [options]",
+        args: { max: Infinity },
         short: "Builds a new cluster from the survivors of a lost majority",
         long: `Reads the data directories of stopped members, picks the newest state, and prints a plan and what
 may be lost. With --yes and --member it restores that member of a new cluster with the same members, and prints
@@ -29,21 +32,29 @@ the command for each other one. With --name it writes a cluster of one, and neve
   # Carry it out, then run the printed line on each other machine
   etcdutl recover /var/lib/etcd m2-copy --member m1 --data-dir /var/lib/etcd --yes`,
         flags: [
-          { ...text("data-dir", "Path to the output data directory"), isDirectory: true },
+          { ...sole("data-dir", "Path to the output data directory"), isDirectory: true },
           { ...text("wal-dir", "Path to the output WAL directory (use --data-dir if none given)"), isDirectory: true },
           ...MEMBER_FLAGS,
-          text("initial-cluster", "With --member: the new cluster's members, if their names or addresses change"),
+          sole("initial-cluster", "With --member: the new cluster's members, if their names or addresses change"),
           text("initial-cluster-token", "With --member: decides the new cluster ID (default: random)"),
           text("name", "Without --member: name of the only member of the new cluster"),
-          text("initial-advertise-peer-urls", "Without --member: peer URLs of that member"),
+          sole("initial-advertise-peer-urls", "Without --member: peer URLs of that member"),
           { name: "yes", kind: "bool", default: "false", usage: "Carry out the plan" },
           text("plan", "ID of a printed plan; refuse if the sources have changed since"),
-          text("backup-url", "The cluster's backup archive, which is used if it is newer than the directories"),
+          sole(
+            "backup-url",
+            "The cluster's backup archive, used if it is newer than the directories (default: the one that they name; empty for none)",
+          ),
           ...ARCHIVE_FLAGS,
           list("source-wal-dir", "The stopped members' --wal-dir, one for each data directory and in the same order"),
           list("assume-down", "URLs of old members at which a proxy or another program accepts connections"),
           ...SALVAGE_FLAGS,
-          { name: "bump-revision", kind: "uint64", default: "1000000000", usage: "How much to increase the revision" },
+          {
+            name: "bump-revision",
+            kind: "uint64",
+            default: "0",
+            usage: "How much to raise the revision; 0 keeps it (default: above all that the sources show)",
+          },
         ],
         formats: () => ["simple"],
         run: async (invocation) => (await import("./recover.ts")).runRecover(commandContext, invocation),
@@ -57,6 +68,7 @@ function verifyCommand(commandContext: CommandContext): Extension {
     commands: [
       {
         use: "verify <data dir or snapshot file>",
+        args: { max: Infinity },
         short: "Checks a stopped member's files, or a snapshot, for damage",
         long: `Reads the database and the WAL that a start needs from the disk, and verifies their checksums and
 structure. For a data directory it says what a start would do. Changes nothing.

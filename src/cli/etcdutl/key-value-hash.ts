@@ -29,7 +29,7 @@ const STEP_KEYS = 5000;
 
 export interface HashOptions {
   readonly path: string;
-  /** The revision to hash up to; 0 for the latest. With a negative revision nothing is hashed, as in etcd. */
+  /** The revision to hash up to; 0 for the latest. */
   readonly revision: number;
   readonly lockTimeoutMs: number;
 }
@@ -89,7 +89,6 @@ async function hashWithIndex(
       throw new ToolError("the key bucket holds an entry that is damaged or out of order");
   });
   const { store } = await inTurns(clock, restore.finish(STEP_KEYS));
-  if (revision < 0) return { hash: new KeyValueHasher(crc32c).sum(), compactRevision: store.compactRevision, revision };
   const job = store.startHash(revision);
   try {
     while (!job.prepare(STEP_KEYS)) await yieldTurn(clock);

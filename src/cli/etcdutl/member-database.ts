@@ -1,10 +1,12 @@
 /** Opens the database of a stopped member for writing. */
 
+import { ToolError } from "../../base/errors/tool-error.ts";
 import { withClosing } from "../../io/closing.ts";
 import { keepingOwner } from "../../offline/ownership.ts";
 import { startObstacles } from "../../offline/start-obstacles.ts";
 import { type ToolEnvironment, withLockWait, withOpenErrors } from "../../offline/tool-environment.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
+import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 
 const CACHE_BYTES = 64 << 20;
@@ -21,8 +23,16 @@ export async function withDatabase(
 ): Promise<void> {
   const { fileSystem, clock, logger } = environment;
   const options = { fileSystem, clock, logger, path: databasePath(dataDir), cacheBytes: CACHE_BYTES };
+  const open = async (): Promise<BoltBackend> => {
+    const file = await fileSystem.open(options.path, "write");
+    // DIVERGES: etcdutl creates a database without keys in such a file, which hides the loss (ADR 0071). A locked one
+    // belongs to a member that has not committed yet.
+    if (await withClosing(file, async () => (await wasNeverCreated(file)) && (await file.lock({ flockOnly: true }))))
+      throw new ToolError(`${options.path} holds no data`);
+    return await BoltBackend.open(options);
+  };
   await keepingOwner(environment, options.path, async () => {
-    const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, () => BoltBackend.open(options)));
+    const backend = await withOpenErrors(withLockWait(clock, lockTimeoutMs, open));
     await withClosing(backend, async () => {
       await use(backend);
       for (const obstacle of startObstacles(backend)) logger.warn(obstacle);

@@ -9,6 +9,7 @@ import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
 export const MEMBER_FLAGS: readonly FlagSpec[] = [
   {
     name: "member",
+    aliases: [],
     kind: "string",
     default: "",
     usage: "Restore this member of the source's cluster into its usual directories, and set their old data aside",
@@ -30,12 +31,22 @@ export const MEMBER_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
+/** Only `snapshot restore` has this flag. */
+export const EXPECT_NEWEST_FLAG: FlagSpec = {
+  name: "expect-newest",
+  kind: "bool",
+  default: "false",
+  usage: "With --member: refuse if the backup that the data directory names is newer, as printed by recover",
+  isExtension: true,
+};
+
 /** True if --member is given. Throws ToolError if the related flags conflict. */
 export function isOneStep(flags: FlagSet): boolean {
   const refuse = (message: string): ToolError => new ToolError(message, ExitCode.BadArgs);
   if (!flags.changed("member")) {
     if (flags.bool("drop-leases")) throw refuse("--drop-leases needs --member");
-    if (flags.changed("expect-state")) throw refuse("--expect-state needs --member");
+    for (const name of ["expect-state", "expect-newest"])
+      if (flags.lookup(name)?.changed) throw refuse(`--${name} needs --member`);
     return false;
   }
   if (flags.text("member") === "") throw refuse("--member needs the member's name");
@@ -43,4 +54,16 @@ export function isOneStep(flags: FlagSet): boolean {
   if (other === undefined) return true;
   const conflict = refuse(`--member and --${other} cannot be combined`);
   throw other === "output" ? conflict : conflict.withHint("for other names or addresses, add --initial-cluster.");
+}
+
+/** Returns the value of --bump-revision, or undefined if the restore is to choose it. Throws ToolError. */
+export function requestedBump(flags: FlagSet): number | undefined {
+  const isRaised = !flags.changed("bump-revision") || flags.bigint("bump-revision") > 0n;
+  if (flags.lookup("mark-compacted")?.changed && flags.bool("mark-compacted") !== isRaised)
+    throw new ToolError(`--mark-compacted=${!isRaised} would have no effect`, ExitCode.BadArgs).withHint(
+      "a restore raises the revision and marks it compacted. With --bump-revision=0 it does neither.",
+    );
+  if (!flags.changed("bump-revision")) return undefined;
+  if (flags.bigint("bump-revision") <= Number.MAX_SAFE_INTEGER) return flags.number("bump-revision");
+  throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
 }

@@ -1,9 +1,6 @@
-/**
- * Converts the flags of a one-step restore to its options. A one-step restore (`--member`, one-step.ts) replaces a
- * member's data in place and keeps the old data aside.
- */
+/** Converts the flags of a restore to its options: with --member, or with etcd's flags. */
 import { randomBytes } from "node:crypto";
-import type { OneStepOptions } from "../../backup/restore/one-step.ts";
+import type { NamedByFlags, NamedBySource } from "../../backup/restore/restore-options.ts";
 import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -11,31 +8,38 @@ import { changing } from "../../base/text/printed-command.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import { repeatedCommand } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
+import type { FlagSet } from "../cobra/flag-set.ts";
+import { requestedBump } from "./member-flags.ts";
 
-const REVISION_BUMP_MAX = 2 ** 50;
+export function etcdOptions(flags: FlagSet): NamedByFlags {
+  const name = flags.text("name");
+  return {
+    name,
+    dataDir: outputDirectory(flags, name),
+    walDir: flags.text("wal-dir"),
+    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
+    initialCluster: cleanUrlList(flags.text("initial-cluster")).join(","),
+    initialClusterToken: flags.text("initial-cluster-token"),
+    revisionBump: requestedBump(flags),
+  };
+}
 
 /**
  * `fixed` has flag values that replace the user's in printed commands, such as the absolute time that `10m ago` meant.
  * Throws ToolError.
  */
-export function oneStepOptions(
-  invocation: Invocation,
-  defaultRevisionBump: number,
-  fixed: Readonly<Record<string, string>> = {},
-): OneStepOptions {
+export function oneStepOptions(invocation: Invocation, fixed: Readonly<Record<string, string>> = {}): NamedBySource {
   const { flags } = invocation;
   const name = flags.text("member");
-  if (flags.bigint("bump-revision") > REVISION_BUMP_MAX)
-    throw new ToolError(`--bump-revision must be at most ${REVISION_BUMP_MAX}`, ExitCode.BadArgs);
   const given = (flag: string): string | undefined => (flags.changed(flag) ? flags.text(flag) : undefined);
   const cluster = given("initial-cluster");
   return {
     name,
-    dataDir: flags.text("data-dir") || `${name}.etcd`,
+    dataDir: outputDirectory(flags, name),
     walDir: flags.text("wal-dir"),
     seats: cluster === undefined ? undefined : parseSeats(cleanUrlList(cluster).join(",")),
-    token: given("initial-cluster-token") || newToken(Date.now(), randomBytes(4).toString("hex")),
-    revisionBump: flags.changed("bump-revision") ? flags.number("bump-revision") : defaultRevisionBump,
+    initialClusterToken: given("initial-cluster-token") || newToken(Date.now(), randomBytes(4).toString("hex")),
+    revisionBump: requestedBump(flags),
     dropsLeases: flags.bool("drop-leases"),
     expectedState: given("expect-state"),
     commandWith(initialCluster) {
@@ -44,4 +48,11 @@ export function oneStepOptions(
       return changing`${repeated}`;
     },
   };
+}
+
+/** DIVERGES: for an empty --data-dir, as from an unset shell variable, etcdutl restores to the default (ADR 0071). */
+function outputDirectory(flags: FlagSet, name: string): string {
+  if (!flags.changed("data-dir")) return `${name}.etcd`;
+  if (flags.text("data-dir") === "") throw new ToolError("--data-dir is empty", ExitCode.BadArgs);
+  return flags.text("data-dir");
 }

@@ -1,5 +1,6 @@
 /** Creates the real file system, clock, logger and output streams for commands that work on files. */
 
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";
@@ -16,7 +17,7 @@ export function processContext(): CommandContext {
     try {
       return await MACHINE_RESOLVER.address(host);
     } catch (error) {
-      logger.warn("failed to resolve host", { host, error: String(error) });
+      logger.warn("failed to resolve URL Host", { host, error: reasonOf(error) });
       return undefined;
     }
   };

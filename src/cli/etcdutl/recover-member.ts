@@ -5,8 +5,9 @@
  */
 import { resolve } from "node:path";
 import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
-import { type OneStepOptions, restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
+import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
+import type { NamedBySource } from "../../backup/restore/restore-options.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { changing } from "../../base/text/printed-command.ts";
@@ -16,8 +17,7 @@ import { handOver, ownerOf } from "../../offline/ownership.ts";
 import { appendChecksum } from "../../offline/replay/snapshot-checksum.ts";
 import { copySnapshot, openSnapshot } from "../../offline/snapshot/snapshot-copy.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
-import { writeMemberDatabase } from "../../recover/member-state.ts";
-import { recoveryOrigin } from "../../recover/new-member.ts";
+import { recoverySource } from "../../recover/new-member.ts";
 import type { RecoveryPlan } from "../../recover/recovery-plan.ts";
 import { entryCheck } from "../../server/member/entry-check.ts";
 
@@ -27,12 +27,12 @@ import { entryCheck } from "../../server/member/entry-check.ts";
  */
 export async function requireSourceInPlace(
   environment: ToolEnvironment,
-  options: OneStepOptions,
+  options: NamedBySource,
   sources: readonly string[],
   mayChange: boolean,
 ): Promise<void> {
   if (!sources.some((path) => resolve(path) === resolve(options.dataDir))) return;
-  const aside = await withOldDataLocked(environment.fileSystem, options, async () => {
+  const aside = await withOldDataLocked(environment, options, async () => {
     const found = await interruptedMove(environment, options);
     if (found === undefined || found.moved === "none") return undefined;
     if (found.moved === "all") return found.aside;
@@ -50,28 +50,30 @@ export async function requireSourceInPlace(
 
 /**
  * Restores the member. Resolves to the recovered revision (before --bump-revision is added) and the report to print.
+ * `ignoresBackup` means that the operator has chosen to go on without the backup, which then holds for all machines.
  */
 export async function recoverMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
-  options: OneStepOptions,
+  options: NamedBySource,
+  ignoresBackup: boolean,
 ): Promise<{ readonly revision: number; readonly text: string }> {
   const { fileSystem } = environment;
   const file = resolve(options.dataDir, `recovered-${plan.id}.db`);
   const partial = `${file}.part`;
-  let revision = 0;
+  const source = recoverySource(environment, plan);
   try {
-    const restored = await restoreInOneStep(environment, options, {
+    const restored = await restoreMember(withWarningsOnly(environment), options, {
+      ...source,
       async fill(path) {
-        ({ revision } = await writeMemberDatabase(environment, plan.chosen, path));
+        await source.fill(path);
         const database = await openSnapshot(fileSystem, path, true);
         await withClosing(database.file, () => copySnapshot(fileSystem, database, partial));
         await appendChecksum(fileSystem, partial);
       },
-      origin: () => recoveryOrigin(plan, revision),
-      clusterId: plan.clusterId?.toString(16),
       checkEntry: entryCheck(plan.chosen.databasePath),
     });
+    const { revision } = source.reached();
     const hasOthers = restored.members.length > 1;
     if (hasOthers) {
       await fileSystem.rename(partial, file);
@@ -79,11 +81,12 @@ export async function recoverMember(
       const owner = await ownerOf(environment, options.dataDir);
       if (owner !== undefined) await handOver(environment, [file], owner);
     }
+    const newest = ignoresBackup ? [] : ["--expect-newest"];
     const lines = oneStepLines(restored, options, {
       state: `revision ${revision}`,
       leftBehind: ['The writes under "What may be lost" above.'],
       file,
-      command: (member) => changing`etcdutl snapshot restore ${file} ${member}`,
+      command: (member) => changing`etcdutl snapshot restore ${file} ${member} ${newest}`,
     });
     if (hasOthers) lines.push(`Delete ${file} and its copies afterwards.`);
     return { revision, text: `${terminalLines(lines.join("\n"))}\n` };

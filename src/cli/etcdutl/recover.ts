@@ -3,10 +3,15 @@
  * the moment they are read until the new member is written.
  */
 
+import { randomUUID } from "node:crypto";
 import { resolve } from "node:path";
-import type { OneStepOptions } from "../../backup/restore/one-step.ts";
+import { isMissingLocation } from "../../backup/open-archive.ts";
+import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
+import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
+import type { NamedByFlags, RestoreOptions } from "../../backup/restore/restore-options.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
@@ -18,27 +23,30 @@ import { ConflictError } from "../../recover/agreement.ts";
 import { readArchiveSource } from "../../recover/archive-source.ts";
 import { ARCHIVE_NAME, knownLoss, planFromSources, sourceName } from "../../recover/chosen-sources.ts";
 import { requireClusterDown } from "../../recover/live-members.ts";
-import { checkNewMember, type NewMember, writeNewMember } from "../../recover/new-member.ts";
+import { checkNewMember, recoverySource } from "../../recover/new-member.ts";
 import { planRecovery, type RecoveryPlan } from "../../recover/recovery-plan.ts";
 import { nextStepsText, planText } from "../../recover/recovery-text.ts";
 import { openStoppedMember, type StoppedMember } from "../../recover/stopped-member.ts";
 import { entryCheck } from "../../server/member/entry-check.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { absolutePath, absoluteValue } from "../absolute-paths.ts";
-import { historyOf, withArchive } from "../backup/archive-flags.ts";
+import { givenArchiveFlag, historyOf, withArchive } from "../backup/archive-flags.ts";
 import { csvField, repeatedCommand, withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
-import { isOneStep } from "./member-flags.ts";
+import { isOneStep, requestedBump } from "./member-flags.ts";
 import { oneStepOptions } from "./one-step-options.ts";
 import { recoverMember, requireSourceInPlace } from "./recover-member.ts";
+import { requireTextOutput } from "./result-output.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
 
-const REVISION_BUMP_MAX = 2 ** 50;
+const WITHOUT_BACKUP =
+  "To go on without the backup, and lose the writes that only it holds, add an empty --backup-url=";
 
 export async function runRecover(commandContext: CommandContext, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const { environment } = commandContext;
+  requireTextOutput(flags);
   const walDirs = flags.list("source-wal-dir");
   if (args.length === 0)
     throw badArgs("recover needs the data directory of a stopped member").withHint(
@@ -46,10 +54,8 @@ export async function runRecover(commandContext: CommandContext, invocation: Inv
     );
   if (walDirs.length > 0 && walDirs.length !== args.length)
     throw badArgs("--source-wal-dir needs one entry for each data directory");
-  const member = isOneStep(flags) ? oneStepOptions(invocation, flags.number("bump-revision")) : newMember(flags);
-  if (member.revisionBump < 1 || member.revisionBump > REVISION_BUMP_MAX)
-    throw badArgs(`--bump-revision must be between 1 and ${REVISION_BUMP_MAX}`);
-  if ("token" in member) await requireSourceInPlace(environment, member, args, flags.bool("yes"));
+  const member = isOneStep(flags) ? oneStepOptions(invocation) : newMember(flags);
+  if ("seats" in member) await requireSourceInPlace(environment, member, args, flags.bool("yes"));
   else await checkNewMember(environment, member, [...args, ...walDirs.filter((path) => path !== "")]);
   wantsSalvage(flags);
   for (const path of args) {
@@ -59,28 +65,30 @@ export async function runRecover(commandContext: CommandContext, invocation: Inv
   }
   await withScratch(async (scratch) => {
     const directories: StoppedMember[] = [];
+    let url = "";
     try {
       for (const [at, path] of args.entries()) {
         const options = {
           walDir: walDirs[at] ?? ownWalDir(member, path),
           scratch,
           entryCheck,
+          waitsForLock: true,
           keepsLog: args.length > 1,
         };
         directories.push(await openStoppedMember(environment, path, options));
       }
+      url = backupUrlOf(flags, directories);
       const commandFor = (history: string, candidates: readonly string[]): PrintedCommand => {
         const fits = (each: StoppedMember): boolean =>
           each.history === history || !candidates.includes(each.history ?? "");
-        return narrowedCommand(invocation, directories.map(fits), { history });
+        return narrowedCommand(invocation, url, directories.map(fits), { history });
       };
-      const plan = await withHistoryCommands(invocation, { url: flags.text("backup-url"), commandFor }, () =>
-        makePlan(environment, directories, flags, scratch),
+      const plan = await withHistoryCommands(invocation, { url, commandFor }, () =>
+        makePlan(environment, directories, url, flags, scratch),
       );
-      const revisionBump = member.revisionBump + (plan.archive?.revisionsAhead ?? 0);
-      await executePlan(commandContext, plan, { ...member, revisionBump }, flags);
+      await executePlan(commandContext, plan, member, flags);
     } catch (error) {
-      throw error instanceof ConflictError ? withCommands(error, invocation, directories) : error;
+      throw error instanceof ConflictError ? withCommands(error, invocation, url, directories) : error;
     } finally {
       await Promise.all(directories.map((directory) => directory.close()));
     }
@@ -88,22 +96,50 @@ export async function runRecover(commandContext: CommandContext, invocation: Inv
 }
 
 /** Returns the member's --wal-dir if `source` is the member's own data directory. */
-function ownWalDir({ dataDir, walDir }: NewMember | OneStepOptions, source: string): string | undefined {
+function ownWalDir({ dataDir, walDir }: RestoreOptions, source: string): string | undefined {
   return resolve(source) === resolve(dataDir) ? walDir : undefined;
+}
+
+/** Returns the archive to compare: the given one, or else the directories' own. Empty for none. Throws ToolError. */
+function backupUrlOf(flags: FlagSet, directories: readonly StoppedMember[]): string {
+  const shipper = directories.find(({ backup }) => backup !== undefined);
+  if (flags.changed("backup-url")) return flags.text("backup-url");
+  if (shipper === undefined) {
+    const unused = givenArchiveFlag(flags);
+    if (unused === undefined) return "";
+    throw badArgs(`--${unused} needs --backup-url, because these directories name no backup`).withHint(WITHOUT_BACKUP);
+  }
+  const [url, ...others] = new Set(directories.flatMap(({ backup }) => backup?.url ?? []));
+  if (url !== undefined && others.length === 0) return url;
+  const places = url === undefined ? `history ${shipper.history}` : [url, ...others].join(" and ");
+  throw new ToolError(`these directories have a backup (${places}), which may hold newer writes`).withHint(
+    `give its --backup-url. ${WITHOUT_BACKUP}`,
+  );
 }
 
 async function makePlan(
   environment: ToolEnvironment,
   directories: readonly StoppedMember[],
+  url: string,
   flags: FlagSet,
   scratch: Scratch,
 ): Promise<RecoveryPlan> {
   const alone = planRecovery(directories);
-  const url = flags.text("backup-url");
   if (url === "") return await planFromSources(environment, directories, undefined);
   const withBackup = async (fetchesOlder: boolean): Promise<RecoveryPlan> => {
     const options = { history: historyOf(flags), scratchPath: await scratch(), fetchesOlder };
-    const source = await withArchive(url, flags, (archive) => readArchiveSource(environment, archive, alone, options));
+    const source = await withArchive(url, flags, (archive) =>
+      readArchiveSource(environment, archive, alone, options),
+    ).catch((error: unknown) => {
+      // A member that has never uploaded has no directory, but prints this command with its --backup-url.
+      if (flags.changed("backup-url") && error instanceof ToolError && isMissingLocation(error))
+        throw error.withHint(`check that its volume is mounted. ${WITHOUT_BACKUP}`);
+      if (flags.changed("backup-url") || error instanceof ConflictError || error instanceof HistoryChoiceError)
+        throw error;
+      throw new ToolError(`cannot compare these directories with their backup at ${url}: ${reasonOf(error)}`).withHint(
+        `make it readable here, or give its present --backup-url. ${WITHOUT_BACKUP}`,
+      );
+    });
     return await planFromSources(environment, directories, source);
   };
   // A backup archive that is older than the directories is normally not read. It is needed if the directories alone
@@ -116,12 +152,18 @@ async function makePlan(
 }
 
 /** Extends a conflict error with one `recover` command for each group of sources that agree. */
-function withCommands(error: ConflictError, invocation: Invocation, directories: readonly StoppedMember[]): ToolError {
+function withCommands(
+  error: ConflictError,
+  invocation: Invocation,
+  url: string,
+  directories: readonly StoppedMember[],
+): ToolError {
   const choices = error.groups.map((group) => {
     const has = (name: string): boolean => group.some((each) => each.name === name);
     const kept = directories.map((each) => has(sourceName(each)));
-    const dropped = ["--yes", ...(has(ARCHIVE_NAME) ? [] : ["--backup-url=", "--history=", "--identity="])];
-    const repeated = narrowedCommand(invocation, kept, {}).filter(
+    const dropsBackup = url !== "" && !has(ARCHIVE_NAME);
+    const dropped = ["--yes", ...(dropsBackup ? ["--history=", "--identity="] : [])];
+    const repeated = narrowedCommand(invocation, url, kept, dropsBackup ? { "backup-url": "" } : {}).filter(
       (word) => !dropped.some((start) => word.startsWith(start)),
     );
     return shellCommand(changing`${repeated}`);
@@ -136,13 +178,14 @@ function withCommands(error: ConflictError, invocation: Invocation, directories:
  */
 function narrowedCommand(
   invocation: Invocation,
+  url: string,
   kept: readonly boolean[],
   fixed: Record<string, string>,
 ): PrintedCommand {
   const { flags } = invocation;
   const isKept = (_: string, at: number): boolean => kept[at]!;
   const args = invocation.args.filter(isKept);
-  if (args.length === 0) return archiveRestore(flags, fixed.history ?? historyOf(flags));
+  if (args.length === 0) return archiveRestore(flags, url, fixed.history ?? historyOf(flags));
   const walDirs = flags.list("source-wal-dir").filter(isKept).map(absolutePath).map(csvField).join(",");
   const repeated = repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
     (word) => word !== "--source-wal-dir=" && !word.startsWith("--plan="),
@@ -150,7 +193,7 @@ function narrowedCommand(
   return changing`${repeated}`;
 }
 
-function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCommand {
+function archiveRestore(flags: FlagSet, url: string, history: string | undefined): PrintedCommand {
   const shared = ["data-dir", "wal-dir", "member", "initial-cluster", "name", "initial-advertise-peer-urls"];
   const lone = isOneStep(flags) ? undefined : newMember(flags);
   const options = [
@@ -158,18 +201,18 @@ function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCom
     ...(flags.bool("drop-leases") ? ["--drop-leases"] : []),
     ...(history === undefined ? [] : [`--history=${history}`]),
     ...flags.list("identity").map((path) => `--identity=${csvField(absolutePath(path))}`),
-    ...(lone === undefined ? [] : [`--initial-cluster=${lone.peerURLs.map((url) => `${lone.name}=${url}`).join(",")}`]),
+    ...(lone === undefined ? [] : [`--initial-cluster=${lone.initialCluster}`]),
   ];
-  return changing`etcdutl backup restore ${absoluteArchiveUrl(flags.text("backup-url"))} ${options}`;
+  return changing`etcdutl backup restore ${absoluteArchiveUrl(url)} ${options}`;
 }
 
 async function executePlan(
   { environment, stdout }: CommandContext,
   plan: RecoveryPlan,
-  member: NewMember | OneStepOptions,
+  member: RestoreOptions,
   flags: FlagSet,
 ): Promise<void> {
-  await requireClusterDown(plan, flags.list("assume-down"));
+  await requireClusterDown(environment.clock, plan, flags.list("assume-down"));
   stdout(planText(plan, member));
   if (flags.changed("plan") && flags.text("plan") !== plan.id)
     throw new ToolError(`the sources have changed since that plan. The one above is --plan=${plan.id}`);
@@ -185,8 +228,8 @@ async function executePlan(
     stdout(`Nothing was written. To go ahead, repeat the command with: ${consent}--yes --plan=${plan.id}\n`);
     return;
   }
-  const { revision, text } = await ("token" in member
-    ? recoverMember(environment, plan, member)
+  const { revision, text } = await ("seats" in member
+    ? recoverMember(environment, plan, member, flags.changed("backup-url") && flags.text("backup-url") === "")
     : recoverAlone(environment, plan, member));
   await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
   if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);
@@ -196,14 +239,16 @@ async function executePlan(
 async function recoverAlone(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
-  member: NewMember,
+  member: NamedByFlags,
 ): Promise<{ readonly revision: number; readonly text: string }> {
   const checkEntry = entryCheck(plan.chosen.databasePath);
-  const reached = await writeNewMember(environment, plan, { ...member, checkEntry });
+  const source = recoverySource(environment, plan);
+  await restoreMember(withWarningsOnly(environment), member, { ...source, checkEntry });
+  const reached = source.reached();
   return { revision: reached.revision, text: nextStepsText(plan, member, reached) };
 }
 
-function newMember(flags: FlagSet): NewMember {
+function newMember(flags: FlagSet): NamedByFlags {
   const missing = ["data-dir", "name", "initial-advertise-peer-urls"].filter((name) => flags.text(name) === "");
   if (missing.length > 0)
     throw badArgs(`recover needs --${missing.join(", --")} for the new member`).withHint(
@@ -211,12 +256,16 @@ function newMember(flags: FlagSet): NewMember {
     );
   for (const name of ["initial-cluster", "initial-cluster-token"])
     if (flags.changed(name)) throw badArgs(`--${name} needs --member`);
+  const [name, peerURLs] = [flags.text("name"), cleanUrlList(flags.text("initial-advertise-peer-urls"))];
   return {
-    name: flags.text("name"),
-    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
+    name,
+    peerURLs,
+    initialCluster: peerURLs.map((url) => `${name}=${url}`).join(","),
+    // The token determines the cluster and member IDs. New IDs ensure that an old member that comes back is rejected.
+    initialClusterToken: `recovered-${randomUUID()}`,
     dataDir: flags.text("data-dir"),
     walDir: flags.text("wal-dir"),
-    revisionBump: flags.number("bump-revision"),
+    revisionBump: requestedBump(flags),
   };
 }
 

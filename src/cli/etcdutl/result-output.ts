@@ -4,6 +4,7 @@
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { renderTable } from "../print/table.ts";
 
@@ -24,6 +25,12 @@ const FORMS: readonly string[] = ["simple", "json", "fields", "table", "protobuf
 export function outputForm(text: string): OutputForm {
   if (!FORMS.includes(text)) throw new ToolError("unsupported output format", ExitCode.BadFeature);
   return text as OutputForm;
+}
+
+/** Throws ToolError if --write-out asks a command that prints only sentences for a format that programs parse. */
+export function requireTextOutput(flags: FlagSet): void {
+  if (!["simple", "table"].includes(flags.text("write-out")))
+    throw new ToolError("unsupported output format: use simple", ExitCode.BadFeature);
 }
 
 /** Returns the text for stdout. Throws ToolError for the protobuf format. */

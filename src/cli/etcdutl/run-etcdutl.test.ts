@@ -59,6 +59,7 @@ test("a command fails after --timeout if the database stays locked", async () =>
   const stderr = `Error: failed to open database: timeout: ${path} is locked by another process\nHint: stop the member first, or use etcdctl while it runs.\n`;
   for (const command of [
     ["hashkv", path],
+    ["snapshot", "status", path],
     ["defrag", `--data-dir=${folder}`],
   ])
     for (const timeout of ["10ms", "-1s"])
@@ -89,7 +90,7 @@ for (const bump of [0, 1000]) {
   test(`a member restored${bump === 0 ? "" : " with a greater revision"} serves what was saved`, async () => {
     const dataDir = at(`restored-${bump}`);
     const args = ["--data-dir", dataDir, "--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
-    if (bump > 0) args.push("--bump-revision", String(bump), "--mark-compacted");
+    args.push(`--bump-revision=${bump}`, ...(bump > 0 ? ["--mark-compacted"] : []));
     const restored = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
     assert.equal(restored.code, 0, restored.stderr);
     const again = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
@@ -172,7 +173,10 @@ test("a restore rejects a --wal-dir that contains the database", async () => {
   const dataDir = at("one-for-both");
   const args = ["--data-dir", dataDir, "--wal-dir", dataDir];
   const { code, stderr } = await etcdutl("snapshot", "restore", at("snapshot.db"), ...args);
-  assert.deepEqual([code, stderr], [1, `Error: expected "${dataDir}" to be empty, got ["member"]\n`]);
+  assert.deepEqual(
+    [code, stderr],
+    [1, `Error: --wal-dir needs a directory of its own, but "${dataDir}" would hold the database\n`],
+  );
 });
 
 test("a modified or truncated snapshot is rejected, unless the hash check is skipped", async () => {
@@ -230,7 +234,7 @@ test("an all-zero snapshot and one with a damaged entry fail every command with 
 });
 
 test("defrag does not touch a database in use, and fails after --timeout", async () => {
-  const dataDir = at("used");
+  const dataDir = at("used/data");
   await using etcd = await startEtcd({ dataDir });
   assert.ok(etcd.port > 0);
   const { code, stderr } = await etcdutl("defrag", "--data-dir", dataDir, "--timeout", "150ms");

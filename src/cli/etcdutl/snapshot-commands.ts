@@ -5,14 +5,12 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { terminalText } from "../../base/text/terminal-text.ts";
-import { cleanUrlList } from "../../base/text/url-list.ts";
-import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../offline/snapshot/restore-advice.ts";
+import { DEFAULT_PEER_URL } from "../../offline/snapshot/restore-advice.ts";
 import { type CommandContext, requireFile } from "../../offline/tool-environment.ts";
-import type { CommandSpec, Invocation } from "../cobra/command.ts";
+import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
-import { isOneStep, MEMBER_FLAGS } from "./member-flags.ts";
+import { EXPECT_NEWEST_FLAG, MEMBER_FLAGS } from "./member-flags.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 
@@ -52,6 +50,7 @@ function readingStdin(
 function statusCommand({ environment, stdout }: CommandContext, isStream = false): CommandSpec {
   return {
     use: "status <filename>",
+    args: { max: Infinity },
     short: "Gets backend snapshot status of a given file",
     long: `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are hash, revision, total keys, total size.
@@ -71,7 +70,9 @@ The items in the lists are hash, revision, total keys, total size.
       const form = outputForm(flags.text("write-out"));
       const { snapshotStatus } = await import("../../offline/snapshot/snapshot-status.ts");
       const skipHashCheck = flags.bool("skip-hash-check");
-      const status = await snapshotStatus(environment, args[0]!, { skipHashCheck, isStream });
+      // DIVERGES: etcdutl ignores --timeout here. etcdctl has no such flag.
+      const lockTimeoutMs = flags.lookup("timeout")?.changed ? flags.durationMs("timeout") : 0;
+      const status = await snapshotStatus(environment, args[0]!, { skipHashCheck, isStream, lockTimeoutMs });
       stdout(
         resultText(form, [
           { json: "hash", field: "Hash", heading: "hash", value: status.hash, short: status.hash.toString(16) },
@@ -102,6 +103,7 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "initial-cluster",
+    aliases: [],
     kind: "string",
     default: `default=${DEFAULT_PEER_URL}`,
     usage: "Initial cluster configuration for restore bootstrap",
@@ -114,6 +116,7 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "initial-advertise-peer-urls",
+    aliases: [],
     kind: "string",
     default: DEFAULT_PEER_URL,
     usage: "List of this member's peer URLs to advertise to the rest of the cluster",
@@ -149,55 +152,13 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
 function restoreCommand(commandContext: CommandContext, isStream = false): CommandSpec {
   return {
     use: "restore <filename> --data-dir {output dir} [options]",
+    args: { max: Infinity },
     short: "Restores an etcd member snapshot to an etcd directory",
-    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS, ...MEMBER_FLAGS],
+    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS, ...MEMBER_FLAGS, EXPECT_NEWEST_FLAG],
     async run(invocation) {
-      const { args, flags } = invocation;
-      if (args.length !== 1) throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
-      if (!isOneStep(flags)) return await restore(commandContext, invocation);
-      await (await import("./snapshot-member.ts")).restoreSnapshotMember(commandContext, invocation, isStream);
+      if (invocation.args.length !== 1)
+        throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);
+      await (await import("./snapshot-restore.ts")).runSnapshotRestore(commandContext, invocation, isStream);
     },
   };
-}
-
-async function restore({ environment, stderr }: CommandContext, { args, flags }: Invocation): Promise<void> {
-  const bump = flags.bigint("bump-revision");
-  if (bump > 0n !== flags.bool("mark-compacted"))
-    throw new ToolError("--mark-compacted required if --revision-bump > 0", ExitCode.BadArgs).withHint(
-      "give both --bump-revision=N and --mark-compacted, or neither.",
-    );
-  if (bump > BigInt(Number.MAX_SAFE_INTEGER))
-    throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
-  const name = flags.text("name");
-  const dataDir = flags.text("data-dir");
-  const { restoreDatabase, restoreSnapshot } = await import("../../offline/snapshot/snapshot-restore.ts");
-  const skipHashCheck = flags.bool("skip-hash-check");
-  const options = {
-    snapshotPath: args[0]!,
-    name,
-    dataDir: dataDir === "" ? `${name}.etcd` : dataDir,
-    walDir: flags.text("wal-dir"),
-    peerURLs: cleanUrlList(flags.text("initial-advertise-peer-urls")),
-    initialCluster: cleanUrlList(flags.text("initial-cluster")).join(","),
-    initialClusterToken: flags.text("initial-cluster-token"),
-    skipHashCheck,
-    checkEntry: skipHashCheck ? (await import("../../server/member/entry-check.ts")).entryCheck(args[0]!) : undefined,
-    initialMemoryMapBytes: flags.bigint("initial-memory-map-size"),
-    revisionBump: Number(bump),
-  };
-  if (wantsSalvage(flags)) {
-    const { salvageSnapshot } = await import("../../offline/salvage/salvaged-snapshot.ts");
-    const { lossSentences, saveLossReport } = await import("../../offline/salvage/loss-report.ts");
-    const { entryCheck } = await import("../../server/member/entry-check.ts");
-    await requireFile(environment.fileSystem, args[0]!);
-    await restoreDatabase(environment, options, async (path) => {
-      const { report } = await salvageSnapshot(environment, { path: args[0]!, entryCheck }, path);
-      for (const sentence of lossSentences(report)) stderr(`Warning: ${terminalText(sentence)}\n`);
-      await saveLossReport(flags.text("salvage-report"), report);
-    });
-  } else
-    await restoreSnapshot(environment, options).catch(async (error: unknown) => {
-      throw (await import("../../offline/salvage/salvaged-snapshot.ts")).withSalvageHint(error);
-    });
-  logRestoreAdvice(environment.logger, options);
 }

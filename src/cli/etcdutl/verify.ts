@@ -8,9 +8,8 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { isFaulty } from "../../core/start/facts.ts";
-import { type Assessment, assess, DEFAULT_SETTINGS, repairsLeft } from "../../core/start/findings.ts";
-import type { MarkerValues } from "../../core/start/markers.ts";
+import { type Assessment, assess, repairsLeft } from "../../core/start/findings.ts";
+import { DEFAULT_MODE } from "../../core/start/mode.ts";
 import { describeStart } from "../../core/start/start-text.ts";
 import { withClosing } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
@@ -23,9 +22,9 @@ import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/error
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { scrubDatabase } from "../../storage/bolt/scrub.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
-import { markerPath } from "../../storage/marker-file.ts";
 import { type Survey, surveyDataDir } from "../../storage/survey/survey.ts";
 import type { Invocation } from "../cobra/command.ts";
+import { requireTextOutput } from "./result-output.ts";
 
 interface Verdict {
   readonly isDamaged: boolean;
@@ -38,6 +37,7 @@ export async function runVerify({ environment, stdout }: CommandContext, { args,
   const [path] = args;
   if (path === undefined || args.length > 1)
     throw new ToolError("verify needs exactly one data directory or snapshot file", ExitCode.BadArgs);
+  requireTextOutput(flags);
   const { fileSystem } = environment;
   await requireFile(fileSystem, path);
   const isDirectory = (await fileSystem.stat(path))?.isDirectory === true;
@@ -75,16 +75,15 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
     const pages =
       survey.database.state === "intact" ? await verifyDatabase(environment, survey.database.path) : undefined;
     const damage = pages?.isDamaged === true ? ({ part: "database", text: pages.text } as const) : undefined;
-    const found = assess(survey, DEFAULT_SETTINGS, { damage });
-    if (found.log === "none" && survey.snapNames?.includes("db") !== true)
+    const found = assess(survey, DEFAULT_MODE, { damage });
+    if ((found.log === "none" || survey.nearbyData !== undefined) && survey.snapNames?.includes("db") !== true)
       throw new ToolError(`${goQuote(dirs.root)} is not a data directory: it has no member/snap/db`);
     const isSound = found.databaseProblem === undefined || found.database === "unsupported";
     const database =
       pages !== undefined && (isSound || pages.isDamaged)
         ? pages
         : damaged(found.databaseProblem ?? `${dirs.db} has no data`);
-    const names = Object.keys(survey.markers) as (keyof MarkerValues)[];
-    const markers = names.filter((name) => isFaulty(survey.markers[name])).map((name) => markerPath(survey, name));
+    const markers = survey.faultyMarkerPaths;
     const isReceived = survey.database.path.endsWith(".snap.db");
     const received = `${survey.database.path} is the database that counts. ${dirs.db} may be stale: etcd-ts replaces it at its start, and etcd may not`;
     return {
@@ -92,7 +91,11 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
       ...(isReceived ? { received: { isDamaged: false, text: received } } : {}),
       wal: verifyWal(survey, found),
       ...(markers.length === 0 ? {} : { markers: damaged(markers.join(", ")) }),
-      start: { isDamaged: false, text: describeStart(found, repairsLeft(survey.markers.repairs, clock.wallNow())) },
+      // No start completes a restore by etcdutl, so its files are not a member's yet.
+      start: {
+        isDamaged: found.pending === "restore",
+        text: describeStart(found, repairsLeft(survey.markers.repairs, clock.wallNow())),
+      },
     };
   };
   return (await fileSystem.stat(dirs.db)) === undefined

@@ -1,10 +1,10 @@
 /**
  * Finds the cause and the next step for the last log line of a member that fails. Advice for damaged data is in
  * `next-step.ts`.
- * DIVERGES: etcd logs nearly every failed start as "discovery failed".
+ * DIVERGES: etcd ends with "discovery failed" after nearly every failed start. Our line follows that one.
  */
 
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { changing, inlineCommand, reading } from "../../base/text/printed-command.ts";
@@ -17,6 +17,7 @@ import { ListenError } from "../../server/cluster/listeners.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
+import { selfSignedDirectory } from "../../tls/self-signed.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
 import { TlsFileError } from "../../tls/watched-files.ts";
 import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
@@ -26,7 +27,6 @@ const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
 /** Returns undefined for an unrecognized failure. Join and backup errors carry their next step in their own message. */
 export function failureAdvice(error: unknown, config: ServerConfig): Advice | undefined {
   if (error instanceof ListenError) return listenAdvice(error, config);
-  if (error instanceof TlsFileError || error instanceof TlsSettingsError) return tlsAdvice(error, config);
   if (error instanceof Error && error.cause instanceof TlsSettingsError && error.message.startsWith("cannot join: "))
     return {
       cause: "a TLS file for the join cannot be used",
@@ -37,6 +37,7 @@ export function failureAdvice(error: unknown, config: ServerConfig): Advice | un
   if (error instanceof StaleLeaderLogError) return staleLeaderAdvice(error);
   const known = refusals(config).find(({ text }) => text.test(reasonOf(error)));
   if (known !== undefined) return known;
+  if (error instanceof TlsFileError || error instanceof TlsSettingsError) return tlsAdvice(error, config);
   for (let cause = error; cause instanceof Error; cause = cause.cause)
     if (cause instanceof FileError) {
       const isWal = config.walDir !== "" && !`${cause.path}/`.startsWith(config.dataDir.replace(/\/*$/, "/"));
@@ -63,23 +64,36 @@ function moveAside(config: ServerConfig, suffix: string): string {
   return paths.map((path) => inlineCommand(changing`mv ${path} ${path}.${suffix}`)).join(" and ");
 }
 
-function tlsAdvice(error: Error, { clientTls, peerTls }: ServerConfig): Advice {
+function tlsAdvice(error: Error, { clientTls, peerTls, dataDir }: ServerConfig): Advice {
   if (error instanceof TlsSettingsError)
     return {
       cause: "the TLS settings are incomplete or conflict",
       step: "correct the settings in the error. An https client URL needs --cert-file and --key-file, and an https peer URL --peer-cert-file and --peer-key-file",
     };
+  const code = codeOf(error.cause);
+  const isBadContent = code === "" || code.startsWith("ERR_");
+  const generated = (["client", "peer"] as const)
+    .map((kind) => selfSignedDirectory(dataDir, kind))
+    .find((directory) => error.message.includes(directory));
+  if (generated !== undefined)
+    return isBadContent
+      ? {
+          cause: "the certificate that the member has generated is damaged",
+          step: `run ${inlineCommand(changing`rm ${join(generated, "key.pem")}`)} and start again, which generates a new key and certificate`,
+        }
+      : diskAdvice(code, { flag: "--data-dir", path: dataDir });
   const flags = Object.entries({ "--": clientTls, "--peer-": peerTls })
     .flatMap(([prefix, files]) => [
       { flag: `${prefix}cert-file`, path: files.certFile },
       { flag: `${prefix}key-file`, path: files.keyFile },
+      { flag: `${prefix}client-cert-file`, path: files.clientCertFile },
+      { flag: `${prefix}client-key-file`, path: files.clientKeyFile },
       { flag: `${prefix}trusted-ca-file`, path: files.trustedCaFile },
     ])
     .flatMap(({ flag, path }) => (path !== "" && error.message.includes(path) ? flag : []));
-  const need =
-    codeOf(error.cause) === "" || codeOf(error.cause).startsWith("ERR_")
-      ? "the files must be in PEM format, and a key must belong to its certificate and have no passphrase"
-      : "the path must exist, and the member's user must have access to it";
+  const need = isBadContent
+    ? "the files must be in PEM format, and a key must belong to its certificate and have no passphrase"
+    : "the path must exist, and the member's user must have access to it";
   return { cause: "a TLS file cannot be used", step: `check ${flags.join(", ") || "the file in the error"}: ${need}` };
 }
 
@@ -112,7 +126,7 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
     {
       text: /locked by another process/,
       cause: "another process uses the data directory",
-      step: `stop the member or etcdutl that uses it, or give this member its own --data-dir and --wal-dir. ${inlineCommand(reading`lsof ${dataDir(config.dataDir, config.walDir).db}`)} shows the process`,
+      step: `stop the member or etcdutl that uses it, or give this member its own --data-dir and --wal-dir. ${inlineCommand(reading`lsof ${resolve(dataDir(config.dataDir, config.walDir).db)}`)} shows the process`,
     },
     {
       text: /has already been bootstrapped/,
@@ -160,6 +174,11 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
       step: "use `--auth-token=simple`, or `--auth-token=jwt,sign-method=RS256,priv-key=KEY_FILE` with a readable PEM key",
     },
     {
+      text: /^selfSignedCertValidity is invalid/,
+      cause: "--self-signed-cert-validity is invalid",
+      step: "give a number of years, such as `--self-signed-cert-validity=1`",
+    },
+    {
       text: /^error parsing CompactionRetention/,
       cause: "--auto-compaction-retention is invalid",
       step: "give a duration such as `--auto-compaction-retention=1h`, or a number of revisions with --auto-compaction-mode=revision",
@@ -187,7 +206,7 @@ function limitAdvice(error: FileError, { flag, path }: Record<"flag" | "path", s
   if (error instanceof NoInodesError)
     return {
       cause: "the file system has no free inodes",
-      step: `delete other programs' files on that volume, or enlarge it, and start again. ${inlineCommand(reading`df -i ${path}`)} shows its inodes. Delete none of the member's files`,
+      step: `delete other programs' files on that volume, or enlarge it, and start again. ${inlineCommand(reading`df -i ${resolve(path)}`)} shows its inodes. Delete none of the member's files`,
     };
   if (code === "EFBIG")
     return {
@@ -207,6 +226,12 @@ function limitAdvice(error: FileError, { flag, path }: Record<"flag" | "path", s
     return {
       cause: "the file system does not grant file locks",
       step: `${move}. On NFS, check the lock service and the mount's options`,
+    };
+  // Permissions are checked when a file is opened. On SMB, a later refusal usually comes from another process's lock.
+  if (code === "EACCES" && (operation === "read" || operation === "write"))
+    return {
+      cause: "the file system denies access to an open file, as SMB does if another process has locked it",
+      step: `stop the other process that uses ${path}, which may run on another machine. If there is none, check the share's credentials`,
     };
   if (code === "ENOTSUP" || code === "ENOSYS" || (code === "EINVAL" && operation === "datasync"))
     return { cause: `the file system does not support the operation ${operation}`, step: move };

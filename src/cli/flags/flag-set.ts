@@ -13,7 +13,7 @@ import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import type { Option } from "../../server/config/options/option.ts";
 import { FeatureGates } from "./feature-gates.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";
-import { inUnit, splitUrls } from "./natural-values.ts";
+import { inUnit, parseOrigins, splitUrls } from "./natural-values.ts";
 
 /**
  * The value of a URL list flag. `texts` has the values as strings, including special ones that are not URLs, such as
@@ -242,6 +242,12 @@ export class FlagSet {
     if (text === (definition.kind === "origins" ? "*" : "")) {
       // As in etcd, a special value ("" or "*") is added to the existing texts and leaves the URLs unchanged.
       this.#values.set(definition.name, { urls: old.urls, texts: new Set([...old.texts, text]) });
+      return undefined;
+    }
+    if (definition.kind === "origins") {
+      const origins = parseOrigins(text);
+      if (!origins.ok) return origins.reason;
+      this.#values.set(definition.name, { urls: [], texts: new Set(origins.texts) });
       return undefined;
     }
     const parsed = parseUrlList(splitUrls(text));

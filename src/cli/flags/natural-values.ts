@@ -1,6 +1,7 @@
 /** Normalizes flag values that etcd rejects although their meaning is clear, such as `8GiB` for a number of bytes. */
 
 import { nsToMs } from "../../base/go/go-duration.ts";
+import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import type { Option } from "../../server/config/options/option.ts";
@@ -23,4 +24,23 @@ export function inUnit({ unit }: Option, text: string): string {
   }
   const duration = parseLongDuration(text);
   return duration.ok ? String(nsToMs(duration.ns) / (unit === "seconds" ? 1000 : 1)) : text;
+}
+
+type Origins = { readonly ok: true; readonly texts: string[] } | { readonly ok: false; readonly reason: string };
+
+/**
+ * Parses --cors. DIVERGES: etcd demands a port, which the origin of most sites lacks, and knows no schemes of apps, as
+ * in `capacitor://localhost`.
+ */
+export function parseOrigins(text: string): Origins {
+  const texts: string[] = [];
+  for (const item of splitUrls(text)) {
+    const portless = /^([a-z][a-z\d+.-]*:\/\/(?:[\w.-]+|\[[\da-f:]+\]))\/?$/i.exec(item.trim())?.[1];
+    if (portless === undefined) {
+      const parsed = parseUrlList([item]);
+      if (!parsed.ok) return parsed;
+      texts.push(...urlTexts(parsed.urls));
+    } else texts.push(portless);
+  }
+  return { ok: true, texts: texts.sort() };
 }

@@ -36,8 +36,7 @@ export interface ServerLogger extends Logger {
 }
 
 export type LoggerResult =
-  | { readonly ok: true; readonly logger: ServerLogger }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly logger: ServerLogger } | { readonly ok: false; readonly reason: string };
 
 /** Opens the configured log outputs, and creates a logger that writes to them. */
 export function openLogger(config: LoggingConfig): LoggerResult {

@@ -58,7 +58,7 @@ export async function printInBackground(printer: Printer, print: (printer: Print
 }
 
 async function writeInThreadPool(bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     try {
       at += (await promisify(write)(1, bytes.subarray(at))).bytesWritten;
     } catch (error) {

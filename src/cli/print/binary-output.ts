@@ -25,7 +25,7 @@ export async function copyToStdout(path: string): Promise<void> {
   try {
     const chunks: AsyncIterable<Uint8Array> = createReadStream(path, { highWaterMark: 1 << 20 });
     for await (const chunk of chunks)
-      for (let at = 0; at < chunk.length; ) at += (await writeStdout([chunk.subarray(at)])).bytesWritten;
+      for (let at = 0; at < chunk.length;) at += (await writeStdout([chunk.subarray(at)])).bytesWritten;
   } catch (error) {
     throw new ToolError(`cannot copy the snapshot to stdout: ${fileErrorText(error)}`);
   }

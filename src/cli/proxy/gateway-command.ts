@@ -7,15 +7,15 @@
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseGoUrl } from "../../base/go/go-url.ts";
-import { splitUrlList } from "../../base/text/url-list.ts";
-import { discoveredClients } from "../../client/connection/srv-clients.ts";
 import { listenErrorText } from "../../net/transport/socket/bind-host.ts";
 import { EndpointPicker, type SrvRecord } from "../../proxy/gateway/endpoint-picker.ts";
 import { listenTarget, TcpGateway } from "../../proxy/gateway/tcp-gateway.ts";
+import { redactUrls } from "../../server/config/options/secrets.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { announceReady, type ProxyContext } from "./proxy-context.ts";
+import { proxyEndpoints } from "./proxy-endpoints.ts";
 import { ProxyStartError, startOrExit } from "./start-error.ts";
 
 export function gatewayCommand(proxyContext: ProxyContext): CommandSpec {
@@ -27,7 +27,7 @@ export function gatewayCommand(proxyContext: ProxyContext): CommandSpec {
         use: "start",
         short: "start the gateway",
         flags: [
-          { name: "listen-addr", kind: "string", default: "127.0.0.1:23790", usage: "listen address" },
+          { name: "listen-addr", aliases: [], kind: "string", default: "127.0.0.1:23790", usage: "listen address" },
           {
             name: "discovery-srv",
             kind: "string",
@@ -74,24 +74,13 @@ const refusal = (text: string): ProxyStartError => new ProxyStartError("stdout",
 
 /** Resolves once the gateway is listening. */
 async function startGateway(flags: FlagSet, proxyContext: ProxyContext, logger: ServerLogger): Promise<void> {
-  logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: [...proxyContext.commandLine] });
-  const discovery = {
-    domain: flags.text("discovery-srv"),
-    serviceName: flags.text("discovery-srv-name"),
-    insecure: flags.bool("insecure-discovery"),
-    trustedCaFile: flags.text("trusted-ca-file"),
-  };
-  const discovered = await discoveredClients(discovery, { logger, clock: proxyContext.clock }, proxyContext.resolveSrv);
-  const given = discovered.endpoints.length === 0;
-  const endpoints = given ? splitUrlList(flags.list("endpoints")).map(withoutScheme) : discovered.endpoints;
-  const records = [...discovered.records];
-  if (records.length === 0) {
-    for (const endpoint of endpoints) {
-      const parts = splitHostPort(endpoint);
-      if (!parts.ok) throw refusal(`error parsing endpoint ${goQuote(endpoint)}`);
-      records.push({ target: parts.host, port: leadingNumber(parts.port), priority: 0, weight: 0 });
-    }
-  }
+  logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: proxyContext.commandLine.map(redactUrls) });
+  const trustedCaFile = flags.text("trusted-ca-file");
+  // DIVERGES: etcd starts, although the flag suggests that the gateway checks certificates.
+  if (trustedCaFile !== "" && flags.text("discovery-srv") === "")
+    throw refusal("--trusted-ca-file protects nothing without --discovery-srv: the gateway passes TLS through\n");
+  const { endpoints, records: discovered } = await proxyEndpoints(flags, trustedCaFile, proxyContext, logger);
+  const records = discovered.length > 0 ? discovered : endpoints.map(withoutScheme).map(recordOf);
   const listenAddress = flags.text("listen-addr");
   const own = await ownAddresses(listenAddress, proxyContext);
   for (const record of records) await checkNoLoop(record, own, listenAddress, proxyContext);
@@ -120,12 +109,12 @@ function withoutScheme(endpoint: string): string {
   return parsed.ok && parsed.url.host !== "" ? parsed.url.host : endpoint;
 }
 
-/**
- * Parses a port as Go's Sscanf does: the leading digits count, and a service name or an out-of-range number yields 0.
- */
-function leadingNumber(text: string): number {
-  const value = Number(/^\d+/.exec(text)?.[0] ?? "0");
-  return value > 65535 ? 0 : value;
+/** DIVERGES: etcd drops what follows a port's digits, and dials port 0 for an invalid one. */
+function recordOf(endpoint: string): SrvRecord {
+  const parts = splitHostPort(endpoint);
+  const port = parts.ok ? Number(/^(\d+)\/*$/.exec(parts.port)?.[1]) : 0;
+  if (!parts.ok || !(port >= 1 && port <= 65535)) throw refusal(`error parsing endpoint ${goQuote(endpoint)}`);
+  return { target: parts.host, port, priority: 0, weight: 0 };
 }
 
 interface OwnAddresses {

@@ -11,8 +11,6 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { isSecure, parseGoUrl } from "../../base/go/go-url.ts";
-import { splitUrlList } from "../../base/text/url-list.ts";
-import { discoveredClients } from "../../client/connection/srv-clients.ts";
 import { clientIntervalMs, serverIntervalMs } from "../../net/transport/http2/keepalive.ts";
 import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
 import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";
@@ -29,6 +27,7 @@ import type { ServerLogger } from "../log/zap-logger.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
 import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
 import { announceReady, type ProxyContext } from "./proxy-context.ts";
+import { proxyEndpoints } from "./proxy-endpoints.ts";
 import { ProxyStartError, startOrExit } from "./start-error.ts";
 
 const SECOND_OPINION = CERTIFICATE_OPTIONS.tlsSecondOpinion;
@@ -139,18 +138,11 @@ type ClusterOptions = Pick<
 
 async function clusterOptions(
   flags: FlagSet,
-  { resolveSrv }: ProxyContext,
+  proxyContext: ProxyContext,
   platform: TlsPlatform,
 ): Promise<ClusterOptions> {
   const { logger } = platform;
-  const discovery = {
-    domain: flags.text("discovery-srv"),
-    serviceName: flags.text("discovery-srv-name"),
-    insecure: flags.bool("insecure-discovery"),
-    trustedCaFile: flags.text("cacert"),
-  };
-  const discovered = await discoveredClients(discovery, platform, resolveSrv);
-  const endpoints = discovered.endpoints.length > 0 ? discovered.endpoints : splitUrlList(flags.list("endpoints"));
+  const { endpoints } = await proxyEndpoints(flags, flags.text("cacert"), proxyContext, logger);
   const tls = clusterTls(flags, endpoints, platform);
   if (flags.bool("insecure-skip-tls-verify"))
     logger.warn(
@@ -256,6 +248,9 @@ function grpcProxyRefusal(flags: FlagSet): string | undefined {
   if (most !== "" && least > most) return `min version (${least}) is greater than max version (${most})`;
   if (least === "TLS1.3" && flags.list("listen-cipher-suites").length > 0)
     return "cipher suites cannot be configured when only TLS1.3 is enabled";
+  // DIVERGES: etcd starts, and asks no client for a certificate.
+  if (flags.text("client-crl-file") !== "" && flags.text("trusted-ca-file") === "")
+    return "--client-crl-file protects nothing: clients are asked for a certificate only with --trusted-ca-file";
   return undefined;
 }
 

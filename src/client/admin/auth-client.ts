@@ -6,6 +6,7 @@ import type { Init, MethodInfo } from "../../proto/message-codec.ts";
 import { checkedText, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
+import { EtcdError } from "../errors.ts";
 import { KeyPrefix, type KeySelector } from "../kv/key-range.ts";
 
 /** The operations that a permission allows. */
@@ -55,7 +56,7 @@ export class AuthClient {
 
   /** Creates a user. A user without a password can authenticate only with a client certificate. */
   async addUser(name: string, password?: string, options: CallOptions = {}): Promise<void> {
-    if (password !== undefined) checkedText("password", password);
+    if (password !== undefined) checkNewPassword(password);
     const request = { name, password: password ?? "", options: { noPassword: password === undefined } };
     await this.#write(AuthService.userAdd, request, options);
   }
@@ -70,8 +71,26 @@ export class AuthClient {
 
   /** Changes a user's password, which invalidates the user's existing tokens. */
   async changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    checkedText("password", password);
+    checkNewPassword(password);
     await this.#write(AuthService.userChangePassword, { name, password }, options);
+  }
+
+  /**
+   * Returns false for a user who was added without a password. No response of etcd shows that option, and a login
+   * reveals it only while authentication is enabled. So this sends a password hash that is not base64: etcd ignores it
+   * for such a user, and refuses it for any other. No password changes in either case.
+   * @internal
+   */
+  async hasPassword(name: string, options: CallOptions = {}): Promise<boolean> {
+    // Before 3.5, etcd would ignore the hash and store an empty password. Those versions fail this call.
+    await this.status(options);
+    try {
+      await this.#write(AuthService.userChangePassword, { name, hashedPassword: "!" }, options);
+      return false;
+    } catch (error) {
+      if (error instanceof EtcdError && error.kind === "AuthNoPasswordUser") return true;
+      throw error;
+    }
   }
 
   /** The names of all users. */
@@ -138,4 +157,9 @@ export class AuthClient {
 export function permissionOf({ permType, key, rangeEnd }: WirePermission): Permission {
   const access = (Object.keys(TYPES) as Access[]).find((name) => TYPES[name] === permType);
   return { access: access ?? "readwrite", keyBytes: key, rangeEndBytes: rangeEnd };
+}
+
+/** etcd would store an empty password, with which anybody logs in. */
+function checkNewPassword(password: string): void {
+  if (checkedText("password", password) === "") throw new TypeError("password must not be empty");
 }

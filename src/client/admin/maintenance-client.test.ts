@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
+import { NodeClock } from "../../io/node/clock.ts";
 import { SnapshotResponse, StatusResponse } from "../../proto/generated/rpc.ts";
 import { EtcdClient } from "../etcd-client.ts";
 
@@ -26,13 +27,15 @@ test("snapshot() derives its deadline from the database size, and is canceled wh
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
   await using client = new EtcdClient({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
-  t.mock.timers.enable({ apis: ["setTimeout"] });
-  const chunks = client.maintenance.snapshot();
+  // The client's clock is immune to fake timers.
+  const timers = t.mock.method(NodeClock.prototype, "setTimer");
+  const chunks = client.maintenance.snapshot({ serializable: true });
   assert.equal((await chunks.next()).value?.length, 4);
   assert.equal(open!.timeout, "3600000m");
   const closed = once(open!.stream, "close");
-  t.mock.timers.tick(60_000);
-  t.mock.timers.reset();
+  const [stallMs, onStall] = timers.mock.calls.at(-1)!.arguments;
+  assert.equal(stallMs, 60_000);
+  onStall();
   await closed;
   await assert.rejects(chunks.next(), { kind: "CallTimeout", message: /nothing was read from it for 60 s/ });
 });

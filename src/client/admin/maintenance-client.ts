@@ -4,6 +4,7 @@
  */
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { onlyAttemptTimeoutMs, RECEIVER_STALL_MS } from "../../net/transport/client/snapshot-limits.ts";
 import {
@@ -32,6 +33,14 @@ import { checkedId, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import { type ReplyOptions, replies } from "../connection/reply-stream.ts";
+import { EtcdError } from "../errors.ts";
+import {
+  CURRENCY_TIMEOUT_MS,
+  type Currency,
+  checkCurrency,
+  type MemberCalls,
+  SnapshotCurrency,
+} from "./member-currency.ts";
 
 export type { AlarmMember, HashKVResponse, StatusResponse } from "../../proto/generated/rpc.ts";
 export { AlarmType } from "../../proto/generated/rpc.ts";
@@ -44,6 +53,12 @@ const SIZE_TIMEOUT_MS = 1000;
  */
 export interface MemberOptions extends CallOptions {
   readonly endpoint?: string | undefined;
+}
+
+/** Options for a snapshot. */
+export interface SnapshotOptions extends MemberOptions {
+  /** If true, the member's data is accepted however old it is. That works without a quorum, and on a learner. */
+  readonly serializable?: boolean | undefined;
 }
 
 /** Maintenance operations on members and the cluster: `client.maintenance`. */
@@ -122,12 +137,44 @@ export class MaintenanceClient {
    * An open snapshot blocks the member's defragmentation, which in turn blocks its writes. So without `timeoutMs`, the
    * stream fails with kind `CallTimeout` if nothing is read for a minute, or after ten minutes plus the transfer time
    * at 20 kB/s.
+   *
+   * If the member is not confirmed to be up to date within five seconds, the stream delivers all chunks, and then fails
+   * with kind `Stale`.
    */
-  async *snapshot(options: MemberOptions = {}): AsyncGenerator<Uint8Array, void, void> {
+  async *snapshot(options: SnapshotOptions = {}): AsyncGenerator<Uint8Array, void, void> {
     const pin = this.#pin(options);
     const limits = options.timeoutMs === undefined ? await this.#snapshotLimits(options) : undefined;
-    const responses = replies(this.#caller, MaintenanceService.snapshot, {}, { ...options, waits: true, limits }, pin);
-    for await (const { blob } of responses) yield blob;
+    let checked: Currency | undefined;
+    const received = options.serializable === true ? undefined : new SnapshotCurrency();
+    const before = async (connection: GrpcChannel): Promise<void> => {
+      if (received !== undefined) checked = await this.#checkCurrency(connection, options);
+    };
+    const stream = { ...options, waits: true, limits, before };
+    for await (const { blob } of replies(this.#caller, MaintenanceService.snapshot, {}, stream, pin)) {
+      received?.take(blob);
+      yield blob;
+    }
+    const doubt = checked && received?.doubt(checked);
+    if (doubt !== undefined)
+      throw new EtcdError("Stale", GrpcCode.FailedPrecondition, `the snapshot may lack acknowledged writes: ${doubt}`);
+  }
+
+  /**
+   * Waits until a member has every acknowledged write.
+   * @internal
+   */
+  checkCurrency(endpoint: string): Promise<Currency> {
+    return this.#checkCurrency(this.#pin({ endpoint })!, {});
+  }
+
+  #checkCurrency(pin: Pin, { signal, timeoutMs: limitMs }: CallOptions): Promise<Currency> {
+    const caller = this.#caller;
+    const member: MemberCalls = {
+      clock: caller.clock,
+      call: (method, request, timeoutMs) => caller.unary(method, request, "read", { signal, timeoutMs }, pin),
+      readAsLearner: async () => "a learner serves no linearizable read",
+    };
+    return checkCurrency(member, Math.min(limitMs || CURRENCY_TIMEOUT_MS, CURRENCY_TIMEOUT_MS));
   }
 
   /**

@@ -30,7 +30,7 @@ test("a lock on the caller's lease times out during an outage, its key is delete
     assert.equal(await Promise.race([waiting, delay(4000, "waits")]), "CallTimeout");
     assert.equal(await Promise.race([lock(), delay(4000, "waits")]), "CallTimeout");
     proxy.refuses = false;
-    for (let i = 0; (await holder.count({ prefix: "door/" })) > 1 && i < 400; i++) await delay(10);
+    await until(async () => (await holder.count({ prefix: "door/" })) <= 1);
     assert.deepEqual([await holder.count({ prefix: "door/" }), lease.isEnded], [1, false]);
     await held.release();
     assert.equal(await lock(10_000), "held");
@@ -55,7 +55,7 @@ test("two queue keys on one lease that are abandoned during an outage are both d
     const lease = await client.lease(60, patient);
     const given = new AbortController();
     const waiting = ["door", "gate"].map((name) => client.lock(name, { lease, signal: given.signal }));
-    for (let i = 0; (await holder.count({ prefix: "" })) < 4 && i < 100; i++) await delay(5);
+    await until(async () => (await holder.count({ prefix: "" })) === 4);
     proxy.refuses = true;
     proxy.cut();
     given.abort();
@@ -83,7 +83,7 @@ test("aborting a lock before the join response arrives leaves no key on the call
     proxy.freeze("answers");
     const given = new AbortController();
     const joining = client.lock("door", { lease, signal: given.signal }).catch((error: EtcdError) => error.kind);
-    for (let i = 0; (await other.count({ prefix: "door/" })) < 1 && i < 100; i++) await delay(5);
+    await until(async () => (await other.count({ prefix: "door/" })) === 1);
     given.abort();
     proxy.cut();
     assert.equal(await joining, "Aborted");
@@ -120,7 +120,7 @@ test("a lock call with wait: false keeps the key of a waiting call with the same
   const held = await client.lock("door");
   const lease = await client.lease(60);
   const waiting = client.lock("door", { lease }).catch((error: EtcdError) => error.kind);
-  for (let i = 0; (await client.count({ prefix: "door/" })) < 2 && i < 100; i++) await delay(5);
+  await until(async () => (await client.count({ prefix: "door/" })) === 2);
   const other = await client.lock("door", { lease, wait: false }).catch((error: EtcdError) => error.kind);
   assert.equal(other, "Locked");
   await held.release();

@@ -24,10 +24,6 @@ export interface MachineSettings {
   readonly proxyFor?: ProxyChoice | undefined;
   /** An auth token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty means none. */
   readonly token?: string | undefined;
-  /**
-   * Variants of a password that came from a file or a pipe. They are tried in order if the server rejects the password.
-   */
-  readonly otherPasswords?: readonly string[] | undefined;
 }
 
 export interface PoolOptions {
@@ -38,6 +34,8 @@ export interface PoolOptions {
   readonly keepalive: ChannelOptions["keepalive"];
   readonly userAgent: string;
   readonly messageBytesMax: number | undefined;
+  /** True if the owner repeats a refused call. A member that cannot keep up may then send it to another endpoint. */
+  readonly repeatsCalls?: boolean;
   /** Called when a dial fails, unless the previous dial of that endpoint failed for the same reason. */
   readonly onDialFailure?: (endpoint: Endpoint, reason: string) => void;
 }
@@ -150,17 +148,22 @@ export class ConnectionPool {
     for (const { channel } of this.#connections) channel?.setMetadata(metadata);
   }
 
-  /** Returns the next connection that is up, in round-robin order, or undefined if none is. */
-  ready(): GrpcChannel | undefined {
+  /**
+   * Returns the next connection that is up, in round-robin order, or undefined if none is. One that has recently
+   * refused a call comes last, unless the call has already failed elsewhere too.
+   */
+  ready(hasFailedElsewhere = false): GrpcChannel | undefined {
+    let avoided: GrpcChannel | undefined;
     const connections = this.#connections;
     const { length } = connections;
     for (let i = 0; i < length; i++) {
       const connection = connections[this.#next++ % length]!;
-      if (connection.isUp) return connection.channel;
       // Redial this endpoint in the background while another one takes the call.
-      this.#dial(connection);
+      if (!connection.isUp) this.#dial(connection);
+      else if (hasFailedElsewhere || !connection.channel!.isAvoided) return connection.channel;
+      else avoided ??= connection.channel;
     }
-    return undefined;
+    return avoided;
   }
 
   /** Makes this channel the next in round-robin order, if it is still in the pool. */
@@ -262,6 +265,7 @@ export class ConnectionPool {
         proxy: proxyOf(address, machine?.proxyFor),
         tls: endpoint.tls ? withPlainPem(tls ?? machine?.schemeTls?.() ?? {}) : undefined,
         userAgent,
+        hasOtherEndpoints: this.#options.repeatsCalls === true && this.#connections.length > 1,
         metadata: this.#metadata,
         dialTimeoutMs,
         keepalive: connection.channel?.nextKeepalive ?? keepalive,

@@ -11,6 +11,7 @@ import { CertificateAuthority } from "../../../test/support/certificate-authorit
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
+import { until } from "../../../test/support/until.ts";
 import { ETCD_ERRORS, etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
@@ -59,8 +60,7 @@ test("calls rotate over all endpoints, and continue when only one is left", asyn
     assert.ok(proxies[0]!.connections >= 2);
     client.setEndpoints(etcd.clientUrl);
     assert.equal((await client.get("k"))?.value, "29");
-    for (let i = 0; proxies[0]!.open > 0 && i < 200; i++) await delay(10);
-    assert.equal(proxies[0]!.open, 0, "connections to endpoints that are no more are closed");
+    await until(() => proxies[0]!.open === 0, "connections to endpoints that are no more are closed");
   } finally {
     await client.close();
     await Promise.all(proxies.map((proxy) => proxy.close()));

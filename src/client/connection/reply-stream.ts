@@ -78,6 +78,8 @@ export interface ReplyOptions extends CallOptions {
    * response.
    */
   readonly limits?: { readonly timeoutMs: number; readonly stallMs: number } | undefined;
+  /** Runs before the stream is opened, with the connection that it will use. */
+  readonly before?: ((connection: GrpcChannel) => Promise<void>) | undefined;
 }
 
 /** Opens a server stream, on the pinned connection or else the next one. The iterator rejects with EtcdError. */
@@ -99,6 +101,7 @@ export async function* replies<Q extends object, R extends object>(
     const connection = await prepareWithTimeout(caller, options, (signal) =>
       waits ? withRetries(caller, () => connect(signal), signal) : connect(signal),
     );
+    await options.before?.(connection);
     const token = tokens?.token;
     const stream = new ReplyStream(caller, options.signal);
     stream.open(connection, method.path, method.request.encode(request), options.timeoutMs ?? limits?.timeoutMs);

@@ -6,11 +6,9 @@
  * and a member then waits forever on that token instead of rejecting it.
  */
 
-import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { logInWithAny } from "../../net/transport/client/password-login.ts";
 import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../proto/generated/rpc.ts";
 import { checkedText } from "../argument-checks.ts";
 import { asEtcdError, EtcdError, errorOfStatus } from "../errors.ts";
@@ -31,17 +29,15 @@ export const RENEWALS_MAX = 2;
 export class TokenKeeper {
   readonly #pool: ConnectionPool;
   readonly #credentials: Credentials;
-  readonly #otherPasswords: readonly string[];
   #token: string | undefined;
   #issuer: GrpcChannel | undefined;
   #renewing: Promise<void> | undefined;
 
-  constructor(pool: ConnectionPool, credentials: Credentials, otherPasswords: readonly string[] = []) {
+  constructor(pool: ConnectionPool, credentials: Credentials) {
     checkedText("auth.username", credentials.username);
     checkedText("auth.password", credentials.password);
     this.#pool = pool;
     this.#credentials = credentials;
-    this.#otherPasswords = otherPasswords;
     this.#token = undefined;
     this.#issuer = undefined;
     this.#renewing = undefined;
@@ -111,14 +107,8 @@ export class TokenKeeper {
     const { username, password } = this.#credentials;
     try {
       const timeoutMs = Math.max(TIMEOUT_MS_MIN, this.#pool.dialTimeoutMs);
-      const reply = await logInWithAny(
-        [password, ...this.#otherPasswords],
-        (each) => {
-          const request = AuthenticateRequest.encode({ name: username, password: each });
-          return channel.unary(AuthService.authenticate.path, request, { timeoutMs });
-        },
-        (error) => error instanceof GrpcError && error.details === ETCD_ERRORS.AuthFailed.message,
-      );
+      const request = AuthenticateRequest.encode({ name: username, password });
+      const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs });
       const response = decodedReply(AuthenticateResponse, reply);
       if (response instanceof EtcdError) throw response;
       const { token } = response;

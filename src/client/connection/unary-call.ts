@@ -156,7 +156,10 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
       return;
     }
     this.#attempts++;
-    const channel = this.#pinned ?? (this.#isTokenRefused ? tokens?.issuer : undefined) ?? this.#caller.pool.ready();
+    const channel =
+      this.#pinned ??
+      (this.#isTokenRefused ? tokens?.issuer : undefined) ??
+      this.#caller.pool.ready(this.#attempts > 2);
     if (channel !== undefined) {
       this.#send(channel);
       return;

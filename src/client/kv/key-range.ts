@@ -15,9 +15,7 @@ import { type Bytes, copied, copiedBytes, toBytes } from "./key-value.ts";
  * absent or a zero byte, the range has no upper bound.
  */
 export type KeySelector =
-  | Bytes
-  | { readonly prefix: Bytes }
-  | { readonly from: Bytes; readonly to?: Bytes | undefined };
+  Bytes | { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes | undefined };
 
 /** Copies a selector that will be sent later, because the caller may change the object or reuse its buffers. */
 export function copiedSelector(selector: KeySelector): KeySelector {

@@ -6,7 +6,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { LocalCluster } from "../../../test/support/local-cluster.ts";
+import { until } from "../../../test/support/until.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NONE } from "../../core/raft/types.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { CallListener } from "../../net/transport/client/grpc-client-call.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
@@ -91,7 +93,7 @@ test("without a connection, every lease emits uncertain when its TTL passes", as
   for (const name of ["a", "b"]) (await client.lease(60)).on("uncertain", () => told.push(name));
   await proxy.close();
   clock.aheadMs = 60_000;
-  for (let i = 0; told.length < 2 && i < 200; i++) await delay(10);
+  await until(() => told.length >= 2);
   assert.deepEqual(told, ["a", "b"]);
 });
 
@@ -100,8 +102,7 @@ test("two users that keep the same lease alive are both notified when it ends", 
   const granted = await client.lease(2);
   const found = client.leases.keepAlive(granted.id, 2);
   await client.leases.revoke(granted.id);
-  for (let i = 0; !(granted.isEnded && found.isEnded) && i < 300; i++) await delay(10);
-  assert.deepEqual([granted.isEnded, found.isEnded], [true, true]);
+  await until(() => granted.isEnded && found.isEnded);
   // The ID is free again, and a new lease with that ID is a different object.
   assert.equal((await client.lease(2, { id: granted.id })).isEnded, false);
 });
@@ -113,7 +114,7 @@ test("renewals move from a member without a leader to one that responds", async 
   await using direct = new EtcdClient({ endpoints: etcd.clientUrl });
   try {
     await Promise.all([cluster.stopMember(1), cluster.stopMember(2)]);
-    await delay(2000);
+    await until(() => cluster.members[0]!.server!.running.member.leader === NONE, "it has no leader");
     const granted = await direct.lease(60);
     const lease = client.leases.keepAlive(granted.id, 3);
     let isRenewed = false;

@@ -33,7 +33,7 @@ const EVENT_OVERHEAD_BYTES = 400;
 export async function replayInRounds(read: StretchReader, { to, visit }: Pick<Stretch, "to" | "visit">): Promise<void> {
   let watches = 1;
   let stride = to;
-  for (let from = 1; from <= to; ) {
+  for (let from = 1; from <= to;) {
     const seen = { first: 0, last: 0, revisions: 0, bytes: 0 };
     const end = Math.min(to, from + watches * stride - 1);
     const count = (event: WatchEvent): void => {

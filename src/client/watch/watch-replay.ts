@@ -18,6 +18,8 @@ const SILENCE_MAX_MS = 120_000;
 export interface ReplayOptions {
   /** The last revision to report. The cluster must have reached it. */
   readonly revision: number;
+  /** Requests no progress, and waits for an event of `revision`. The selector must cover all keys. */
+  readonly endsAtEvent?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly visit: (event: WatchEvent) => void;
 }
@@ -36,7 +38,7 @@ export async function replayEvents(
   selector: KeySelector,
   options: ReplayOptions,
 ): Promise<number> {
-  const { revision, signal, visit } = options;
+  const { revision, endsAtEvent, signal, visit } = options;
   const watchers = new Set<Watcher>();
   let compactRevision = 0;
   const read = async (stretch: Stretch): Promise<number> => {
@@ -49,7 +51,8 @@ export async function replayEvents(
       queueMax: Number.MAX_SAFE_INTEGER,
     });
     watchers.add(watcher.on("compacted", (at) => (compactRevision = Math.max(compactRevision, at))));
-    return await readStretch(caller, { stream, watcher }, stretch).finally(() => watchers.delete(watcher));
+    const poll = (): void => (endsAtEvent ? undefined : stream.requestProgress());
+    return await readStretch(caller, { stream, watcher, poll }, stretch).finally(() => watchers.delete(watcher));
   };
   // Use one listener for all watches, because Node warns of more than ten on a signal.
   const abort = (): void => {
@@ -67,7 +70,7 @@ export async function replayEvents(
 
 async function readStretch(
   caller: Caller,
-  { stream, watcher }: { readonly stream: WatchStream; readonly watcher: Watcher },
+  { stream, watcher, poll }: { readonly stream: WatchStream; readonly watcher: Watcher; readonly poll: () => void },
   stretch: Stretch,
 ): Promise<number> {
   const { clock } = caller;
@@ -82,7 +85,7 @@ async function readStretch(
   watcher.on("progress", endIfComplete).on("compacted", endIfComplete);
   const timer = clock.setRepeating(PROGRESS_INTERVAL_MS, () => {
     if (clock.now() - lastActivityMs > SILENCE_MAX_MS) watcher.fail(timeoutError());
-    else stream.requestProgress();
+    else poll();
   });
   try {
     stream.add(watcher);

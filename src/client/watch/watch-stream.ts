@@ -9,6 +9,7 @@ import type { Timer } from "../../io/clock.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import {
+  KVService,
   type WatchRequest,
   WatchRequest as WatchRequestCodec,
   WatchResponse,
@@ -19,6 +20,7 @@ import type { Caller } from "../connection/caller.ts";
 import { channelAfterLogin } from "../connection/reply-stream.ts";
 import { isStaleToken, reopenAfterLogin } from "../connection/token-keeper.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "../errors.ts";
+import { ROLLBACK_READ_MS, RollbackCheck } from "./rollback-check.ts";
 import { WatchMultiplexer } from "./watch-multiplexer.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
@@ -34,6 +36,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   readonly #caller: Caller;
   readonly #metadata: Readonly<Record<string, string>> | undefined;
   readonly #watchers: WatchMultiplexer<Watcher>;
+  readonly #rollbacks: RollbackCheck<Watcher>;
   #call: GrpcClientCall | undefined;
   /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
@@ -57,6 +60,11 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#watchers = new WatchMultiplexer({
       sendCreate: (watcher, watchId) => this.#sendCreate(watcher, watchId),
       sendCancel: (watchId) => this.#send({ cancelRequest: { watchId } }),
+    });
+    this.#rollbacks = new RollbackCheck({
+      clock: caller.clock,
+      range: (request) => caller.unary(KVService.range, request, "read", { timeoutMs: ROLLBACK_READ_MS }),
+      onRollback: (watcher, rollback) => watcher.onRollback(rollback),
     });
     this.#call = undefined;
     this.#channel = undefined;
@@ -90,6 +98,7 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   remove(watcher: Watcher): void {
     this.#watchers.remove(watcher);
+    this.#rollbacks.forget(watcher);
     if (this.#watchers.all.size === 0) this.#stop();
   }
 
@@ -176,8 +185,11 @@ export class WatchStream implements WatchCarrier, CallListener {
     const { canceled } = response;
     if (!canceled) this.#backoffMs = 0;
     const watcher = this.#watchers.onCreated(response);
-    if (!canceled) watcher?.onCreated(response);
-    else if (watcher?.onCanceled(response)) this.#watchers.create(watcher);
+    if (watcher === undefined) return;
+    if (!canceled) {
+      this.#rollbacks.onCreated(watcher, watcher.position, response.header?.revision ?? 0);
+      watcher.onCreated(response);
+    } else if (watcher.onCanceled(response)) this.#watchers.create(watcher);
   }
 
   /**

@@ -16,8 +16,9 @@ export interface WatchOptions {
    */
   readonly progressNotify?: boolean | undefined;
   /**
-   * What to do if the revision to resume from has been compacted. The default, `fail`, ends the watch with
-   * WatchCompactedError. `skip` continues from the oldest available revision and emits `compacted`.
+   * What to do if the revision to resume from has been compacted, or the cluster's revision went back. The default,
+   * `fail`, ends the watch with WatchCompactedError. `skip` continues from the oldest available revision, or from the
+   * one to which the cluster went back, and emits `compacted`.
    */
   readonly onCompaction?: "fail" | "skip" | undefined;
   /**

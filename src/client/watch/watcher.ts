@@ -17,6 +17,7 @@ import type { KeyPrefix, KeySelector } from "../kv/key-range.ts";
 import { copiedBytes, type Header, headerOf, KeyValue, NO_HEADER } from "../kv/key-value.ts";
 import { emitSafely, forgetAborted, whenAborted } from "../listeners.ts";
 import { EventQueue } from "./event-queue.ts";
+import { type CreatedWatch, type Rollback, rollbackText } from "./rollback-check.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
 const QUEUE_MAX = 10_000;
@@ -52,6 +53,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   #emits: boolean;
   /** The store's revision when the server created the watch. */
   #createdRevision: number;
+  /** The highest revision in any create response. */
+  #knownRevision: number;
   #fragments: Event[] | undefined;
   #established: Deferred<number>;
   /** True once {@link established} has been accessed. */
@@ -78,6 +81,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#header = NO_HEADER;
     this.#emits = false;
     this.#createdRevision = 0;
+    this.#knownRevision = 0;
     this.#fragments = undefined;
     this.#established = deferred();
     this.#isAwaited = false;
@@ -181,11 +185,32 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     return { ...this.#request, startRevision: this.#nextRevision };
   }
 
+  /** @internal */
+  get position(): CreatedWatch {
+    const knownRevision = Math.max(this.#revision, this.#knownRevision);
+    return { key: this.#request.key!, nextRevision: this.#nextRevision, knownRevision };
+  }
+
+  /** @internal Called when the cluster's revision is known to be below this watch's position. */
+  onRollback(rollback: Rollback): void {
+    const nextRevision = rollback.createdRevision + 1;
+    if (this.#options.onCompaction !== "skip") {
+      this.fail(new WatchCompactedError(nextRevision, rollbackText(rollback)));
+      return;
+    }
+    this.#carrier.remove(this);
+    this.#revision = this.#knownRevision = rollback.createdRevision;
+    this.#nextRevision = nextRevision;
+    emitSafely(this, "compacted", nextRevision);
+    if (!this.isEnded) this.#carrier.add(this);
+  }
+
   /** @internal Called when the server has created the watch. */
   onCreated(response: WatchResponse): void {
     const { revision } = headerOf(response);
     this.#fragments = undefined;
     this.#createdRevision = revision;
+    this.#knownRevision = Math.max(this.#knownRevision, revision);
     if (this.#nextRevision === 0) {
       // The watch starts after the revision in the create response.
       this.#nextRevision = revision + 1;

@@ -20,8 +20,7 @@ export interface BucketValue {
 }
 
 export type BucketValueResult =
-  | { readonly ok: true; readonly bucket: BucketValue }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly bucket: BucketValue } | { readonly ok: false; readonly reason: string };
 
 /** Decodes a bucket value. It copies the bytes, because values are not aligned for access as 32-bit words. */
 export function decodeBucketValue(value: Uint8Array, pageCount: number): BucketValueResult {

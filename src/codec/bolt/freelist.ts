@@ -6,8 +6,7 @@
 import { countOf, flagsOf, PAGE_HEADER_BYTES, PageFlag, u64At } from "./layout.ts";
 
 export type FreelistResult =
-  | { readonly ok: true; readonly pages: readonly number[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly pages: readonly number[] } | { readonly ok: false; readonly reason: string };
 
 /** Decodes a freelist page, including its overflow pages. */
 export function decodeFreelist(words: Uint32Array): FreelistResult {

@@ -25,7 +25,7 @@ export function writeEnvelope(into: Uint8Array, at: number, messageBytes: number
  * Calls `visit` with a view of each message in `run`, which is a sequence of length-prefixed, uncompressed messages.
  */
 export function forEachMessage(run: Uint8Array, visit: (message: Uint8Array) => void): void {
-  for (let at = 0; at < run.length; ) {
+  for (let at = 0; at < run.length;) {
     const bytes = (run[at + 1]! << 24) + (run[at + 2]! << 16) + (run[at + 3]! << 8) + run[at + 4]!;
     const start = at + ENVELOPE_BYTES;
     at = start + bytes;

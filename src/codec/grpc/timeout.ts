@@ -3,8 +3,7 @@
 import { goQuote } from "../../base/go/go-quote.ts";
 
 export type TimeoutResult =
-  | { readonly ok: true; readonly timeoutMs: number }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly timeoutMs: number } | { readonly ok: false; readonly reason: string };
 
 export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,

@@ -41,7 +41,7 @@ function frame(type: number, flags: number, streamId: number, payload: Uint8Arra
 function naive(bytes: Uint8Array): string[] {
   const out: string[] = [];
   const view = Buffer.from(bytes);
-  for (let at = 0; at + 9 <= view.length; ) {
+  for (let at = 0; at + 9 <= view.length;) {
     const length = view.readUIntBE(at, 3);
     const payload = view.subarray(at + 9, at + 9 + length);
     out.push(`${view[at + 3]} ${view[at + 4]} ${view.readUInt32BE(at + 5) & 0x7fffffff} ${payload.toString("hex")}`);
@@ -186,5 +186,6 @@ test("out-of-range settings are rejected with the error of RFC 9113 section 6.5.
     initialWindowBytes: 4,
     maxFrameBytes: 20000,
     maxHeaderListBytes: 6,
+    hasOtherEndpoints: false,
   });
 });

@@ -25,6 +25,8 @@ export const SettingId = {
   InitialWindowSize: 4,
   MaxFrameSize: 5,
   MaxHeaderListSize: 6,
+  /** Ours (ADR 0069). The client has other endpoints, and repeats a refused call there. Other servers ignore it. */
+  HasOtherEndpoints: 0xfe7c,
 } as const;
 
 /** One endpoint's settings, which its peer must obey. Infinity means that no limit was announced. */
@@ -35,6 +37,7 @@ export interface Http2Settings {
   initialWindowBytes: number;
   maxFrameBytes: number;
   maxHeaderListBytes: number;
+  hasOtherEndpoints: boolean;
 }
 
 /** Returns the settings that apply before the first SETTINGS frame. */
@@ -46,6 +49,7 @@ export function defaultSettings(): Http2Settings {
     initialWindowBytes: 65535,
     maxFrameBytes: FRAME_PAYLOAD_BYTES_MIN,
     maxHeaderListBytes: Number.POSITIVE_INFINITY,
+    hasOtherEndpoints: false,
   };
 }
 
@@ -109,6 +113,9 @@ export function applySettings(settings: Http2Settings, bytes: Uint8Array, start:
         break;
       case SettingId.MaxHeaderListSize:
         settings.maxHeaderListBytes = value;
+        break;
+      case SettingId.HasOtherEndpoints:
+        settings.hasOtherEndpoints = value === 1;
         break;
       default:
         break; // Unknown settings are ignored (section 6.5.2).

@@ -1,6 +1,7 @@
 /**
  * Decodes and validates a Raft message from a peer. Also defines the link heartbeat, which keeps a stream alive and
- * never reaches Raft. It is a MsgHeartbeat with `from` and `to` both 0, which no real message has.
+ * never reaches Raft. It is a MsgHeartbeat with `from` and `to` both 0, which no real message has. Its `context`,
+ * which etcd ignores, may hold a health report.
  */
 import { type Entry, Message, MessageType } from "../../proto/generated/raft.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
@@ -19,8 +20,7 @@ export function isLinkHeartbeat(message: Message): boolean {
 }
 
 export type DecodedMessage =
-  | { readonly ok: true; readonly message: Message }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly message: Message } | { readonly ok: false; readonly reason: string };
 
 /**
  * Decodes a message. Its byte fields are views of the input. Numbers beyond 2^53 are rejected, because our Raft uses

@@ -150,7 +150,7 @@ for (const { name, encoder, decoder } of kinds) {
       const bytes = encoder().encode(messages);
       const received: Message[] = [];
       const cut = decoder();
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const size = 1 + (random.integer(3) === 0 ? random.integer(3000) : random.integer(12));
         assert.equal(cut.push(bytes.slice(at, at + size), received), undefined);
         at += size;

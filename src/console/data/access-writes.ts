@@ -1,10 +1,8 @@
-/**
- * Changes users, roles, permissions and leases. Each change is a single request to the cluster, so none can be left
- * half done.
- */
+/** Changes users, roles, permissions and leases. A change that etcd would accept without effect is refused or made. */
 import { compareBytes, idHex } from "../../base/bytes.ts";
-import { rawBytes } from "../../base/text/raw-text.ts";
-import type { AuthClient } from "../../client/admin/auth-client.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import type { Access, AuthClient } from "../../client/admin/auth-client.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { KeySelector } from "../../client/kv/key-range.ts";
 import { undefinedOnError } from "../../inspect/source/scan.ts";
@@ -36,16 +34,49 @@ function send(auth: AuthClient, change: Change): Promise<void> {
     disable: () => auth.disable(),
     addUser: () => auth.addUser(given("user"), change.password === undefined ? undefined : given("password")),
     deleteUser: () => auth.deleteUser(given("user")),
-    changePassword: () => auth.changePassword(given("user"), given("password")),
+    changePassword: () => changePassword(auth, { user: given("user"), password: given("password") }),
     grantRole: () => auth.grantRole(given("user"), given("role")),
     revokeRole: () => auth.revokeRole(given("user"), given("role")),
     addRole: () => auth.addRole(given("role")),
     deleteRole: () => auth.deleteRole(given("role")),
     grantPermission: () =>
-      auth.grantPermission(given("role"), oneOf(["read", "write", "readwrite"], given("access")), grantedKeys(change)),
+      setPermission(auth, { ...change, role: given("role") }, oneOf(["read", "write", "readwrite"], given("access"))),
     revokePermission: () => auth.revokePermission(given("role"), keysOf(change)),
   };
   return actions[oneOf(Object.keys(actions), change.action)]!();
+}
+
+async function changePassword(
+  auth: AuthClient,
+  { user, password }: Record<"user" | "password", string>,
+): Promise<void> {
+  if (!(await auth.hasPassword(user)))
+    throw new Refusal(
+      "invalid",
+      "this user was added without a password, and etcd cannot give it one. Delete the user, and add it again with a password and its roles",
+    );
+  await auth.changePassword(user, password);
+}
+
+/**
+ * Makes `access` the role's only permission for exactly this range. A grant replaces only the first permission that
+ * starts at the same key. If that is another one, such as the key `/a/` before the prefix `/a/`, etcd keeps both.
+ */
+async function setPermission(auth: AuthClient, change: Change & { role: string }, access: Access): Promise<void> {
+  const { role, from, to = "" } = change;
+  const keys = grantedKeys(change);
+  const held = async (): Promise<Access[]> =>
+    (await auth.permissionsOfRole(role))
+      .filter(({ keyBytes, rangeEndBytes }) => rawText(keyBytes) === from && rawText(rangeEndBytes) === to)
+      .map((each) => each.access);
+  if ((await held()).join() === access) return;
+  await auth.grantPermission(role, access, keys);
+  if ((await held()).length <= 1) return;
+  // A revocation removes all of them. It is the last resort, because the role's users lack access until the next grant.
+  await auth.revokePermission(role, keys);
+  await auth.grantPermission(role, access, keys).catch((error: unknown) => {
+    throw new Refusal("failed", `${reasonOf(error)}; the old permission is revoked, so grant the new one again`);
+  });
 }
 
 function keysOf({ from = "", to }: Change): KeySelector {

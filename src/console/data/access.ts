@@ -5,7 +5,7 @@ import type { Permission } from "../../client/admin/auth-client.ts";
 import { requestSpan } from "../../inspect/source/key-span.ts";
 import { undefinedOnError } from "../../inspect/source/scan.ts";
 import type { Cancellable, Source } from "../../inspect/source/source.ts";
-import { keyMatcher } from "../key-names.ts";
+import { keyMatcher, nameText } from "../key-names.ts";
 import type { Access, Capped, Lease, ParamsOf } from "../protocol.ts";
 import { capped } from "./listings.ts";
 
@@ -48,10 +48,8 @@ export async function readAccess(source: Source, { signal }: Cancellable): Promi
 }
 
 function rangeText({ keyBytes: key, rangeEndBytes: rangeEnd }: Permission): string {
-  if (rangeEnd.length === 0) return `key ${rawText(key)}`;
-  if (requestSpan({ key, rangeEnd }).to === undefined)
-    return key.length <= 1 && !key[0] ? "all keys" : `from ${rawText(key)}`;
-  return equalBytes(rangeEnd, prefixRangeEnd(key))
-    ? `prefix ${rawText(key)}`
-    : `[${rawText(key)}, ${rawText(rangeEnd)})`;
+  const from = nameText(rawText(key));
+  if (rangeEnd.length === 0) return `key ${from}`;
+  if (requestSpan({ key, rangeEnd }).to === undefined) return key.length <= 1 && !key[0] ? "all keys" : `from ${from}`;
+  return equalBytes(rangeEnd, prefixRangeEnd(key)) ? `prefix ${from}` : `[${from}, ${nameText(rawText(rangeEnd))})`;
 }

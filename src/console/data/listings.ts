@@ -1,16 +1,15 @@
 /**
- * Lists keys for the page: one folder of the key tree, search results, deleted keys, and the differences between two
+ * Lists keys for the page: one folder of the key tree, search results, and the differences between two
  * states.
  */
 import { keyAfter } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { type DiffSide, diffKeys } from "../../inspect/diff.ts";
-import { deletedKeys } from "../../inspect/history.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, prefixSpan } from "../../inspect/source/key-span.ts";
 import { type ScanOptions, scan } from "../../inspect/source/scan.ts";
 import type { EntriesOptions, ReadOptions, Source } from "../../inspect/source/source.ts";
 import { folderOf, keyMatcher, listWeight } from "../key-names.ts";
-import type { Capped, Child, Comparison, Listing, ParamsOf, ResultOf } from "../protocol.ts";
+import type { Capped, Child, Comparison, Listing, ParamsOf } from "../protocol.ts";
 
 const PAGE_CHILDREN_MIN = 200;
 const PAGE_CHILDREN_MAX = 100_000;
@@ -98,18 +97,6 @@ export async function searchKeys(
     children.push({ key });
   }
   return { children, next: undefined, revision, isPartial };
-}
-
-export async function listDeleted(
-  source: Source,
-  { query }: ParamsOf<"deleted">,
-  options: ScanOptions,
-): Promise<ResultOf<"deleted">> {
-  const matches = keyMatcher(query);
-  const deleted = await deletedKeys(source, ALL_KEYS, options);
-  return capped(
-    deleted.map(({ key, revision }) => ({ key: rawText(key), revision })).filter(({ key }) => matches(key)),
-  );
 }
 
 export async function listDifferences(

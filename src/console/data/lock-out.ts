@@ -1,4 +1,5 @@
 /** Decides whether a change to users, roles or authentication would lock out the console's own user. */
+import { nameText } from "../key-names.ts";
 import type { ParamsOf } from "../protocol.ts";
 
 export interface OwnAccess {
@@ -16,7 +17,7 @@ export interface OwnAccess {
  * the change takes effect once authentication is enabled.
  */
 export function lockOutWarning({ action, user, role }: ParamsOf<"changeAccess">, own: OwnAccess): string | undefined {
-  const who = `This console signs in as ${own.name}`;
+  const who = `This console signs in as ${nameText(own.name ?? "")}`;
   const isRoot = own.roles?.includes("root");
   if (action === "enable") {
     if (own.name === undefined) return "This console has no credentials. You will need etcdctl console --user.";

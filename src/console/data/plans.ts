@@ -1,25 +1,30 @@
 /**
- * Plans of reverts, imports and copies. A plan lists the writes that the operation would make. The server keeps each
- * plan under an ID, so that the console's page can only apply the plan that it displayed.
+ * Plans of undeletes, reverts, imports and copies. A plan lists the writes that the operation would make. The server
+ * keeps each plan under an ID, so that the console's page can only apply the plan that it displayed.
  */
 
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { concatBytes, equalBytes } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { applyCopy, planCopy } from "../../inspect/copy.ts";
 import { applyRevert } from "../../inspect/revert/apply.ts";
 import { planRevert, type RevertPlan } from "../../inspect/revert/plan.ts";
+import { historyLimit } from "../../inspect/source/history-limit.ts";
 import { keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
 import type { ScanOptions } from "../../inspect/source/scan.ts";
-import type { Entry } from "../../inspect/source/source.ts";
-import { applyImport, planImport } from "../../inspect/transfer/import.ts";
+import type { Entry, Source } from "../../inspect/source/source.ts";
+import { applyImport, type ImportItem, planImport } from "../../inspect/transfer/import.ts";
 import { ImportFile } from "../../inspect/transfer/import-file.ts";
+import { applyUndelete } from "../../inspect/undelete/apply.ts";
+import { planUndelete, type UndeletePlan } from "../../inspect/undelete/plan.ts";
 import type { Backend } from "../backend.ts";
 import { oneOf } from "../http/params.ts";
 import { Refusal } from "../problem.ts";
-import type { ParamsOf, PlanAction, Preview, ResultOf, ValueDiff } from "../protocol.ts";
-import { valueDiff } from "./values.ts";
+import type { ParamsOf, PlanAction, Preview, ResultOf, UndeletePreview, ValueDiff } from "../protocol.ts";
+import { digestOf, plannerSelection, previewOf } from "./undelete.ts";
+import { holdsSecret, valueDiff } from "./values.ts";
 
 const KEPT_MAX = 4;
 
@@ -47,7 +52,10 @@ class RecentStore<T> {
   }
 }
 
-interface Item extends Record<"before" | "after", Entry | undefined> {
+interface Item {
+  readonly before: Entry | undefined;
+  /** The value to write, under the key that it comes from. That key decides too whether it is masked. */
+  readonly after: Entry | undefined;
   readonly action: PlanAction;
   readonly reason?: string | undefined;
   readonly key: Uint8Array;
@@ -65,6 +73,8 @@ const LISTED_MAX = 1000;
 class PlanItems {
   readonly counts: Preview["counts"] = { refuse: 0, delete: 0, change: 0, add: 0, skip: 0 };
   readonly listed: Item[] = [];
+  /** The number of secrets whose new key would not be recognised as a secret's. */
+  unmasked = 0;
 
   constructor(items: readonly Item[] = []) {
     for (const item of items) this.add(item);
@@ -72,6 +82,9 @@ class PlanItems {
 
   add(item: Item): void {
     if (this.counts[item.action]++ < LISTED_MAX) this.listed.push(item);
+    const { key, action, after } = item;
+    if (after === undefined || equalBytes(key, after.key) || (action !== "add" && action !== "change")) return;
+    if (holdsSecret(after) && !holdsSecret({ key, value: after.value })) this.unmasked++;
   }
 }
 
@@ -82,6 +95,26 @@ export class Plans {
 
   constructor(backend: Backend) {
     this.#backend = backend;
+  }
+
+  undelete(params: ParamsOf<"undeletePlan">, options: ScanOptions): Promise<UndeletePreview> {
+    const request = { selection: plannerSelection(params), revision: options.revision };
+    const plan = (source: Source, more: ScanOptions = {}): Promise<UndeletePlan> =>
+      planUndelete({ ...more, ...request, source, cluster: this.#backend.cluster() });
+    return this.#backend.backed(params, async (source) => {
+      const shown = await plan(source, options);
+      const digest = digestOf(shown);
+      const apply: Apply = async (client) => {
+        // Plan again before writing, because the checks depend on the live keys.
+        const fresh = await this.#backend.backed(params, plan);
+        if (digestOf(fresh) !== digest) throw outdated();
+        const { restored } = await applyUndelete(client, fresh);
+        return { written: restored + fresh.volumes.filter(({ value }) => value !== undefined).length };
+      };
+      const limit = shown.outcome === "compacted" ? await historyLimit(source) : undefined;
+      const warnings = [...source.warnings, ...shown.warnings];
+      return { ...previewOf(shown), warnings, limit, id: this.#plans.add({ listed: [], apply }) };
+    });
   }
 
   async revert(params: ParamsOf<"revertPlan">, options: ScanOptions): Promise<Preview> {
@@ -111,9 +144,14 @@ export class Plans {
       toPrefix: to === undefined ? to : rawBytes(to),
     };
     const shown = new PlanItems();
-    const { clusterRevision, counts, warnings } = await withFile(chunks, prefixes, (file) =>
-      planImport(this.#backend.cluster().client, file, { ...options, leases, visit: (item) => shown.add(item) }),
-    );
+    const { clusterRevision, counts, warnings } = await withFile(chunks, prefixes, (file) => {
+      const { fromPrefix = file.prefix, toPrefix } = prefixes;
+      const keyInFile = (key: Uint8Array): Uint8Array =>
+        toPrefix === undefined ? key : concatBytes([fromPrefix!, key.subarray(toPrefix.length)]);
+      const visit = (item: ImportItem): void =>
+        shown.add({ ...item, after: { ...item.after, key: keyInFile(item.key) } });
+      return planImport(this.#backend.cluster().client, file, { ...options, leases, visit });
+    });
     return this.#keep(shown, { unchanged: counts.unchanged, warnings }, (client) =>
       withFile(chunks, prefixes, async (file) => {
         const fresh = await planImport(client, file, { leases, unchangedSince: clusterRevision });
@@ -151,12 +189,18 @@ export class Plans {
     return this.#plans.get(id).apply(client);
   }
 
-  #keep({ counts, listed }: PlanItems, summary: Pick<Preview, "unchanged" | "warnings">, apply: Apply): Preview {
+  #keep(
+    { counts, listed, unmasked }: PlanItems,
+    summary: Pick<Preview, "unchanged" | "warnings">,
+    apply: Apply,
+  ): Preview {
     const items = Object.keys(counts)
       .flatMap((wanted) => listed.filter(({ action }) => action === wanted))
       .map(({ key, action, reason }) => ({ key: rawText(key), action, reason }));
     const total = Object.values(counts).reduce((sum, count) => sum + count);
-    return { ...summary, id: this.#plans.add({ listed, apply }), counts, items, total };
+    const warnings = [...summary.warnings];
+    if (unmasked > 0) warnings.push(`${unmasked} secret value(s) will no longer be masked under their new names`);
+    return { ...summary, warnings, id: this.#plans.add({ listed, apply }), counts, items, total };
   }
 }
 

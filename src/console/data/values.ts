@@ -27,7 +27,7 @@ export async function readValue(
   const entry = await readKey(source, rawBytes(params.key), options);
   if (entry === undefined) return null;
   const { value, version, createRevision, modRevision, lease } = entry;
-  const shown = shownValue(entry, params);
+  const shown = shownValue(entry, { ...params, secret: holdsSecret(entry) });
   return {
     ...shown,
     bytes: value.length,
@@ -73,26 +73,34 @@ export async function readChange(
   return { ...diff, isBeforeCompacted: kept.type !== "created" && kept.previous === undefined };
 }
 
+/**
+ * Both sides are masked if either is a secret. In a copy or an import they have different keys, and may be the same
+ * value.
+ */
 export function valueDiff(
   { before, after }: Record<"before" | "after", Entry | undefined>,
   display: Display,
 ): ValueDiff {
+  const options = { ...display, secret: holdsSecret(before) || holdsSecret(after) };
   return {
-    before: before && shownValue(before, display),
-    after: after && shownValue(after, display, before),
+    before: before && shownValue(before, options),
+    after: after && shownValue(after, options, before),
     isBeforeCompacted: false,
     isIdentical: before !== undefined && after !== undefined && equalBytes(before.value, after.value),
   };
 }
 
-function shownValue(entry: Entry, { reveal, managedFields, raw }: Display, previous?: Entry): ShownValue {
-  const decoded = decodeValue(entry.value);
-  const secret = isSecret(rawText(entry.key), decoded);
+export function holdsSecret(entry: Pick<Entry, "key" | "value"> | undefined): boolean {
+  return entry !== undefined && isSecret(rawText(entry.key), decodeValue(entry.value));
+}
+
+function shownValue(entry: Entry, options: Display & { secret: boolean }, previous?: Entry): ShownValue {
+  const { secret, reveal, managedFields, raw } = options;
   const plain = displayedValue(entry.value, { raw });
   const value = secret && !reveal ? masked(plain, previous && displayedValue(previous.value, { raw })) : plain;
   return {
     ...textOf(value, { managedFields, raw }),
-    format: decoded.format,
+    format: decodeValue(entry.value).format,
     isSecret: secret,
     hasManagedFields: valueAt(value.object, "metadata", "managedFields") !== undefined,
   };

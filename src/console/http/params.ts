@@ -20,6 +20,7 @@ const TYPES: Readonly<Record<keyof Params, "string" | "number" | "boolean">> = {
   timeMs: "number",
   history: "string",
   count: "number",
+  depth: "number",
   loaded: "number",
   ttlSeconds: "number",
   user: "string",

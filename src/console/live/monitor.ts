@@ -3,7 +3,6 @@
  * doctor` (survey.ts). All open pages share one survey, and the cluster gets no requests while no page is open.
  */
 
-import type { ServerOptions } from "../../base/text/settings-form.ts";
 import { isStandby } from "../../doctor/cluster-facts.ts";
 import type { Etcdctl } from "../../doctor/finding.ts";
 import { diagnose } from "../../doctor/report.ts";
@@ -11,14 +10,13 @@ import type { Survey } from "../../doctor/survey.ts";
 import { Surveyor, type SurveyorOptions } from "../../doctor/surveyor.ts";
 import type { Health, Overview, Sample } from "../protocol.ts";
 import { EventLog } from "./event-log.ts";
-import { sampleOf } from "./samples.ts";
+import { samplesOf } from "./samples.ts";
 
 type Status = Omit<Overview, "processes">;
 
 export interface MonitorOptions {
   readonly cluster: SurveyorOptions;
   readonly etcdctl?: Etcdctl;
-  readonly serverOptions?: ServerOptions;
   /** Inspects the backup archive directly, for a cluster whose members do not report their backups. */
   readonly surveyArchive?: (survey: Survey) => Promise<Survey["archive"]>;
 }
@@ -56,12 +54,8 @@ export class Monitor {
 
   /** Runs all of doctor's checks, including those that are too expensive for polling. */
   async fullCheck(): Promise<Health> {
-    const survey = await this.#surveyor.survey();
-    return diagnose(
-      { ...survey, archive: await this.#options.surveyArchive?.(survey) },
-      this.#options.etcdctl,
-      this.#options.serverOptions,
-    );
+    const survey = await this.#surveyor.survey({ namesWithoutLogin: true });
+    return diagnose({ ...survey, archive: await this.#options.surveyArchive?.(survey) }, this.#options.etcdctl);
   }
 
   close(): Promise<void> {
@@ -69,12 +63,15 @@ export class Monitor {
   }
 
   async #poll(): Promise<Status> {
-    const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true, skipContents: true });
-    const health = diagnose(survey, this.#options.etcdctl, this.#options.serverOptions);
+    const startMs = Date.now();
+    const skips = { skipHashes: true, skipPeerPorts: true, skipContents: true };
+    const survey = await this.#surveyor.survey({ ...skips, namesWithoutLogin: true });
+    const health = diagnose(survey, this.#options.etcdctl);
     if (survey.members.length > 0) this.#isStandby = survey.members.some(isStandby);
-    const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
-    const samples = this.#last?.status.samples.filter(isRecent) ?? [];
-    samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));
+    const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs <= survey.atMs;
+    const added = samplesOf({ before: this.#last?.survey ?? survey, after: survey }, startMs);
+    const earlier = this.#last?.status.samples.filter(({ timeMs }) => timeMs < added[0]!.timeMs) ?? [];
+    const samples = [...earlier, ...added].filter(isRecent);
     const events = this.#events.add(survey, health.leaderId);
     this.#last = { survey, status: { health, availability: availabilityOf(survey), samples, events } };
     return this.#last.status;

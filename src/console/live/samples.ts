@@ -8,7 +8,22 @@ import type { Readings, Sample } from "../protocol.ts";
 
 type Pair<T> = { readonly before: T; readonly after: T };
 
-export function sampleOf({ before, after }: Pair<Survey>): Sample {
+/** Pages ask for a survey every 2 seconds. After a longer pause than this, none was open. */
+const PAUSE_MS_MAX = 10_000;
+/** A survey that took longer than this was suspended, as when a laptop sleeps. */
+const SURVEY_MS_MAX = 30_000;
+
+/**
+ * Returns the samples for a survey that began at `startMs`. Time in which nothing was measured gets a sample without
+ * readings, which breaks the charts' lines, and no rate is averaged over it.
+ */
+export function samplesOf({ before, after }: Pair<Survey>, startMs: number): Sample[] {
+  if (startMs - before.atMs <= PAUSE_MS_MAX && after.atMs - startMs <= SURVEY_MS_MAX)
+    return [sampleOf({ before, after })];
+  return [{ timeMs: Math.round((before.atMs + after.atMs) / 2), members: {} }, sampleOf({ before: after, after })];
+}
+
+function sampleOf({ before, after }: Pair<Survey>): Sample {
   const seconds = (after.atMs - before.atMs) / 1000;
   const members = after.members.map((member): [string, Readings] => {
     const metrics = { before: metricsOf(before.members.find(({ id }) => id === member.id)), after: metricsOf(member) };

@@ -13,7 +13,7 @@ import {
   Sun,
 } from "lucide-preact";
 import type { VNode } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { Overview, Problem } from "../protocol.ts";
 import { AccessView } from "./access/access-view.tsx";
@@ -27,7 +27,7 @@ import { KeysView } from "./keys/keys-view.tsx";
 import { OverviewView, SOURCE_NAMES, verdictOf } from "./overview/overview-view.tsx";
 import { SpaceView } from "./space/space-view.tsx";
 import { refresh, SessionContext, useRead, useSession } from "./state/calls.ts";
-import { href, route } from "./state/route.ts";
+import { hasUnsavedChanges, href, route } from "./state/route.ts";
 import { useStore } from "./state/store.ts";
 import { theme, toggleTheme } from "./state/theme.ts";
 
@@ -43,8 +43,11 @@ const VIEWS = [
 
 export function App(): VNode {
   const session = useRead("session", {}, { pollMs: POLL_MS });
+  // A restart of the console invalidates the token. That must not take an editor off the page.
+  const shown = useRef(session.data);
+  if (session.data !== undefined || !hasUnsavedChanges()) shown.current = session.data;
   return (
-    <Loaded load={session}>
+    <Loaded load={{ ...session, data: shown.current }}>
       {(data) => (
         <SessionContext.Provider value={data}>
           <Frame problem={session.problem} />

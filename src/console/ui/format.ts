@@ -1,6 +1,6 @@
 /** Formats numbers, times and names for display. */
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { terminalText } from "../../base/text/terminal-text.ts";
+import { nameText } from "../key-names.ts";
 import type { Member, Moment } from "../protocol.ts";
 
 const NUMBER = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
@@ -43,5 +43,5 @@ export function durationText(seconds: number): string {
 }
 
 export function memberName({ name, id }: Member): string {
-  return terminalText(name) || id;
+  return nameText(name) || id;
 }

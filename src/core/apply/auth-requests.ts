@@ -18,8 +18,7 @@ export interface AuthResponse {
 }
 
 export type AuthOutcome =
-  | { readonly ok: true; readonly response: AuthResponse }
-  | { readonly ok: false; readonly refusal: EtcdErrorName };
+  { readonly ok: true; readonly response: AuthResponse } | { readonly ok: false; readonly refusal: EtcdErrorName };
 
 interface AuthRequest {
   /** True for a read-only request, which is skipped on members where no caller is waiting for the response. */

@@ -53,7 +53,7 @@ function applied(payload: Uint8Array, keysPerStep: number) {
   store.endWrite();
   const request = new RaftRequestReader();
   request.read(payload);
-  for (let valuesMax = 0, told = 0; ; ) {
+  for (let valuesMax = 0, told = 0; ;) {
     backend.reads = 0;
     const { isUnfinished, events, response } = applier.apply(request, payload, true, { index: 1, nowMs: 0 });
     valuesMax = Math.max(valuesMax, backend.reads, isUnfinished ? events.length : events.length - told);

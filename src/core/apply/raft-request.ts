@@ -122,7 +122,7 @@ export class RaftRequestReader {
     this.idSuffix = 0;
     this.username = "";
     this.authRevision = 0;
-    for (let at = 0; at < payload.length; ) {
+    for (let at = 0; at < payload.length;) {
       const next = fieldEnd(payload, at, payload.length);
       const tag = tagAt(payload, at);
       const field = tag >>> 3;
@@ -142,7 +142,7 @@ export class RaftRequestReader {
   }
 
   #readHeader(payload: Uint8Array, from: number, end: number): void {
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       const next = fieldEnd(payload, at, end);
       const tag = tagAt(payload, at);
       const value = at + varintLengthAt(payload, at, next);

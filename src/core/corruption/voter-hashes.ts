@@ -22,15 +22,21 @@ type Hash = Pick<KeyValueHash, "hash" | "compactRevision" | "isAmbiguous">;
  * that voter returned none.
  */
 export function hashStanding(own: Hash, isVoter: boolean, others: readonly (Hash | undefined)[]): HashStanding {
-  const hashes = others.flatMap((other) =>
+  const hashes = others.map((other) =>
     other?.compactRevision === own.compactRevision && (own.isAmbiguous !== true || other.hash === own.hash)
-      ? [other.hash]
-      : [],
+      ? other.hash
+      : undefined,
   );
+  return majorityStanding(own.hash, isVoter, hashes);
+}
+
+/** Like {@link hashStanding}, for any values that are equal if the copies are. */
+export function majorityStanding<T>(own: T, isVoter: boolean, others: readonly (T | undefined)[]): HashStanding {
+  const hashes: T[] = others.filter((other) => other !== undefined);
   if (hashes.length === 0) return "unknown";
-  if (isVoter) hashes.push(own.hash);
+  if (isVoter) hashes.push(own);
   const quorum = quorumOf(others.length + Number(isVoter));
   const majority = hashes.find((hash) => hashes.filter((each) => each === hash).length >= quorum);
-  if (majority !== undefined) return majority === own.hash ? "confirmed" : "outvoted";
-  return hashes.every((hash) => hash === own.hash) ? "unopposed" : "disputed";
+  if (majority !== undefined) return majority === own ? "confirmed" : "outvoted";
+  return hashes.every((hash) => hash === own) ? "unopposed" : "disputed";
 }

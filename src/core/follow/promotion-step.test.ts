@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { clockRevision } from "../mvcc/clock-revision.ts";
 import { promotionStep, type SourceFinding } from "./promotion-step.ts";
 
 const CANDIDATE = {
@@ -11,6 +12,7 @@ const CANDIDATE = {
   voters: 3,
   members: [],
   stopReason: undefined,
+  nowMs: Date.UTC(2027, 0),
 };
 
 test("promotionStep() keeps the revision only if the source is equal, and needs force if the source may take writes", () => {
@@ -27,6 +29,11 @@ test("promotionStep() keeps the revision only if the source is equal, and needs 
       [false, true].map((isForced) => promotionStep(finding, { ...CANDIDATE, isForced }).kind),
       kinds,
     );
+});
+
+test("promotionStep() bumps the revision above an unseen restore of a source that does not respond", () => {
+  const step = promotionStep({ kind: "unreachable", reason: "r", silentUrls: [] }, CANDIDATE);
+  assert.ok(step.kind === "bump" && step.revision > clockRevision(CANDIDATE.nowMs));
 });
 
 test("promotionStep() bumps the revision above a source that was itself bumped, and describes the lost writes", () => {

@@ -6,6 +6,7 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { quorumOf } from "../membership/reconfig-check.ts";
+import { clockRevision } from "../mvcc/clock-revision.ts";
 import { type SourceMember, unaccountedVoters } from "./source-members.ts";
 
 export type SourceFinding =
@@ -39,6 +40,7 @@ export interface Candidate {
   readonly members: readonly SourceMember[];
   /** The reason why the standby has stopped following. Undefined if it has not stopped. */
   readonly stopReason: string | undefined;
+  readonly nowMs: number;
 }
 
 export type PromotionStep =
@@ -71,7 +73,9 @@ export function promotionStep(finding: SourceFinding, candidate: Candidate): Pro
       kind: "refuse",
       reason: `${reason}. Stop its clients, and repeat this command. An expiring lease writes too`,
     };
-  const highest = Math.max(revision, sourceRevision, "revision" in finding ? finding.revision : 0);
+  // A source that does not respond may have been restored since it was last seen, to a revision from the clock.
+  const present = "revision" in finding ? finding.revision : clockRevision(candidate.nowMs);
+  const highest = Math.max(revision, sourceRevision, present);
   const stopped =
     stopReason === undefined || finding.kind === "conflict" ? "" : `. The standby had stopped: ${stopReason}`;
   const known = sourceRevision > revision ? `. The source was seen at revision ${sourceRevision}` : "";

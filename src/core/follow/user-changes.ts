@@ -5,7 +5,7 @@
  */
 import { equalBytes, latin1, utf8Text } from "../../base/bytes.ts";
 import { base64 } from "../../proto/base64.ts";
-import type { Permission, Role, User } from "../../proto/generated/auth.ts";
+import { type Permission, PermissionType, type Role, type User } from "../../proto/generated/auth.ts";
 import { AuthService } from "../../proto/generated/rpc.ts";
 import type { Init, MessageCodec } from "../../proto/message-codec.ts";
 import { RequestField } from "../apply/raft-request.ts";
@@ -19,6 +19,16 @@ export interface Accounts {
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, Role>;
 }
+
+/** The roles of each user and the permissions of each role, as the auth API lists them. It has no passwords. */
+export interface Grants {
+  /** The auth revision when the listing began. */
+  readonly revision: number;
+  readonly users: ReadonlyMap<string, readonly string[]>;
+  readonly roles: ReadonlyMap<string, readonly Permission[]>;
+}
+
+const ROOT = "root";
 
 export function loadAccounts(reader: BackendReader): Accounts {
   const [users, roles] = [loadUsers(reader), loadRoles(reader)];
@@ -68,6 +78,33 @@ export function userChanges(own: Accounts, wanted: Accounts): LogRequest[] {
   }
   if (wanted.isEnabled && !own.isEnabled) add(F.AuthEnable, AuthService.authEnable, {});
   return requests;
+}
+
+/** Returns the accounts without the users, roles and permissions that `grants` lacks. It adds none. */
+export function narrowed(accounts: Accounts, grants: Grants): Accounts {
+  const roles = new Map<string, Role>();
+  for (const [name, role] of accounts.roles) {
+    const granted = grants.roles.get(name);
+    // The role `root` cannot be deleted while authentication is enabled, and its permissions have no effect.
+    if (name === ROOT) roles.set(name, role);
+    else if (granted !== undefined)
+      roles.set(name, { ...role, keyPermission: role.keyPermission.flatMap((held) => commonPart(held, granted)) });
+  }
+  const users = new Map<string, User>();
+  for (const [name, user] of accounts.users) {
+    const granted = grants.users.get(name);
+    const isKept = (role: string): boolean =>
+      role === ROOT ? name === ROOT || granted!.includes(role) : roles.has(role) && granted?.includes(role) === true;
+    if (granted !== undefined || name === ROOT) users.set(name, { ...user, roles: user.roles.filter(isKept) });
+  }
+  return { ...accounts, users, roles };
+}
+
+/** Returns what `granted` leaves of the permission, judged by the permissions for exactly the same range. */
+function commonPart(held: Permission, granted: readonly Permission[]): Permission[] {
+  const same = granted.filter(({ key, rangeEnd }) => equalBytes(key, held.key) && equalBytes(rangeEnd, held.rangeEnd));
+  if (same.some(({ permType }) => permType === held.permType || permType === PermissionType.READWRITE)) return [held];
+  return held.permType === PermissionType.READWRITE ? same.slice(0, 1) : [];
 }
 
 function hasPassword(user: User | undefined): boolean | undefined {

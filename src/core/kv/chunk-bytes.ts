@@ -37,7 +37,7 @@ export class ChunkBytes {
     let at = putUint32(head, head.length, kv.length);
     head[--at] = KVS_TAG;
     for (; at < head.length; at++) this.#lastBlock()[this.bytes++ % BLOCK_BYTES] = head[at]!;
-    for (let done = 0; done < kv.length; ) {
+    for (let done = 0; done < kv.length;) {
       const offset = this.bytes % BLOCK_BYTES;
       const length = Math.min(kv.length - done, BLOCK_BYTES - offset);
       this.#lastBlock().set(length === kv.length ? kv : kv.subarray(done, done + length), offset);

@@ -26,7 +26,7 @@ export class EncodedKvs extends EncodedChunks {
   *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {
       if (slice.length === 0) yield slice;
-      for (let at = 0; at < slice.length; ) {
+      for (let at = 0; at < slice.length;) {
         const entries: KeyEntry[] = [];
         const kvs: Uint8Array[] = [];
         const { waitedMs } = store.backend;

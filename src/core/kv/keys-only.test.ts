@@ -59,7 +59,7 @@ test("a keys-only range returns the same leases as a plain range: small, sliced 
       assert.deepEqual(leasesOf(finish(new LargeRange(store, request, revision), store.backend)), expected);
       if (request.limit > 0) continue;
       const streamed: string[] = [];
-      for (const stream = new RangeStream(store, request, 10_000); !stream.isDone; ) {
+      for (const stream = new RangeStream(store, request, 10_000); !stream.isDone;) {
         const chunk = stream.step(header);
         if (chunk !== undefined) streamed.push(...leasesOf(RangeStreamResponse.decode(chunk).rangeResponse!));
       }

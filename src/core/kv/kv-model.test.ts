@@ -336,7 +336,7 @@ test(`${OPERATIONS} random operations give the same responses as the reference m
   const counts = new Map<string, number>();
   // No range here is large enough for a write to defer reading its values, so force that at random.
   t.mock.getter(LargeRange.prototype, "heldBytes", () => (dice.chance(50) ? 0 : 1e6));
-  for (let done = 0; done < OPERATIONS; ) {
+  for (let done = 0; done < OPERATIONS;) {
     const run = new Run(dice, counts);
     for (let i = 0; i < OPERATIONS_PER_STORE; i++, done++) {
       try {

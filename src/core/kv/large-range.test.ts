@@ -69,7 +69,7 @@ async function inChunks(store: Store, request: RangeRequest, between: () => void
   }
   assert.ok(!store.isHeldBelow(Number.POSITIVE_INFINITY));
   const chunks: Uint8Array[] = [];
-  for (let piece = large.nextChunk(reader, header, 4000); piece !== undefined; ) {
+  for (let piece = large.nextChunk(reader, header, 4000); piece !== undefined;) {
     assert.ok(piece.length < 6000);
     chunks.push(piece);
     between();
@@ -327,7 +327,7 @@ test("a few hundred keys on a slow disk are read in slices, not in one event-loo
   for (const sortOrder of [SortOrder.NONE, SortOrder.ASCEND]) {
     const request = RangeRequest.create({ ...ALL, revision, sortOrder, sortTarget: SortTarget.VALUE });
     const old = planRange(cold, request).large!;
-    for (let isReady = false; !isReady; ) {
+    for (let isReady = false; !isReady;) {
       const { waitedMs } = cold.backend;
       isReady = old.prepare(cold.backend);
       assert.ok(cold.backend.waitedMs < waitedMs + 10);
@@ -358,7 +358,7 @@ test("one step of a write waits only a few milliseconds for a slow disk, for com
   ];
   for (const begin of writes) {
     const long = begin();
-    for (let isReady = false; !isReady; ) {
+    for (let isReady = false; !isReady;) {
       const { waitedMs } = store.backend;
       isReady = long.step();
       assert.ok(store.backend.waitedMs < waitedMs + 30, `${store.backend.waitedMs - waitedMs} ms`);
@@ -374,7 +374,7 @@ test("a large range in a write transaction waits only a few milliseconds at a ti
   for (let i = 0; i < 800; i++) write(store, (s) => void s.put(latin1(keyOf(i)), keyOf(i), new Uint8Array(200), 0n));
   const success = [RequestOp.create({ requestRange: RangeRequest.create(ALL) })];
   const txn = new TxnInSteps(store, TxnRequest.create({ success }), true, 500);
-  for (let isRead = false; !isRead; ) {
+  for (let isRead = false; !isRead;) {
     const { waitedMs } = store.backend;
     isRead = txn.step();
     assert.ok(store.backend.waitedMs < waitedMs + 30, `${store.backend.waitedMs - waitedMs} ms`);

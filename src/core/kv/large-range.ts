@@ -165,7 +165,7 @@ export class LargeRange implements LargeResponse {
     );
     const { backend } = this.#store;
     const { waitedMs } = backend;
-    for (let share = 0; share < 1 && backend.waitedMs - waitedMs <= WAIT_MS_MAX; ) {
+    for (let share = 0; share < 1 && backend.waitedMs - waitedMs <= WAIT_MS_MAX;) {
       const step = this.#valueSort.steps.next();
       if (step.done) {
         this.#order = step.value;

@@ -90,7 +90,7 @@ export function* estimateResponse(
     };
     const held = (): number => (list === undefined ? bytes : Math.min(bytes, metadataBytesMin(count)));
     work += written.length;
-    for (let next: string | undefined = key; next !== undefined && count < limit; ) {
+    for (let next: string | undefined = key; next !== undefined && count < limit;) {
       next = index.scan(next, end, Math.ceil(entriesPerStep / (1 + changed.length)), visit);
       if (total + held() > bytesMax) return total + held();
       if (work < entriesPerStep) continue;

@@ -270,7 +270,7 @@ test("no step of a transaction with large ranges and compares reads more than on
     step();
     assert.ok(reads <= 300, `${reads} in one turn`);
   };
-  for (let isReady = false; !isReady; ) turn(() => (isReady = large!.prepare(store.backend)));
+  for (let isReady = false; !isReady;) turn(() => (isReady = large!.prepare(store.backend)));
   while (!large!.isWritten) turn(() => large!.nextChunk(store.backend, header, 1000));
   large!.close();
 });

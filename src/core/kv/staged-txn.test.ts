@@ -112,7 +112,7 @@ for (const [name, success] of Object.entries(heavy))
     const { store, backend } = filledStore();
     const request = TxnRequest.decode(TxnRequest.encode({ success }));
     const write = new TxnInSteps(store, request, true, 20);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       backend.reads = 0;
       isDone = write.step();
       assert.ok(backend.reads <= 80, `${backend.reads} reads in one turn`);

@@ -34,7 +34,7 @@ test("no step of a transaction deletes more keys than its budget, wherever the d
   const inner = { success: [deletion("a5", ""), deletion("b", "c")] };
   const success = [put("x"), deletion("a", "b"), put("y"), { requestTxn: inner }, deletion("c", "d")];
   const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), false, 100);
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     work = 0;
     isDone = write.step();
     assert.ok(work <= 100, `${work} keys in one turn`);

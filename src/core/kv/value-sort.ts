@@ -86,7 +86,7 @@ export class ValueSort {
     }
     const wantedTies = ties.subarray(0, wanted);
     for (let windowBytes = WINDOW_BYTES_MIN; wantedTies.includes(1); windowBytes *= WINDOW_GROWTH) {
-      for (let start = wantedTies.indexOf(1); start >= 0; ) {
+      for (let start = wantedTies.indexOf(1); start >= 0;) {
         const end = ties.indexOf(0, start) + 1;
         yield* this.#sortGroup(order.subarray(start, end), ties.subarray(start, end), windowBytes);
         start = wantedTies.indexOf(1, end);

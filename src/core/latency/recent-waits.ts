@@ -29,13 +29,22 @@ const WINDOW_MS = 60_000;
 export class RecentWaits {
   /** The samples, oldest first. After the first minute, the oldest one is at least a minute old. */
   readonly #samples: Sample[] = [];
+  #untakenSyncMs = 0;
 
   sample(atMs: number, cpuWaitMs: number | undefined): void {
     this.#samples.push({ atMs, cpuWaitMs, longestSyncMs: 0 });
     while (atMs - (this.#samples[1]?.atMs ?? atMs) >= WINDOW_MS) this.#samples.shift();
   }
 
+  /** Returns the longest WAL fsync that has completed since the previous call. */
+  takeLongestSyncMs(): number {
+    const longestMs = this.#untakenSyncMs;
+    this.#untakenSyncMs = 0;
+    return longestMs;
+  }
+
   synced(durationMs: number): void {
+    if (durationMs > this.#untakenSyncMs) this.#untakenSyncMs = durationMs;
     const last = this.#samples.at(-1);
     if (last !== undefined && durationMs > last.longestSyncMs) last.longestSyncMs = durationMs;
   }

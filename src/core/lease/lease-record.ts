@@ -32,7 +32,7 @@ export function deleteLeaseRecord(backend: Backend, id: bigint): void {
  */
 export function* readLeaseRecords(reader: BackendReader, perSlice: number): Generator<LeaseRecord[], void, void> {
   let from: Uint8Array = EMPTY_BYTES;
-  for (let isEnd = false; !isEnd; ) {
+  for (let isEnd = false; !isEnd;) {
     const records: LeaseRecord[] = [];
     isEnd = reader.scan(Bucket.Lease, from, undefined, (key, value) => {
       const { id, ttl, remainingTTL } = LeaseMessage.decode(value);

@@ -381,3 +381,16 @@ test("after a demotion, a lease's timers keep no other lease in memory", () => {
   const { expiryTimer, checkpointTimer } = lessor.lookup(1n)!;
   assert.deepEqual([expiryTimer.heap?.size, checkpointTimer?.heap?.size], [0, 0]);
 });
+
+test("the shortest TTL follows grants and revocations, and survives a restart", () => {
+  const options = { backend: new MemoryBackend(), minTtlSeconds: 2 };
+  const lessor = new Lessor(options);
+  assert.equal(lessor.shortestTtlSeconds, Number.POSITIVE_INFINITY);
+  for (const [at, ttlSeconds] of [10, 10, 60].entries()) lessor.grant(BigInt(at + 1), ttlSeconds, 0);
+  lessor.revoke(1n);
+  const restarted = new Lessor(options);
+  wholeJob(restarted.load(1));
+  assert.deepEqual([lessor.shortestTtlSeconds, restarted.shortestTtlSeconds], [10, 10]);
+  lessor.revoke(2n);
+  assert.equal(lessor.shortestTtlSeconds, 60);
+});

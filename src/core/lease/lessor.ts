@@ -71,6 +71,8 @@ export class Lessor implements LeaseHooks {
   readonly #backend: Backend;
   readonly #minTtlSeconds: number;
   readonly #leases: Map<bigint, Lease>;
+  /** The number of leases with each TTL. */
+  readonly #countOfTtl: Map<number, number>;
   readonly #leaseOfKey: KeyLeases;
   /**
    * Keys, by lease ID, that an unfinished multi-step deletion has already detached. Readers still see them. Permission
@@ -87,6 +89,7 @@ export class Lessor implements LeaseHooks {
   #ordering: Generator<void, void, void> | undefined;
   /** Until this time, the previous leader may still have been renewing leases. */
   #overlapEndMs: number;
+  #idChecksum: bigint;
   #grantedTotal: number;
   #revokedTotal: number;
   #renewedTotal: number;
@@ -97,6 +100,7 @@ export class Lessor implements LeaseHooks {
     this.#backend = options.backend;
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#leases = new Map();
+    this.#countOfTtl = new Map();
     this.#leaseOfKey = new KeyLeases();
     this.#pendingDetached = new Map();
     this.#expiries = new DueHeap();
@@ -105,6 +109,7 @@ export class Lessor implements LeaseHooks {
     this.#primary = false;
     this.#ordering = undefined;
     this.#overlapEndMs = Number.NEGATIVE_INFINITY;
+    this.#idChecksum = 0n;
     this.#grantedTotal = 0;
     this.#revokedTotal = 0;
     this.#renewedTotal = 0;
@@ -113,8 +118,12 @@ export class Lessor implements LeaseHooks {
   /** Reads the leases from the backend in slices. Restoring the store then attaches their keys. */
   *load(perSlice: number): Generator<void, void, void> {
     for (const records of readLeaseRecords(this.#backend, perSlice)) {
-      for (const { id, ttlSeconds, remainingTtlSeconds } of records)
-        this.#leases.set(id, new Lease(this.#term, id, Math.max(ttlSeconds, this.#minTtlSeconds), remainingTtlSeconds));
+      for (const { id, ttlSeconds, remainingTtlSeconds } of records) {
+        const lease = new Lease(this.#term, id, Math.max(ttlSeconds, this.#minTtlSeconds), remainingTtlSeconds);
+        this.#leases.set(id, lease);
+        this.#countTtl(lease, 1);
+        this.#idChecksum += id * id;
+      }
       yield;
     }
   }
@@ -124,6 +133,21 @@ export class Lessor implements LeaseHooks {
   }
   get size(): number {
     return this.#leases.size;
+  }
+  /** The shortest TTL of any lease, or Infinity if there is none. */
+  get shortestTtlSeconds(): number {
+    let shortest = Number.POSITIVE_INFINITY;
+    for (const ttlSeconds of this.#countOfTtl.keys()) shortest = Math.min(shortest, ttlSeconds);
+    return shortest;
+  }
+  #countTtl({ ttlSeconds }: Lease, change: 1 | -1): void {
+    const count = (this.#countOfTtl.get(ttlSeconds) ?? 0) + change;
+    if (count === 0) this.#countOfTtl.delete(ttlSeconds);
+    else this.#countOfTtl.set(ttlSeconds, count);
+  }
+  /** The sum of the squares of all lease IDs. IDs are mostly consecutive, so plain sums of different sets collide. */
+  get idChecksum(): bigint {
+    return this.#idChecksum;
   }
   /** The metric etcd_debugging_lease_granted_total. */
   get grantedTotal(): number {
@@ -145,6 +169,8 @@ export class Lessor implements LeaseHooks {
     if (this.#leases.has(id)) throw etcdError("LeaseExist");
     const lease = new Lease(this.#term, id, Math.max(ttlSeconds, this.#minTtlSeconds), 0);
     this.#leases.set(id, lease);
+    this.#countTtl(lease, 1);
+    this.#idChecksum += id * id;
     putLeaseRecord(this.#backend, lease);
     this.#grantedTotal++;
     this.ttlSeconds.observe(lease.ttlSeconds);
@@ -164,6 +190,8 @@ export class Lessor implements LeaseHooks {
     const lease = this.#leases.get(id);
     if (lease === undefined) throw etcdError("LeaseNotFound");
     this.#leases.delete(id);
+    this.#countTtl(lease, -1);
+    this.#idChecksum -= id * id;
     this.#expiries.remove(lease.expiryTimer);
     this.checkpoints.forget(lease);
     deleteLeaseRecord(this.#backend, id);

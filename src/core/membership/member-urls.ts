@@ -6,8 +6,7 @@ import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { sortedTexts } from "./member.ts";
 
 export type UrlsResult =
-  | { readonly ok: true; readonly urls: string[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly urls: string[] } | { readonly ok: false; readonly reason: string };
 export type UrlsMapResult =
   | { readonly ok: true; readonly members: ReadonlyMap<string, string[]> }
   | { readonly ok: false; readonly reason: string };

@@ -6,13 +6,7 @@
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 
 export type MembershipRefusal =
-  | "IDRemoved"
-  | "IDExists"
-  | "IDNotFound"
-  | "PeerURLExists"
-  | "MemberNotLearner"
-  | "TooManyLearners"
-  | "LastVoter";
+  "IDRemoved" | "IDExists" | "IDNotFound" | "PeerURLExists" | "MemberNotLearner" | "TooManyLearners" | "LastVoter";
 
 interface Row {
   readonly message: string;

@@ -62,7 +62,7 @@ test("a learner may be promoted if it and the started voters are a quorum of the
 
 /** Creates the connectivity of member 1. `since` maps each connected peer's ID to the time when it connected. */
 function links(since: Readonly<Record<string, number>>): Connectivity {
-  return { localId: 1n, activeSinceMs: (id) => since[String(id)] };
+  return { localId: 1n, activeSinceMs: (id) => since[String(id)], isStalled: () => false };
 }
 
 test("adding a member requires a quorum of the enlarged cluster to be connected for the health interval", () => {

@@ -21,6 +21,8 @@ export interface Connectivity {
    * it is not connected.
    */
   activeSinceMs(id: bigint): number | undefined;
+  /** True for a member whose WAL has stalled. DIVERGES: it counts as not connected, since it acknowledges nothing. */
+  isStalled(id: bigint): boolean;
 }
 
 /** Returns the majority of `count` voters: half of them rounded down, plus one. */
@@ -49,12 +51,12 @@ export function isReadyToPromote(voters: readonly Member[]): boolean {
   return voters.filter(isStarted).length + 1 >= quorumOf(voters.length + 1);
 }
 
-/** Counts the members that have been connected since before `sinceMs`. The local member always counts as connected. */
+/** Counts the members that have been connected since before `sinceMs`. That includes the local member. */
 function connectedSince(members: readonly Member[], links: Connectivity, sinceMs: number): number {
   let connected = 0;
   for (const { id } of members) {
     const active = id === links.localId ? Number.NEGATIVE_INFINITY : links.activeSinceMs(id);
-    if (active !== undefined && active < sinceMs) connected++;
+    if (active !== undefined && active < sinceMs && !links.isStalled(id)) connected++;
   }
   return connected;
 }
@@ -88,8 +90,9 @@ export function refuseRemove(
   if (!isReadyToRemoveVoter(voters, id)) return "MemberNotEnoughStarted";
   // Removing a member that is down does not reduce the number of connected voters.
   if (id !== links.localId && links.activeSinceMs(id) === undefined) return undefined;
-  const connected = connectedSince(voters, links, nowMs - HEALTH_INTERVAL_MS);
-  return connected - 1 < 1 + Math.floor((voters.length - 1) / 2) ? "Unhealthy" : undefined;
+  // A stalled member is not among them. If too many are stalled, nothing shows that this is the one to remove.
+  const remaining = connectedSince(voters, links, nowMs - HEALTH_INTERVAL_MS) - (links.isStalled(id) ? 0 : 1);
+  return remaining < quorumOf(voters.length - 1) ? "Unhealthy" : undefined;
 }
 
 /**

@@ -11,8 +11,7 @@ import { quorumOf } from "./reconfig-check.ts";
 type Place = Pick<Joiner, "name" | "peerUrls">;
 
 export type SetAsideStep =
-  | { readonly kind: "set-aside" | "stay-out" }
-  | { readonly kind: "wait"; readonly reason: string };
+  { readonly kind: "set-aside" | "stay-out" } | { readonly kind: "wait"; readonly reason: string };
 
 /**
  * Finds the cluster member with this member's name and peer URLs: the member itself, or its successor. A successor that

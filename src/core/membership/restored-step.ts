@@ -9,6 +9,7 @@
 import { idHex } from "../../base/bytes.ts";
 import { type EmptyStatus, type PeerState, RESTORED_PREFIX } from "./bootstrap-step.ts";
 import { clusterIdOf, type Member, parseIdHex, sortedIds } from "./member.ts";
+import { hasRun } from "./newcomer.ts";
 import { quorumOf } from "./reconfig-check.ts";
 
 export interface RestoredMember {
@@ -47,7 +48,8 @@ export function hasDerivedId(own: RestoredMember): boolean {
 export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, PeerState>): RestoredStep {
   const states = [...peers.values()];
   const running = states.filter((state) => state.kind === "member").filter((each) => each.clusterId === own.clusterId);
-  if (running.length > 0) return { kind: running.some((each) => hasRun(own, each.members)) ? "known" : "start" };
+  if (running.length > 0)
+    return { kind: running.some((each) => hasRun(own.memberId, each.members)) ? "known" : "start" };
   const voters = own.members.filter(({ isLearner }) => !isLearner);
   const quorum = quorumOf(voters.length);
   const ownVote = voters.some(({ id }) => id === own.memberId) ? [own.clusterId] : [];
@@ -75,16 +77,11 @@ export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, Pee
 function offeredId(own: RestoredMember, state: PeerState): bigint | undefined {
   if (state.kind === "silent") return undefined;
   if (state.kind === "member")
-    return state.members.some(({ id }) => id === own.memberId) && !hasRun(own, state.members)
+    return state.members.some(({ id }) => id === own.memberId) && !hasRun(own.memberId, state.members)
       ? state.clusterId
       : undefined;
   const { configuration, proposal } = state.status;
   return configuration === restoredStatus(own).configuration ? parseIdHex(proposal?.token ?? "") : undefined;
-}
-
-/** A member has client URLs only once it has run, and a restore removes them. */
-function hasRun({ memberId }: RestoredMember, members: readonly Member[]): boolean {
-  return members.some(({ id, clientURLs }) => id === memberId && clientURLs.length > 0);
 }
 
 function stateText(own: RestoredMember, state: PeerState): string {

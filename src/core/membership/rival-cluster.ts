@@ -16,13 +16,31 @@ type Responses = ReadonlyMap<string, PeerState>;
  * stray member of another cluster cannot serve, and must not prevent a healthy member from starting.
  */
 export function findRival(ownClusterId: bigint, responses: Responses): ClusterSighting | undefined {
+  return findMajority(responses, ({ clusterId }) => clusterId !== ownClusterId);
+}
+
+/**
+ * Finds a running cluster that has this member's cluster ID, but not this member. That is what --force-new-cluster on
+ * another member leaves.
+ */
+export function findForcedRival(
+  own: { readonly clusterId: bigint; readonly memberId: bigint },
+  responses: Responses,
+): ClusterSighting | undefined {
+  const lacksMember = (members: readonly Member[]): boolean => members.every(({ id }) => id !== own.memberId);
+  return findMajority(responses, ({ clusterId, members }) => clusterId === own.clusterId && lacksMember(members));
+}
+
+/** Finds a response that `matches`, from a cluster that has a majority of its voters among the responses. */
+function findMajority(responses: Responses, matches: (peer: ClusterSighting) => boolean): ClusterSighting | undefined {
   const sightings = new Map([...responses].flatMap(([url, state]) => (state.kind === "member" ? [[url, state]] : [])));
-  return [...sightings.values()].find(({ clusterId, members }) => {
+  return [...sightings.values()].find((peer) => {
+    const { clusterId, members } = peer;
     const voters = members.filter(({ isLearner }) => !isLearner);
     const running = voters.filter(({ peerURLs }) =>
       peerURLs.some((url) => sightings.get(url)?.clusterId === clusterId),
     );
-    return clusterId !== ownClusterId && 2 * running.length > voters.length;
+    return matches(peer) && 2 * running.length > voters.length;
   });
 }
 

@@ -76,6 +76,11 @@ export class KeyValueHasher {
 export interface HashTarget {
   readonly revision: number;
   readonly compactRevision: number;
+  /**
+   * True to cover all that the last compaction keeps. etcd's hash omits such a value once its key has changed, although
+   * it can still be read.
+   */
+  readonly coversHistory?: boolean;
 }
 
 /** The part of the store that a hash job uses. */
@@ -158,7 +163,8 @@ export class HashJob {
     if ((main === compactRevision && isTombstoneKey(key)) || !this.#kv.parse(value)) return false;
     if (this.#history?.isSolePut(key, this.#kv) === true) return true;
     const entry = this.#store.index.get(this.#kv.key);
-    return entry?.keepsAt(this.#keepsAny ? revision : compactRevision, main, subOf(key)) === true;
+    const keptAt = this.#keepsAny && this.target.coversHistory !== true ? revision : compactRevision;
+    return entry?.keepsAt(keptAt, main, subOf(key)) === true;
   }
 
   /** The hash, once all entries before {@link end} were added. */

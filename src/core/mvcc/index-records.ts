@@ -69,7 +69,7 @@ export function* readIndex(input: RecordReader): ChunkSteps<KeyIndex> {
   const index = new KeyIndex();
   const revision = new FoundRevision();
   if (input.isEmpty) yield;
-  for (const size = input.number(); index.size < size; ) {
+  for (const size = input.number(); index.size < size;) {
     if (input.isEmpty) yield;
     const bound = input.text();
     const block = readKeys(input);

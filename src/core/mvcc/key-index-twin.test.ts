@@ -100,7 +100,7 @@ class Comparison {
     const result = { kept: 0, history: { note: ({ key }: { key: string }) => noted.add(key) } };
     const expected = { kept: 0, history: { note: (entry: Entry) => entry.hasHistory && twinNoted.add(entry.key) } };
     this.#twin.compactSome("", this.#compacted, Number.POSITIVE_INFINITY, expected);
-    for (let next: string | undefined = ""; next !== undefined; ) {
+    for (let next: string | undefined = ""; next !== undefined;) {
       next = this.#index.compactSome(next, this.#compacted, 1 + this.#random.integer(500), result);
       if (this.#random.chance(0.3)) this.#write(100);
       if (this.#random.chance(0.2)) this.#compareRange();
@@ -134,7 +134,7 @@ class Comparison {
       const hits: string[] = [];
       const add = (entry: Entry, { main, sub, created, version }: FoundRevision): number =>
         hits.push(`${entry.key} ${main}.${sub} ${created} ${version}`);
-      for (let next: string | undefined = key; next !== undefined; )
+      for (let next: string | undefined = key; next !== undefined;)
         next = index.collect(next, end, at, limit, { add }, slice);
       return hits;
     };

@@ -180,7 +180,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
    * yielded once.
    */
   *keys(): Generator<string, void, void> {
-    for (let from: string | undefined = ""; from !== undefined; ) {
+    for (let from: string | undefined = ""; from !== undefined;) {
       const at = this.blockIndexOf(from);
       const block = this.#blocks[at]!;
       const slots = block.slots().subarray(block.lowerBound(from));

@@ -25,7 +25,7 @@ export function* liveInRange(
   end: string,
   perSlice: number,
 ): Generator<EntrySlice, void, void> {
-  for (let next: string | undefined = key; next !== undefined; ) {
+  for (let next: string | undefined = key; next !== undefined;) {
     const live: KeyEntry[] = [];
     let weight = 0;
     const visit = (entry: KeyEntry): boolean => {

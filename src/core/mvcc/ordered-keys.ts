@@ -103,7 +103,7 @@ export function compactBlocks(
   result: IndexCompaction,
 ): string | undefined {
   let seen = 0;
-  for (let at = table.blockIndexOf(from); at < table.blocks.length; ) {
+  for (let at = table.blockIndexOf(from); at < table.blocks.length;) {
     if (seen >= entriesMax) return table.bounds[at];
     const block = table.blocks[at]!;
     const { values, size } = block;

@@ -81,8 +81,8 @@ export class SavedStore {
   *finish(parts: StoreParts, keysPerSlice: number): Generator<void, RestoredStore, void> {
     const orphans: OrphanedKey[] = [];
     const input = new RecordReader();
-    for (let keys = 0; this.#leaseChunks.length > 0; ) {
-      for (input.feed(this.#leaseChunks.shift()!); !input.isEmpty; ) {
+    for (let keys = 0; this.#leaseChunks.length > 0;) {
+      for (input.feed(this.#leaseChunks.shift()!); !input.isEmpty;) {
         const key = input.text();
         const lease = input.view.getBigInt64(input.skip(LEASE_BYTES), true);
         if (!parts.leases.attach(lease, key)) orphans.push({ key, lease });

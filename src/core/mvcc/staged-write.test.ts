@@ -189,7 +189,7 @@ test("no step of a revocation exceeds its key budget, and the last step processe
 
   const write = new StagedWrite(store);
   const deletion = write.delete(liveAmong(store.index, [...leases.keys.get(7n)!].sort(), 100), 7n);
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     work = 0;
     isDone = deletion.next().done === true;
     assert.ok(work <= 100, `${work} keys in one turn`);

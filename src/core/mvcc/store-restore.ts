@@ -139,7 +139,7 @@ export class StoreRestore {
       const lease = entry.isLive ? this.#leases.get(entry.modMain, entry.modSub) : 0n;
       if (lease !== 0n && !this.#parts.leases.attach(lease, entry.key)) orphans.push({ key: entry.key, lease });
     };
-    for (let next = this.#leases.isEmpty ? undefined : ""; next !== undefined; ) {
+    for (let next = this.#leases.isEmpty ? undefined : ""; next !== undefined;) {
       next = this.#index.scan(next, FROM_KEY, keysPerSlice, attach);
       if (next !== undefined) yield;
     }

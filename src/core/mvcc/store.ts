@@ -25,7 +25,7 @@ import { type Backend, Bucket, type KeyReader, type LazyEntry, type SortedEntrie
 import { CompactionJob } from "./compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "./compaction-marks.ts";
 import { type EventPosition, type EventVisitor, scanEvents } from "./event-scan.ts";
-import { HashHistory, HashJob, type KeyValueHash } from "./hash.ts";
+import { HashHistory, HashJob, type HashTarget, type KeyValueHash } from "./hash.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { encodeKeyValue } from "./key-value.ts";
@@ -369,12 +369,17 @@ export class Store {
    * that compactions computed. If `compactRevision` is later than the store's own, the result is the hash of a store
    * compacted at that revision, and the caller must hold the revision.
    */
-  startHash(revision: number, compactRevision: number = this.#compactRevision): HashJob {
+  startHash(
+    revision: number,
+    compactRevision: number = this.#compactRevision,
+    options: Pick<HashTarget, "coversHistory"> = {},
+  ): HashJob {
     if (revision > 0 && revision < this.#compactRevision) throw etcdError("Compacted");
     if (revision > 0 && revision > this.#revision) throw etcdError("FutureRev");
     return new HashJob(this, this.#crc32c, {
       revision: revision === 0 ? this.#revision : revision,
       compactRevision,
+      ...options,
     });
   }
 }

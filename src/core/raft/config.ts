@@ -44,6 +44,12 @@ export interface Config {
    * fields of Ready and advance().
    */
   readonly asyncStorageWrites?: boolean;
+  /**
+   * With asyncStorageWrites: committed entries are returned for applying before this node's own storage has them, up to
+   * the next configuration change. The application must not persist their effects before the entries. As a leader, the
+   * node keeps sending to a follower whose heartbeat responses report in `index` what it has received.
+   */
+  readonly applyUnstableEntries?: boolean;
   /** Maximum bytes of entries per append message. 0 means one entry per message. */
   readonly maxSizePerMsg: number;
   /**
@@ -123,6 +129,7 @@ export function resolveConfig(config: Config): ResolvedConfig {
     logger: config.logger,
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
+    applyUnstableEntries: config.applyUnstableEntries ?? false,
     maxSizePerMsg: config.maxSizePerMsg,
     // The default is maxSizePerMsg, as in etcd-io/raft, where the two were once one parameter. A limit of 0 would block
     // all entries, while 1 allows one entry at a time.

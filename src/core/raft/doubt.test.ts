@@ -16,7 +16,7 @@ function doubtOf(options: Partial<DoubtOptions> = {}, ids = [1n, 2n, 3n]) {
     tracker: { config: { voters: { ids: () => ({ ids }) } } },
     send: (message: Message) => void sent.push(message),
   };
-  const defaults = { applied: { index: 8, term: 2 }, patienceTimeouts: Number.POSITIVE_INFINITY, isCopy: true };
+  const defaults = { applied: { index: 8, term: 2 }, isCopy: true };
   const doubt = new Doubt(node, { ...defaults, ...options });
   const hear = (from: bigint, index: number, logTerm: number): void =>
     doubt.observe({ ...newMessage(MessageType.MsgPreVote, 1n), from, index, logTerm });
@@ -45,27 +45,50 @@ test("an applied position beyond the end of the log restricts the node's vote an
   );
 });
 
-test("a node in doubt votes normally after patienceTimeouts, unless a leader has shown that entries are missing", () => {
-  for (const isShown of [false, true]) {
-    const { doubt, tick } = doubtOf({ patienceTimeouts: 5 });
-    if (isShown) doubt.replaceLeader(2n);
-    tick(5 * ELECTION_TICKS - 1);
-    assert.equal(doubt.allows({ index: 10, term: 2 }), false);
-    tick(1);
-    assert.equal(doubt.allows({ index: 10, term: 2 }), !isShown);
-  }
+test("no time that passes lets a node in doubt vote", () => {
+  const { doubt, tick } = doubtOf();
+  tick(1000 * ELECTION_TICKS);
+  assert.equal(doubt.allows({ index: 10, term: 2 }), false);
 });
 
-test("Doubt.replaceLeader() requests a transfer to each other voter in turn, with pauses", () => {
+test("with firstTerm, a node votes in a cluster's first election, but not once it has heard of a later log", () => {
+  const { doubt, hear } = doubtOf({ applied: { index: 0, term: 0 }, firstTerm: 1 });
+  assert.deepEqual([doubt.allows({ index: 3, term: 1 }), doubt.allows({ index: 9, term: 2 })], [true, false]);
+  hear(2n, 9, 2);
+  assert.equal(doubt.allows({ index: 3, term: 1 }), false);
+  hear(3n, 3, 1);
+  assert.equal(doubt.allows({ index: 9, term: 2 }), true);
+});
+
+test("a node with a complete log votes for any log that reaches committedIndex", () => {
+  const { doubt, hear } = doubtOf({ isLogComplete: true, committedIndex: 15 });
+  hear(3n, 30, 2);
+  assert.deepEqual([doubt.allows({ index: 14, term: 2 }), doubt.allows({ index: 15, term: 2 })], [false, true]);
+});
+
+test("a node without a configuration needs the positions of its former voters", () => {
+  const { doubt, hear } = doubtOf({ formerVoters: [2n, 3n] }, []);
+  hear(2n, 20, 2);
+  assert.equal(doubt.allows({ index: 20, term: 2 }), false);
+  hear(3n, 15, 2);
+  assert.equal(doubt.allows({ index: 20, term: 2 }), true);
+});
+
+test("Doubt.replaceLeader() requests a transfer to each other voter in turn, and then deposes the leader", () => {
   const { doubt, sent, tick } = doubtOf({}, [1n, 2n, 3n, 4n, 5n]);
-  for (let timeouts = 0; timeouts < 7; timeouts++) {
-    assert.equal(doubt.replaceLeader(2n), true);
+  for (let timeouts = 0; timeouts < 10; timeouts++) {
+    doubt.replaceLeader(2n);
     tick(ELECTION_TICKS);
   }
   assert.deepEqual(
-    sent.map(({ type, to, from }) => [type, to, from]),
+    sent.slice(0, -1).map(({ type, to, from }) => [type, to, from]),
     [3n, 4n, 5n].map((from) => [MessageType.MsgTransferLeader, 2n, from]),
   );
-  assert.equal(doubtOf({}, [1n, 2n]).doubt.replaceLeader(2n), true);
-  assert.equal(doubtOf({}, [2n]).doubt.replaceLeader(2n), false);
+  const deposal = { ...newMessage(MessageType.MsgPreVoteResp, 2n), term: 3, reject: true };
+  assert.deepEqual(sent.at(-1), deposal);
+  for (const voters of [[1n, 2n], [2n]]) {
+    const alone = doubtOf({}, voters);
+    alone.doubt.replaceLeader(2n);
+    assert.deepEqual(alone.sent, [deposal]);
+  }
 });

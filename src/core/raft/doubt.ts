@@ -26,15 +26,21 @@ export interface DoubtOptions {
   /** The last entry that the node has applied. The node's log may end before this entry. */
   readonly applied: Position;
   /**
-   * After this many election timeouts, the node votes normally again. Infinity if there is evidence that entries are
-   * missing.
-   */
-  readonly patienceTimeouts: number;
-  /**
    * True if the node's storage is a copy of its data directory, and so may be outdated. It is then expected, and no
    * sign of a faulty disk, that the leader believes the node has entries that it lacks.
    */
   readonly isCopy: boolean;
+  /** An index that is known to be committed. The node votes for no log that ends before it. */
+  readonly committedIndex?: number;
+  /** True if the node's log has all that the node acknowledged. It then needs no other voter's position. */
+  readonly isLogComplete?: boolean;
+  /**
+   * The term of the entries with which every log of a new cluster begins. For a candidate whose log ends in this term,
+   * the node need not know every voter's position, so that a majority can hold the first election.
+   */
+  readonly firstTerm?: number;
+  /** Voters whose positions the node needs too, although its own configuration may lack them. */
+  readonly formerVoters?: readonly bigint[];
 }
 
 /** The part of RaftState that {@link Doubt} uses. */
@@ -50,24 +56,21 @@ interface Node {
 export class Doubt {
   readonly isCopy: boolean;
   readonly #node: Node;
-  readonly #applied: Position;
+  readonly #options: DoubtOptions;
   readonly #positions: Map<bigint, Position>;
-  #patienceTicks: number;
   #transferPauseTicks: number;
   #transfers: number;
 
-  constructor(node: Node, { applied, patienceTimeouts, isCopy }: DoubtOptions) {
-    this.isCopy = isCopy;
+  constructor(node: Node, options: DoubtOptions) {
+    this.isCopy = options.isCopy;
     this.#node = node;
-    this.#applied = applied;
+    this.#options = options;
     this.#positions = new Map();
-    this.#patienceTicks = patienceTimeouts * node.config.electionTick;
     this.#transferPauseTicks = 0;
     this.#transfers = 0;
   }
 
   tick(): void {
-    this.#patienceTicks--;
     this.#transferPauseTicks--;
   }
 
@@ -78,41 +81,46 @@ export class Doubt {
 
   /** Whether this node may vote for a candidate (possibly itself) whose log ends at the given position. */
   allows(candidate: Position): boolean {
-    if (this.#patienceTicks <= 0) return true;
-    const others = this.#otherVoters().map((id) => this.#positions.get(id));
-    return [this.#applied, ...others].every((each) => each !== undefined && !isBefore(candidate, each));
+    const { applied, committedIndex = 0, isLogComplete, firstTerm = -1 } = this.#options;
+    if (candidate.index < committedIndex || isBefore(candidate, applied)) return false;
+    if (isLogComplete === true) return true;
+    return this.#otherVoters().every((id) => {
+      const position = this.#positions.get(id);
+      return position === undefined ? candidate.term <= firstTerm : !isBefore(candidate, position);
+    });
   }
 
   /** Sends this node's last position to the other voters, in pre-vote requests. */
   announce(): void {
     const node = this.#node;
     const last = { index: node.log.lastIndex(), term: node.log.lastTerm() };
-    const { index, term } = isBefore(last, this.#applied) ? this.#applied : last;
+    const { applied } = this.#options;
+    const { index, term } = isBefore(last, applied) ? applied : last;
     for (const id of this.#otherVoters())
       node.send({ ...newMessage(MessageType.MsgPreVote, id), term: node.term + 1, index, logTerm: term });
   }
 
   /**
-   * Forces a leader change, and returns true if one can be expected. The current leader's match index for this node is
-   * too high, so it would never resend the lost entries, while a new leader probes from scratch. Requests a leadership
-   * transfer to another voter. If the leader and this node are the only voters, the leader steps down because this node
-   * stops responding. Returns false if neither is possible, as for a learner in a cluster with one voter.
+   * Forces a new term. The current leader's match index for this node is too high, so it would never resend the lost
+   * entries, while the leader of a new term probes from scratch. Requests a leadership transfer to each other voter in
+   * turn. This node's member list may be outdated, so that none of them can take over. It then makes the leader step
+   * down, which costs the cluster an election.
    */
-  replaceLeader(leader: bigint): boolean {
+  replaceLeader(leader: bigint): void {
     const node = this.#node;
     const successors = this.#otherVoters().filter((id) => id !== leader);
-    this.#patienceTicks = Number.POSITIVE_INFINITY;
-    if (successors.length === 0) return node.tracker.config.voters.ids().ids.includes(node.id);
-    if (this.#transferPauseTicks > 0) return true;
+    if (this.#transferPauseTicks > 0) return;
     this.#transferPauseTicks = TRANSFER_PAUSE_TIMEOUTS * node.config.electionTick;
-    const from = successors[this.#transfers++ % successors.length]!;
-    node.send({ ...newMessage(MessageType.MsgTransferLeader, leader), from });
-    return true;
+    const from = successors[this.#transfers++ % (successors.length + 1)];
+    if (from !== undefined) node.send({ ...newMessage(MessageType.MsgTransferLeader, leader), from });
+    // A rejected pre-vote of a later term makes any leader step down, and promises nothing.
+    else node.send({ ...newMessage(MessageType.MsgPreVoteResp, leader), term: node.term + 1, reject: true });
   }
 
   #otherVoters(): bigint[] {
     const { id, tracker } = this.#node;
-    return tracker.config.voters.ids().ids.filter((each) => each !== id);
+    const voters = new Set([...tracker.config.voters.ids().ids, ...(this.#options.formerVoters ?? [])]);
+    return [...voters].filter((each) => each !== id);
   }
 }
 

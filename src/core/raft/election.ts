@@ -154,7 +154,8 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
       raft.electionElapsed = 0;
       raft.vote = from;
     }
-  } else {
+  } else if (raft.term > 0) {
+    // A rejection needs a term. Only a node in doubt refuses a pre-vote before it has one, and it then stays silent.
     response.term = raft.term;
     response.reject = true;
     raft.send(response);

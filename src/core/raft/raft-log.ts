@@ -11,7 +11,7 @@ import { LostEntriesError } from "./lost-entries-error.ts";
 import { COMPACTED, RaftError, UNAVAILABLE } from "./raft-error.ts";
 import type { RaftLogger } from "./raft-logger.ts";
 import type { Storage } from "./storage.ts";
-import { type Entry, NO_LIMIT, type Snapshot, snapshotIndex, snapshotTerm } from "./types.ts";
+import { type Entry, EntryType, NO_LIMIT, type Snapshot, snapshotIndex, snapshotTerm } from "./types.ts";
 import { UNKNOWN, UnstableLog } from "./unstable-log.ts";
 
 export const TERM_COMPACTED = -1;
@@ -28,6 +28,8 @@ export class RaftLog {
   applied: number;
   /** Maximum bytes of entries that were passed to the application and are not applied yet. */
   readonly maxApplyingSize: number;
+  /** If true, a configuration change and the entries after it are applied only once the change is stable. */
+  awaitsStableConfChanges: boolean;
   #applyingSize: number;
   #applyingPaused: boolean;
   readonly #logger: RaftLogger;
@@ -40,6 +42,7 @@ export class RaftLog {
     this.applying = firstIndex - 1;
     this.applied = firstIndex - 1;
     this.maxApplyingSize = maxApplyingSize;
+    this.awaitsStableConfChanges = false;
     this.#applyingSize = 0;
     this.#applyingPaused = false;
     this.#logger = logger;
@@ -171,8 +174,12 @@ export class RaftLog {
 
   /** Highest committed index that may be applied now. Entries that are not stable yet count only with allowUnstable. */
   maxAppliableIndex(allowUnstable: boolean): number {
-    if (allowUnstable) return this.committed;
-    return Math.min(this.committed, this.unstable.offset - 1);
+    const { entries, offset } = this.unstable;
+    if (!allowUnstable) return Math.min(this.committed, offset - 1);
+    if (this.awaitsStableConfChanges)
+      for (let index = Math.max(this.applying + 1, offset); index <= this.committed; index++)
+        if (entries[index - offset]!.type !== EntryType.EntryNormal) return index - 1;
+    return this.committed;
   }
 
   hasNextCommittedEntries(allowUnstable: boolean): boolean {

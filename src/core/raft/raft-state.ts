@@ -118,11 +118,11 @@ export class RaftState {
     if (isVote) {
       // The caller sets the term of vote messages, because a pre-vote uses a future term and not the current one.
       if (message.term === 0) throw new AssertionError(`term should be set when sending ${messageTypeName(type)}`);
-    } else {
+    } else if (type !== MessageType.MsgProp) {
       if (message.term !== 0)
         throw new AssertionError(`term should not be set when sending ${messageTypeName(type)} (was ${message.term})`);
-      // MsgProp and MsgReadIndex carry no term, so that the leader treats a forwarded one like a local request.
-      if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term;
+      // MsgReadIndex carries no term, so that the leader treats a forwarded one like a local request.
+      if (type !== MessageType.MsgReadIndex) message.term = this.term;
     }
     // DIVERGES: with asynchronous storage writes, etcd-io/raft sends vote requests before the term is durable. A
     // candidate can then win and replicate, crash, restart in the previous term, and win the same term again, because

@@ -59,6 +59,7 @@ import {
 export class RawNode {
   readonly #raft: Raft;
   readonly #asyncStorageWrites: boolean;
+  readonly #appliesUnstable: boolean;
   #lastLead: bigint;
   #lastState: StateType;
   #lastHardState: HardState;
@@ -74,6 +75,8 @@ export class RawNode {
   constructor(config: Config) {
     this.#raft = new Raft(config);
     this.#asyncStorageWrites = config.asyncStorageWrites ?? false;
+    this.#appliesUnstable = !this.#asyncStorageWrites || this.#raft.config.applyUnstableEntries;
+    this.#raft.log.awaitsStableConfChanges = this.#asyncStorageWrites;
     this.#lastLead = this.#raft.lead;
     this.#lastState = this.#raft.state;
     this.#lastHardState = this.#raft.hardState();
@@ -119,6 +122,11 @@ export class RawNode {
    */
   doubt(options: DoubtOptions | undefined): void {
     this.#raft.doubt = options && new Doubt(this.#raft, options);
+  }
+
+  /** True while {@link doubt} restricts this node. */
+  get isInDoubt(): boolean {
+    return this.#raft.doubt !== undefined;
   }
 
   /** Advances the logical clock by one tick. Election and heartbeat timeouts are measured in ticks. */
@@ -178,6 +186,12 @@ export class RawNode {
     return this.#raft.log.lastIndex();
   }
 
+  /** True if the next committed entry cannot be applied until this node's storage has it. */
+  get isApplyWaitingForStorage(): boolean {
+    const { log } = this.#raft;
+    return log.applying < log.committed && log.maxAppliableIndex(this.#appliesUnstable) <= log.applying;
+  }
+
   /** The number of voters in the active configuration. For a joint configuration, only the incoming voters count. */
   get voterCount(): number {
     return this.#raft.tracker.voterCount;
@@ -229,7 +243,7 @@ export class RawNode {
       raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
       log.unstable.hasNextEntries() ||
-      log.hasNextCommittedEntries(!this.#asyncStorageWrites) ||
+      log.hasNextCommittedEntries(this.#appliesUnstable) ||
       raft.readStates.length > 0 ||
       raft.state !== this.#lastState ||
       raft.lead !== this.#lastLead ||
@@ -260,7 +274,7 @@ export class RawNode {
       readStates: raft.readStates,
       entries,
       snapshot: log.unstable.nextSnapshot(),
-      committedEntries: log.nextCommittedEntries(!this.#asyncStorageWrites),
+      committedEntries: log.nextCommittedEntries(this.#appliesUnstable),
       messages: raft.messages,
       mustSync: mustSync(hardState ?? previous, previous, entries.length),
     };
@@ -296,7 +310,7 @@ export class RawNode {
     const { committedEntries } = ready;
     if (committedEntries.length > 0) {
       const { index } = committedEntries[committedEntries.length - 1]!;
-      raft.log.acceptApplying(index, entriesSize(committedEntries), !this.#asyncStorageWrites);
+      raft.log.acceptApplying(index, entriesSize(committedEntries), this.#appliesUnstable);
     }
   }
 

@@ -34,7 +34,9 @@ export function stepFollower(raft: RaftState, message: Message): RaftError | und
         );
         return PROPOSAL_DROPPED;
       }
-      forwardToLeader(raft, message);
+      // DIVERGES (ADR 0070): a proposal keeps its term, if it has one. No leader of another term then accepts it.
+      message.to = raft.lead;
+      raft.send(message);
       return undefined;
     case MessageType.MsgApp:
       raft.electionElapsed = 0;
@@ -141,8 +143,10 @@ export function handleHeartbeat(raft: RaftState, message: Message): void {
   // The leader assumes that the logs match up to the commit index it sends. A node that was started from an older copy
   // of its data (`doubt.ts`) may have other entries there, so check the term.
   else if (message.commit <= log.lastIndex()) log.maybeCommit(message.commit, message.term);
-  else if (doubt.replaceLeader(message.from)) return;
-  else log.commitTo(message.commit);
+  else {
+    doubt.replaceLeader(message.from);
+    return;
+  }
   const response = newMessage(MessageType.MsgHeartbeatResp, message.from);
   response.context = message.context;
   raft.send(response);

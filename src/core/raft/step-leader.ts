@@ -197,6 +197,10 @@ function handleAcknowledgement(raft: RaftState, progress: Progress, index: numbe
 function handleHeartbeatResponse(raft: RaftState, progress: Progress, message: Message): void {
   progress.recentActive = true;
   progress.appendFlowPaused = false;
+  if (raft.config.applyUnstableEntries && message.index > 0 && message.index <= raft.log.lastIndex()) {
+    progress.noteReceived(message.index, message.reject);
+    while (maybeSendAppend(raft, progress, false));
+  }
   // If the inflight window is full, this sends an empty append, whose response shows whether the in-flight messages
   // were lost. A follower that is up to date but in StateProbe also gets one, to return it to StateReplicate.
   if (progress.match < raft.log.lastIndex() || progress.state === ProgressState.StateProbe) sendAppend(raft, progress);

@@ -39,9 +39,12 @@ const TURN_MS = 2000;
 
 /**
  * Returns the sources to try, in order. The backup archive comes last, because it may be slow. `own` is the state of
- * the member's own database: `unusable` if it is missing or in use, or if its hash differs from the majority's.
+ * the member's own database: `unusable` if it is missing or in use, and `outvoted` if its data differs from the
+ * majority's.
  */
-export function databaseSources(own: "outdated" | "damaged" | "unusable"): DatabaseSource[] {
+export function databaseSources(own: "outdated" | "damaged" | "unusable" | "outvoted"): DatabaseSource[] {
+  // After a start from a copy, the member's own log may be what differs.
+  if (own === "outvoted") return ["peer", "log", "backup"];
   if (own === "outdated") return ["outdated", "log", "peer", "backup"];
   return own === "damaged" ? ["log", "peer", "previous-transaction", "backup"] : ["log", "peer", "backup"];
 }

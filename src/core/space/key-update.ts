@@ -116,7 +116,7 @@ function hasField(
   path: readonly number[],
 ): boolean {
   if (path.length === 0) return true;
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const next = fieldEnd(bytes, at, end);
     if (tagAt(bytes, at) === ((path[0]! << 3) | 2)) {
       const length = at + varintLengthAt(bytes, at, next);

@@ -26,8 +26,7 @@ export interface PrefixLimit {
 }
 
 export type ParsedLimits =
-  | { readonly ok: true; readonly limits: readonly PrefixLimit[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly limits: readonly PrefixLimit[] } | { readonly ok: false; readonly reason: string };
 
 /**
  * Parses items of the form `PREFIX=SIZE`. On failure, `reason` is worded to follow the flag's name in an error message.

@@ -75,11 +75,14 @@ export interface DatabaseFacts extends DatabaseContents {
   readonly isSealed: boolean;
   /** True if the file is only a partly written new, empty database. */
   readonly isUnfinished: boolean;
+  /** The file's `FileStat.identity`. Empty if unknown. */
+  readonly identity: string;
+  readonly isAuthEnabled: boolean;
 }
 
 export interface Marker<T> {
   readonly state: FileState;
-  /** The parsed content. Undefined unless the marker file (`markers.ts`) is intact. */
+  /** The parsed content. Undefined unless the marker (`markers.ts`) is intact. */
   readonly value: T | undefined;
 }
 
@@ -90,12 +93,8 @@ export interface Facts {
   readonly log: LogFacts;
   readonly database: DatabaseFacts;
   readonly markers: Markers;
-  /**
-   * True if the files were copied or restored, and the member has not caught up with its cluster since. This is
-   * detected from the file `member/identity`, which records its own inode: copying changes the inode, but not the
-   * content.
-   */
-  readonly isCopy: boolean;
+  /** The paths of the damaged or unreadable files that hold markers. */
+  readonly faultyMarkerPaths: readonly string[];
   /** The file names in `member/snap`. Undefined if that directory does not exist. */
   readonly snapNames: readonly string[] | undefined;
   /** True if the file `restore.unfinished` exists. */
@@ -104,8 +103,8 @@ export interface Facts {
    * True if `restore.unfinished` names a directory, which means that a restore has started to move the old data there.
    */
   readonly isReplacing: boolean;
-  /** True if there is no WAL, and `member` itself contains a data directory, as after a restore into `member`. */
-  readonly isNested: boolean;
+  /** If there is no WAL and no data, a folder nearby that holds a member's data (`storage/survey/nearby-data.ts`). */
+  readonly nearbyData: string | undefined;
   /**
    * A WAL in `member/wal` that is not used because `--wal-dir` points elsewhere, with the index of its newest snapshot
    * record.

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterIdOf, createMember } from "../membership/member.ts";
 import type { DatabaseFacts, Facts, LogFacts, Marker } from "./facts.ts";
-import { assess, DEFAULT_SETTINGS, knownVoters } from "./findings.ts";
+import { assess, knownVoters } from "./findings.ts";
 import { leftoverForce } from "./leftover-force.ts";
-import { LOST, MARKERS, type WalMark } from "./markers.ts";
+import { LOST, type MemberRecord, RECORD_FIELDS, type WalMark } from "./markers.ts";
+import { DEFAULT_MODE } from "./mode.ts";
+import { proofCause } from "./start-doubt.ts";
 
 const [OWN, OTHER] = [0xan, 0xbn];
 const ABSENT = { state: "absent", value: undefined } as const;
@@ -20,6 +22,7 @@ interface Changes {
   readonly database?: Partial<DatabaseFacts>;
   readonly mark?: Marker<WalMark>;
   readonly isCopy?: boolean;
+  readonly record?: MemberRecord;
 }
 
 /**
@@ -31,8 +34,12 @@ function factsOf({
   database,
   mark = markOf({ heldIndex: 20 }),
   isCopy = false,
+  record = isCopy ? { copy: "created" } : {},
 }: Changes): Facts {
-  const markers = Object.fromEntries(Object.keys(MARKERS).map((name) => [name, ABSENT]));
+  const markers = Object.fromEntries([
+    ...[...Object.keys(RECORD_FIELDS), "repairs"].map((name) => [name, ABSENT]),
+    ...Object.entries(record).map(([name, value]) => [name, { state: "intact", value }]),
+  ]);
   return {
     dirs: { root: "d", member: "d/member", wal: "d/member/wal", snap: "d/member/snap", db: "d/member/snap/db" },
     log: {
@@ -45,12 +52,13 @@ function factsOf({
     database: {
       ...{ state: "intact", problem: undefined, path: "db", unsupported: undefined, metaProblem: undefined },
       ...{ index: 20, term: 2, removedIds: new Set(), corruptIds: [], isSealed: true, isUnfinished: false },
+      ...{ identity: "7@70", isAuthEnabled: false },
       members: ids.map((id) => createMember({ id })),
       ...database,
     },
     markers: { ...markers, walMark: mark } as Facts["markers"],
-    isCopy,
-    isNested: false,
+    faultyMarkerPaths: [],
+    nearbyData: undefined,
     snapNames: [],
     isRestoring: false,
     isReplacing: false,
@@ -58,7 +66,7 @@ function factsOf({
   };
 }
 
-const found = (changes: Changes) => assess(factsOf(changes), DEFAULT_SETTINGS);
+const found = (changes: Changes) => assess(factsOf(changes), DEFAULT_MODE);
 const BROKEN = { state: "damaged", problem: "a wrong byte" } as const;
 const GONE = { state: "absent", index: 0, term: 0, members: [] } as const;
 
@@ -85,7 +93,7 @@ test("a database received from a peer may be ahead of the WAL, and a recorded do
   assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 25 }) }).log, "whole");
   assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 24 }) }).log, "doubtful");
   assert.equal(found({ mark: markOf({ doubtIndex: 20 }) }).log, "doubtful");
-  const forced = { ...DEFAULT_SETTINGS, forcesNewCluster: true };
+  const forced = { ...DEFAULT_MODE, force: true };
   assert.equal(assess(factsOf({ mark: markOf({ doubtIndex: 25 }) }), forced).log, "lost");
 });
 
@@ -117,14 +125,14 @@ test("without a WAL and data, a WAL mark shows that the member has run, unless i
   const logs = [ABSENT, DAMAGED, markOf({})].map((mark) => found({ ...empty, mark }).log);
   assert.deepEqual(logs, ["none", "erased", "erased"]);
   const withoutFolders = (heldIndex: number) =>
-    assess({ ...factsOf({ ...empty, mark: markOf({ heldIndex }) }), snapNames: undefined }, DEFAULT_SETTINGS).log;
+    assess({ ...factsOf({ ...empty, mark: markOf({ heldIndex }) }), snapNames: undefined }, DEFAULT_MODE).log;
   assert.deepEqual([withoutFolders(0), withoutFolders(5)], ["none", "erased"]);
 });
 
 test("restore.unfinished counts as an interrupted restore only if there is no WAL, or if the file names a folder", () => {
-  const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_SETTINGS).pending;
+  const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_MODE).pending;
   assert.deepEqual([pending({}), pending({ log: { state: "absent" } })], ["none", "restore"]);
-  assert.equal(assess({ ...factsOf({}), isRestoring: true, isReplacing: true }, DEFAULT_SETTINGS).pending, "restore");
+  assert.equal(assess({ ...factsOf({}), isRestoring: true, isReplacing: true }, DEFAULT_MODE).pending, "restore");
 });
 
 test("in a copied data directory, a WAL mark or an intact database that is ahead of the WAL is not damage", () => {
@@ -160,7 +168,7 @@ test("--force-new-cluster is ignored if the last start had the flag too, and ano
     return leftoverForce({ ...facts, markers: { ...facts.markers, forced } }) === "spent";
   };
   const own = { state: "intact", value: OWN } as const;
-  assert.equal(isSpent(own, ["b"], { isCopy: true }), false);
+  assert.equal(isSpent(own, ["b"], { isCopy: true }), true);
   assert.deepEqual(
     [isSpent(own, ["b"]), isSpent(DAMAGED, ["b"]), isSpent(own, [], { database: GONE })],
     [true, true, true],
@@ -184,4 +192,56 @@ test("the number of voters is unknown only if neither the database nor the WAL l
   assert.deepEqual([voters({}), voters({ database: GONE }), voters({ log: noLog })], ["several", "several", "several"]);
   assert.deepEqual([voters({ ids: [OWN] }), voters({ ids: [OWN], log: noLog })], ["one", "one"]);
   assert.equal(voters({ log: noLog, database: GONE }), "unknown");
+});
+
+test("new inode numbers alone raise a doubt, but do not excuse a WAL that lacks entries", () => {
+  const record = { copy: "renumbered" } as const;
+  assert.deepEqual([found({ record }).origin, found({ record }).log], ["copied", "whole"]);
+  assert.equal(found({ record, mark: markOf({ heldIndex: 25 }) }).log, "short");
+});
+
+test("an empty member beside other data counts as erased in every mode", () => {
+  const facts = { ...factsOf({ log: { state: "absent", owner: undefined }, database: GONE, mark: ABSENT }) };
+  for (const mode of [DEFAULT_MODE, { ...DEFAULT_MODE, renews: "restore", listsOnlyItself: true } as const]) {
+    const { log, logProblem } = assess({ ...facts, nearbyData: "d/old/member" }, mode);
+    assert.equal(log, "erased");
+    assert.match(logProblem!, /set --data-dir=d\/old,/);
+  }
+});
+
+test("the site has changed with the member's address, or if the flags of the only voter list new members", () => {
+  const claim = { files: "", database: "", address: "a:1 a:1", listedUrls: ["http://gone:1"] };
+  const siteOf = (ids: bigint[], self: object, record: MemberRecord = { claim }) => {
+    const members = ids.map((id) => createMember({ id, peerURLs: [`http://${id.toString(16)}:1`] }));
+    const usual = { name: "a", peerUrls: ["http://a:1"], address: claim.address, listedUrls: [], foundingId: OWN };
+    return assess(factsOf({ ids, record, database: { members } }), { ...DEFAULT_MODE, self: { ...usual, ...self } })
+      .site;
+  };
+  assert.deepEqual([siteOf([OWN, OTHER], {}), siteOf([OWN, OTHER], { address: "x:1 a:1" })], ["same", "changed"]);
+  const unrecorded = ["https://a:1", "http://x:1"].map((url) => siteOf([OWN, OTHER], { peerUrls: [url] }, {}));
+  assert.deepEqual(unrecorded, ["same", "changed"]);
+  const listed = ["http://gone:1", "http://b:1"].map((url) => siteOf([OWN], { listedUrls: ["http://a:1", url] }));
+  assert.deepEqual(listed, ["same", "changed"]);
+});
+
+test("a proof is due after a restore, a copy or a replaced database file, until it is settled", () => {
+  const causeOf = (changes: Changes) => proofCause(factsOf(changes), found(changes));
+  const claimOf = (database: string) => ({ record: { claim: { files: "", database, address: "", listedUrls: [] } } });
+  assert.deepEqual([claimOf("7@70"), claimOf("8@70"), claimOf("7@71")].map(causeOf), [
+    undefined,
+    undefined,
+    "replaced",
+  ]);
+  assert.deepEqual([{ isCopy: true }, { log: { isRestored: true } }].map(causeOf), ["copied", "restored"]);
+  assert.equal(causeOf({ record: { unproven: "restored" } }), "restored");
+});
+
+test("with a damaged record, the only member counts as a standby unless its flags explain its ID", () => {
+  const facts = factsOf({ ids: [OWN] });
+  const damaged = { ...facts, markers: { ...facts.markers, follow: DAMAGED } };
+  const origins = [OWN, undefined, OTHER].map((foundingId) => {
+    const self = { name: "a", peerUrls: [], address: "", listedUrls: [], foundingId };
+    return assess(damaged, { ...DEFAULT_MODE, self }).origin;
+  });
+  assert.deepEqual(origins, ["own", "own", "unflagged"]);
 });

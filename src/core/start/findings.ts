@@ -1,28 +1,30 @@
 /**
  * Compares the facts from a survey (a read-only examination) of the data directory with each other, and reduces them to
- * the five findings that `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from
+ * the findings that `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from
  * an intact file.
  *
  * The "WAL mark" is the file `member/wal-mark`, which records how far the WAL has reached (see `markers.ts`).
  */
 import { idHex } from "../../base/bytes.ts";
 import type { DamagedPart } from "../../base/errors/damage-error.ts";
-import { hasSameUrls, type Joiner } from "../membership/join-step.ts";
+import { hasSameUrls } from "../membership/join-step.ts";
 import { type Member, sortedIds } from "../membership/member.ts";
 import { repeatRefusal } from "../repair/repair-plan.ts";
 import { type Facts, isFaulty } from "./facts.ts";
-import { LOST, MARKERS, type WalMark } from "./markers.ts";
+import { LOST, MARKER_FILES, RECORD_PATH, type WalMark } from "./markers.ts";
+import type { Mode } from "./mode.ts";
+import { hasMoved, newlyListed } from "./site.ts";
 
 export const FINDINGS = {
   /**
-   * The operation that a crash interrupted: setting data aside (`move`), a restore by this member (`own-restore`), or a
-   * restore by `etcdutl` (`restore`).
+   * The operation that is not complete: setting data aside (`move`), a restore by this member (`own-restore`), or a
+   * restore by `etcdutl` (`restore`). `backup`: the data was set aside to restore the backup, and that has not begun.
    */
-  pending: ["none", "move", "own-restore", "restore"],
+  pending: ["none", "move", "own-restore", "restore", "backup"],
   /**
    * The state of the WAL.
    * - `none`: there is no WAL, no data, and no sign that a member has run here.
-   * - `erased`: there is no WAL and no data, but another file shows that a member has run here.
+   * - `erased`: there is no WAL and no data, but another file shows that a member has run here, or nearby.
    * - `whole`: nothing suggests that entries are missing.
    * - `behind`: in a copied data directory, the WAL ends before entries that other files show, as when a running member
    *   is copied.
@@ -30,7 +32,7 @@ export const FINDINGS = {
    *   follower.
    * - `short`: the WAL is readable, but has lost entries.
    * - `lost`: the WAL cannot be used at all.
-   * - `misplaced`: `--wal-dir` points to a WAL that is not the database's, or the files are one level too deep.
+   * - `misplaced`: `--wal-dir` points to a WAL that is not the database's.
    */
   log: ["none", "erased", "whole", "behind", "doubtful", "short", "lost", "misplaced"],
   /**
@@ -62,6 +64,11 @@ export const FINDINGS = {
    * - `readmitted`: the cluster has removed it, but --join-incarnation has changed since, so it may join again.
    */
   standing: ["member", "alone", "removed", "readmitted"],
+  /**
+   * `changed`: the files are a copy, or the member's peer addresses have changed, or the only voter has signs of
+   * members that it does not know, in --initial-cluster or from its last run.
+   */
+  site: ["same", "changed"],
 } as const;
 
 export type Findings = { readonly [Name in keyof typeof FINDINGS]: (typeof FINDINGS)[Name][number] };
@@ -81,31 +88,6 @@ export interface Observed {
   readonly isRemoved?: boolean;
 }
 
-export interface Settings {
-  readonly forcesNewCluster: boolean;
-  /** True if the member may rejoin its cluster under a new ID without an operator. */
-  readonly replaces: boolean;
-  readonly listsOnlyItself: boolean;
-  readonly hasBackup: boolean;
-  readonly follows?: boolean;
-  /** The member's configured name and peer URLs. */
-  readonly place?: Pick<Joiner, "name" | "peerUrls">;
-  /**
-   * The value of --join-incarnation. Undefined if, with this configuration, changing the flag does not let a removed
-   * member join again.
-   */
-  readonly incarnation: string | undefined;
-}
-
-/** The settings of a member with default flags. */
-export const DEFAULT_SETTINGS: Settings = {
-  forcesNewCluster: false,
-  replaces: false,
-  listsOnlyItself: false,
-  hasBackup: false,
-  incarnation: undefined,
-};
-
 export interface Assessment extends Findings {
   /** The most serious problem, or undefined if there is none. */
   readonly problem: Problem | undefined;
@@ -121,15 +103,15 @@ export interface Assessment extends Findings {
  */
 export const RESTORE_TERM = 1;
 
-export function assess(facts: Facts, settings: Settings, observed: Observed = {}): Assessment {
-  const standing = standingOf(facts, settings, observed);
+export function assess(facts: Facts, mode: Mode, observed: Observed = {}): Assessment {
+  const standing = standingOf(facts, mode, observed);
   const mark = ownMark(facts);
   const [database, databaseText] = assessDatabase(facts, observed);
-  const origin =
-    followMismatch(facts, settings) ?? (findSwappedMembers(facts, settings) ? "swapped" : originOf(facts, settings));
-  const isCopy = origin === "copied" && observed.damage?.part !== "wal";
+  const origin = followMismatch(facts, mode) ?? (findSwappedMembers(facts, mode) ? "swapped" : originOf(facts, mode));
+  // New inode numbers alone do not explain why a WAL lacks entries.
+  const isCopy = origin === "copied" && facts.markers.copy.value === "created" && observed.damage?.part !== "wal";
   const lack = isCopy ? entriesMissingFromCopy(facts, mark, { database, standing }) : undefined;
-  const [log, logText] = lack === undefined ? assessLog(facts, settings, observed, mark) : (["behind", lack] as const);
+  const [log, logText] = lack === undefined ? assessLog(facts, mode, observed, mark) : (["behind", lack] as const);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
   const isLogProblemFirst = log !== "doubtful" && logText !== undefined;
   // If there is neither a WAL nor data, the problem is attributed to the database.
@@ -144,6 +126,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
     database,
     origin,
     standing,
+    site: origin === "copied" || isElsewhere(facts, mode, standing) ? "changed" : "same",
     problem: text === undefined ? undefined : { part, text },
     logProblem: logText,
     databaseProblem,
@@ -156,6 +139,8 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
 
 /** Returns how many voters the member's own files list. A database of another cluster is ignored. */
 export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">): "one" | "several" | "unknown" {
+  // Only another member can have shown that entries are lost.
+  if (facts.markers.walMark.value?.heldIndex === LOST) return "several";
   const members = origin === "foreign" ? [] : facts.database.members;
   if (members.length === 0 && facts.log.roles.size === 0) return "unknown";
   return isAlone({ ...facts, database: { ...facts.database, members } }) ? "one" : "several";
@@ -168,13 +153,13 @@ export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">):
  */
 export function findSwappedMembers(
   { log, database }: Facts,
-  { place, forcesNewCluster }: Settings,
+  { self, force }: Mode,
 ): { readonly owner: Member; readonly described: Member } | undefined {
-  if (place === undefined || place.name === "default" || forcesNewCluster) return undefined;
+  if (self === undefined || self.name === "default" || force) return undefined;
   // The WAL may contain member removals that the database has not applied yet.
   const members = database.members.filter(({ id }) => log.state !== "intact" || log.roles.has(id));
   const owner = members.find(({ id }) => id === log.owner?.memberId);
-  const described = members.find((member) => member.name === place.name && hasSameUrls(place, member));
+  const described = members.find((member) => member.name === self.name && hasSameUrls(self, member));
   return owner === undefined || described === undefined || owner === described ? undefined : { owner, described };
 }
 
@@ -186,13 +171,21 @@ export function repairsLeft(record: Facts["markers"]["repairs"], nowMs: number):
   return isFaulty(record) || repeatRefusal(record.value?.repairs ?? [], nowMs) !== undefined ? "spent" : "on";
 }
 
-function pendingOf({ markers, isRestoring, isReplacing, log }: Facts): Findings["pending"] {
+function pendingOf({ markers, isRestoring, isReplacing, log, database }: Facts): Findings["pending"] {
+  const [aside, accepted] = [markers.aside.value, markers.bootstrap.value];
   if (isReplacing) return "restore";
-  if (markers.rejoin.value?.isMoving === true) return "move";
-  if (!isRestoring) return "none";
-  const accepted = markers.bootstrap.value;
-  if (accepted?.hasRun === false && accepted.proposal.restorePoint !== "") return "own-restore";
-  return log.state === "absent" ? "restore" : "none";
+  if (aside?.isMoving === true) return "move";
+  const hasNoLog = log.state === "absent";
+  const isOwn = accepted?.hasRun === false && accepted.proposal.restorePoint !== "";
+  if (isOwn && (isRestoring || (hasNoLog && database.state !== "absent"))) return "own-restore";
+  if (!hasNoLog) return "none";
+  return isRestoring ? "restore" : aside?.cause === "restore" ? "backup" : "none";
+}
+
+function isElsewhere(facts: Facts, { self }: Mode, standing: Findings["standing"]): boolean {
+  if (self === undefined) return false;
+  if (standing !== "alone") return hasMoved(facts, self);
+  return facts.markers.walMark.value?.heldIndex === LOST || newlyListed(facts, self).length > 0;
 }
 
 /**
@@ -234,12 +227,12 @@ function entriesMissingFromCopy(
 
 function assessLog(
   facts: Facts,
-  settings: Settings,
+  mode: Mode,
   { damage }: Observed,
   mark: WalMark | undefined,
 ): [Findings["log"], string?] {
   const { dirs, log, database, markers, hiddenLog } = facts;
-  if (log.state === "absent" && damage?.part !== "wal") return assessAbsentLog(facts, settings);
+  if (log.state === "absent" && damage?.part !== "wal") return assessAbsentLog(facts, mode);
   if (log.state !== "intact") return ["lost", log.problem ?? damage!.text];
   // DIVERGES: etcd applies the old WAL to the restored data, which undoes the restore.
   const isRestored = database.term === RESTORE_TERM && database.index !== log.snapshot.index;
@@ -257,7 +250,7 @@ function assessLog(
   const isAhead = appliedIndex > log.lastIndex;
   // Without peers, the missing entries cannot be fetched, and new entries would be mistaken for entries that the
   // database has already applied.
-  const hasNoPeer = isAlone(facts) || settings.forcesNewCluster;
+  const hasNoPeer = isAlone(facts) || mode.force;
   if (isAhead && hasNoPeer)
     return ["lost", `wal: ${log.end}: the log ends here with entry ${log.lastIndex}, entry ${appliedIndex} was in it`];
   if (damage?.part === "wal") return ["short", damage.text];
@@ -269,29 +262,26 @@ function assessLog(
     return ["doubtful", `${end}, but the database has applied entry ${appliedIndex}`];
   if (mark !== undefined && mark.doubtIndex > 0)
     return [hasNoPeer ? "short" : "doubtful", `${end}, and an earlier start found that it may have lost later ones`];
-  // If the WAL mark or the rejoin marker file is damaged, it may have recorded that entries are lost, and the WAL
+  // If the WAL mark or the member's record is damaged, it may have recorded that entries are lost, and the WAL
   // cannot show that by itself. Only the database can then confirm that the WAL is complete: it must have data, and
   // must have reached the WAL's newest snapshot record. (It is not unexpectedly ahead of the WAL; see above.) A WAL
   // without committed entries needs no confirmation.
-  const marker = (["walMark", "rejoin"] as const).find((name) => isFaulty(markers[name]));
-  if (marker === undefined || log.commit === 0 || database.index >= Math.max(1, log.snapshot.index)) return ["whole"];
-  const text = `${end}, and neither the database nor the damaged ${MARKERS[marker].path} shows that this was the last`;
+  if (
+    ![markers.walMark, markers.rejoin].some(isFaulty) ||
+    log.commit === 0 ||
+    database.index >= Math.max(1, log.snapshot.index)
+  )
+    return ["whole"];
+  const text = `${end}, and neither the database nor the damaged ${facts.faultyMarkerPaths[0]} shows that this was the last`;
   return [hasNoPeer ? "short" : "doubtful", text];
 }
 
-function assessAbsentLog(facts: Facts, settings: Settings): [Findings["log"], string?] {
+function assessAbsentLog(facts: Facts, mode: Mode): [Findings["log"], string?] {
   const { dirs, database, hiddenLog } = facts;
   if (database.index > 0 && hiddenLog !== undefined)
     return [
       "misplaced",
       `wal: ${dirs.wal}: no segment file, but ${hiddenLog.path} has a log: if it was just restored, move its files there`,
-    ];
-  // DIVERGES: etcd starts an empty cluster next to the restored data.
-  if (facts.isNested && database.index === 0)
-    return [
-      "misplaced",
-      `${dirs.root} has no data, but ${dirs.member}/member has: it was restored one level too deep. ` +
-        `Move the contents of that folder to ${dirs.member}`,
     ];
   const trace = evidenceOfRun(facts);
   if (isFaulty(database) && !(database.isUnfinished && trace === undefined)) return ["lost", database.problem!];
@@ -300,30 +290,33 @@ function assessAbsentLog(facts: Facts, settings: Settings): [Findings["log"], st
       "lost",
       `wal: ${dirs.wal}: no segment file, but the database (${dirs.db}) holds what was in the log up to entry ${database.index}`,
     ];
+  // DIVERGES: in both cases etcd starts an empty cluster, and its clients conclude that all their keys were deleted.
+  if (facts.nearbyData !== undefined) return ["erased", nearbyText(dirs, facts.nearbyData)];
   if (trace === undefined) return ["none"];
-  // DIVERGES: etcd would start an empty cluster, and its clients would conclude that all their keys were deleted.
   const text =
     `the data is lost: ${dirs.wal} has no segment file and ${dirs.db} has no data, but ${trace} shows that this member has run. ` +
     `To begin an empty cluster, remove ${trace.startsWith(dirs.member) ? dirs.member : trace}`;
-  return [settings.replaces && settings.listsOnlyItself ? "lost" : "erased", text];
+  return [mode.renews !== "never" && mode.listsOnlyItself ? "lost" : "erased", text];
+}
+
+function nearbyText(dirs: Facts["dirs"], folder: string): string {
+  const use = /[/\\]member$/.test(folder) ? `set --data-dir=${folder.slice(0, -"/member".length)}, or ` : "";
+  return (
+    `${dirs.member} has no data, but ${folder} has. To use that data, ${use}put its contents into the folder ` +
+    `"member" of the data directory. To begin an empty cluster, move it elsewhere, or choose another --data-dir`
+  );
 }
 
 /** Looks for evidence that a member has run here. Returns the path of a file that is only written once a WAL exists. */
-function evidenceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
+function evidenceOfRun({ dirs, markers, snapNames, faultyMarkerPaths }: Facts): string | undefined {
   const snapshot = snapNames?.find((name) => name.endsWith(".snap"));
   if (snapshot !== undefined) return `${dirs.snap}/${snapshot}`;
   // If the WAL mark records no entry, deleting etcd's two directories (`wal` and `snap`) is enough to reset a member.
   const isReset = markers.walMark.value?.heldIndex === 0 && snapNames === undefined;
   const isMarked = markers.walMark.state !== "absent" && !isReset;
-  const name =
-    markers.origin.state !== "absent"
-      ? "origin"
-      : isMarked
-        ? "walMark"
-        : isFaulty(markers.rejoin)
-          ? "rejoin"
-          : undefined;
-  return name && `${dirs.root}/${MARKERS[name].path}`;
+  if ([markers.origin, markers.rejoin].some(isFaulty)) return faultyMarkerPaths[0];
+  if (markers.origin.state === "intact") return `${dirs.root}/${RECORD_PATH}`;
+  return isMarked ? `${dirs.root}/${MARKER_FILES.walMark.path}` : undefined;
 }
 
 function assessDatabase({ dirs, log, database }: Facts, { damage }: Observed): [Findings["database"], string?] {
@@ -347,24 +340,26 @@ function assessDatabase({ dirs, log, database }: Facts, { damage }: Observed): [
 }
 
 /**
- * Returns the mismatch between the files and --follow, or undefined if they agree. If the `follow` marker file is
- * damaged, the data still counts as a standby's, unless other members have joined.
+ * Returns the mismatch between the files and --follow, or undefined if they agree. If the `follow` marker is damaged,
+ * the data still counts as a standby's, unless other members have joined, or its ID is the one that the flags give.
  */
 function followMismatch(
   { markers: { follow }, log, database }: Facts,
-  { follows }: Settings,
+  { state, self }: Mode,
 ): Findings["origin"] | undefined {
   if (follow.value?.phase === "promoted") return undefined;
   const isCopy = follow.state !== "absent" && database.members.length <= 1;
-  if (follows !== true) return isCopy ? "unflagged" : undefined;
+  const isOrdinary =
+    self?.foundingId === undefined || log.owner === undefined || self.foundingId === log.owner.memberId;
+  if (state !== "follow") return isCopy && !(isFaulty(follow) && isOrdinary) ? "unflagged" : undefined;
   if (isCopy) return follow.value?.phase === "discarded" ? "discarded" : undefined;
   return log.state === "absent" && database.index === 0 ? undefined : "uncopied";
 }
 
-function originOf(facts: Facts, { hasBackup }: Settings): Findings["origin"] {
+function originOf(facts: Facts, { hasBackup }: Mode): Findings["origin"] {
   const { log, database, markers } = facts;
   const memberId = log.owner?.memberId;
-  const own = facts.isCopy && memberId !== undefined ? "copied" : "own";
+  const own = markers.copy.value !== undefined && memberId !== undefined ? "copied" : "own";
   if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
   if (database.index < log.snapshot.index)
     // This database dates from before an earlier start. A failing disk loses recent commits, not such old ones. So an
@@ -386,16 +381,16 @@ function foreignText({ dirs, log, database }: Facts): string {
   );
 }
 
-function standingOf(facts: Facts, settings: Settings, observed: Observed): Findings["standing"] {
+function standingOf(facts: Facts, mode: Mode, observed: Observed): Findings["standing"] {
   const { log, database, markers } = facts;
   const record = markers.incarnation;
   const isRemoved =
     observed.isRemoved === true || (log.owner !== undefined && database.removedIds.has(log.owner.memberId));
-  const isOtherIncarnation = !isFaulty(record) && (record.value?.incarnation ?? "") !== settings.incarnation;
-  if (settings.incarnation !== undefined && isOtherIncarnation && (isRemoved || record.value?.isRemoved === true))
+  const isOtherIncarnation = !isFaulty(record) && (record.value?.incarnation ?? "") !== mode.incarnation;
+  if (mode.incarnation !== undefined && isOtherIncarnation && (isRemoved || record.value?.isRemoved === true))
     return "readmitted";
   if (isRemoved) return "removed";
-  return isAlone(facts) && (log.state === "intact" || settings.listsOnlyItself) ? "alone" : "member";
+  return isAlone(facts) && (log.state === "intact" || mode.listsOnlyItself) ? "alone" : "member";
 }
 
 /** Returns true if no file lists a voter other than this member. */

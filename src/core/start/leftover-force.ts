@@ -12,17 +12,16 @@ import { type Facts, isFaulty } from "./facts.ts";
  * - `empty`: there is no data to build a cluster from.
  * - `restored`: a restore with --member has just made this member one of several, and the others would continue without
  *   it.
- * - `spent`: the last start had the flag too, and other members have run since. This does not apply to a copied data
- *   directory, where the flag counts as new.
+ * - `spent`: the last start had the flag too, and other members have run since.
  */
 export type Leftover = "empty" | "restored" | "spent";
 
-export function leftoverForce({ markers: { forced }, log, database, isCopy }: Facts): Leftover | undefined {
+export function leftoverForce({ markers: { forced }, log, database }: Facts): Leftover | undefined {
   if (log.state === "absent" && database.index === 0) return "empty";
   const { members } = database;
   if (log.isRestored && members.length > 1 && !hasDerivedId({ ...log.owner!, members })) return "restored";
   const memberId = log.owner?.memberId ?? forced.value;
-  if (isCopy || forced.state === "absent" || (forced.value !== memberId && !isFaulty(forced))) return undefined;
+  if (forced.state === "absent" || (forced.value !== memberId && !isFaulty(forced))) return undefined;
   const isCurrent = database.state === "intact" && database.index >= log.commit;
   // A member has client URLs once it has run. A member that was added but never ran has no data to lose.
   const hasOther = members.some(({ id, clientURLs }) => id !== memberId && clientURLs.length > 0);

@@ -1,6 +1,8 @@
 /**
- * The paths and formats of the marker files: small files that etcd-ts keeps in a data directory, and that etcd ignores.
- * `storage/marker-file.ts` adds the checksums. Each parser returns undefined for text that no release has written.
+ * The markers: what etcd-ts stores in a data directory beside etcd's files, and what etcd ignores. All but two are
+ * fields of the member's record, one file that is replaced atomically. The WAL mark has its own file because it is
+ * overwritten every second, and the list of repairs because it describes the disk, and outlasts the member's data.
+ * `storage/marker-file.ts` adds the checksums. Each reader returns undefined for a value that no release has written.
  */
 import { idHex } from "../../base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
@@ -71,15 +73,42 @@ export interface RejoinRecord {
    * operator and not by the quota, so it is not cleared automatically.
    */
   readonly unalarmedIds: readonly bigint[];
-  /** The number of the folder that holds the data that was set aside; 0 if there is none. */
-  readonly asideNumber: number;
-  /** True while the move of the data to the set-aside folder may be incomplete. */
-  readonly isMoving: boolean;
+}
+
+/** Records that the member's data was set aside, and why. It is kept until the member serves clients again. */
+export interface AsideRecord {
+  /** The name of the folder in SET_ASIDE_FOLDER that holds the data. */
+  readonly folder: string;
   /**
-   * True if the data that was set aside belongs to a removed member. Such data is no reason to wait for the old
-   * cluster.
+   * - `rejoin`: the member replaces itself in its running cluster.
+   * - `removal`: its cluster has removed it, and it joins again as a new member.
+   * - `restore`: the only member restores its backup.
+   * - `reset`: the operator has discarded a standby's copy.
    */
-  readonly wasRemoved?: boolean;
+  readonly cause: (typeof ASIDE_CAUSES)[number];
+  /** True while the move may be incomplete. */
+  readonly isMoving: boolean;
+}
+
+/** Where the member ran when it last caught up with its cluster. A start that finds itself elsewhere has doubts. */
+export interface Claim {
+  /** The `FileStat.identity` of the record itself and of `member/snap`, separated by a space. */
+  readonly files: string;
+  /** The `FileStat.identity` of the database. Empty if unknown. */
+  readonly database: string;
+  /** The addresses at which the member listened for peers, and that it advertised. Empty if unknown. */
+  readonly address: string;
+  /** The peer URLs in --initial-cluster. */
+  readonly listedUrls: readonly string[];
+}
+
+/**
+ * Records that the member began without a Raft log of its cluster, and has not caught up since. If it has run under
+ * this ID before, it has forgotten what it acknowledged.
+ */
+export interface NewcomerRecord {
+  /** If a peer has reported that this ID has run before, the voters that this peer knew. Otherwise empty. */
+  readonly formerVoters: readonly bigint[];
 }
 
 /**
@@ -124,12 +153,22 @@ export interface FollowRecord {
   readonly budget: Budget;
   /** The source's auth revision when its users were last copied. */
   readonly authRevision: number;
+  /** True if the source had authentication enabled when it last responded. Undefined if that is unknown. */
+  readonly hasUsers: boolean | undefined;
+  /**
+   * The `AccessLevel` (`tls/standby-access.ts`) with which the source was last read. Undefined if etcd-ts 0.5.0 read
+   * it, or the record was damaged.
+   */
+  readonly accessLevel: number | undefined;
   /** The source's last known revision. It is stored so that the standby's status can show it after a restart. */
   readonly sourceRevision: number;
   /** The Unix time at which the copy was last up to date. It is stored so that the lag is known after a restart. */
   readonly currentMs: number;
 }
 
+const ASIDE_CAUSES = ["rejoin", "removal", "restore", "reset"] as const;
+const PROOF_CAUSES = ["restored", "copied", "replaced"] as const;
+const COPY_SIGNS = ["created", "renumbered"] as const;
 const FOLLOW_PHASES = ["following", "stopped", "discarded", "promoted"] as const;
 
 export const NO_SOURCE: FollowRecord = {
@@ -143,25 +182,30 @@ export const NO_SOURCE: FollowRecord = {
   members: [],
   budget: UNUSED_BUDGET,
   authRevision: 0,
+  hasUsers: undefined,
+  accessLevel: undefined,
   sourceRevision: 0,
   currentMs: 0,
 };
 
-export interface MarkerValues {
-  readonly walMark: WalMark;
+/** The fields of the member's record. */
+export interface RecordValues {
+  readonly claim: Claim;
   /**
-   * The inode numbers and creation times of this marker file and of `member/snap`, at the time of writing. In a copied
-   * data directory, the actual values differ.
+   * Why the files count as a copy, until the member has caught up. `created`: they were created after the claim.
+   * `renumbered`: their inode numbers have changed, on a file system without creation times.
    */
-  readonly identity: string;
+  readonly copy: (typeof COPY_SIGNS)[number];
+  /** Why the member has yet to prove that it holds the same state as its peers. */
+  readonly unproven: (typeof PROOF_CAUSES)[number];
+  readonly newcomer: NewcomerRecord;
   /** The member's ID, if its last start had --force-new-cluster. */
   readonly forced: bigint;
   readonly bootstrap: BootstrapRecord;
   readonly rejoin: RejoinRecord;
+  readonly aside: AsideRecord;
   readonly incarnation: IncarnationRecord;
   readonly follow: FollowRecord;
-  /** The recent repairs. This file is kept when the member rejoins under a new ID. */
-  readonly repairs: { readonly repairs: readonly Repair[] };
   /** The member's ID, if the NOSPACE alarm was raised by its quota and not by an operator. */
   readonly quotaAlarm: bigint;
   /**
@@ -173,16 +217,85 @@ export interface MarkerValues {
   readonly origin: string;
 }
 
-interface Format<T> {
+export type MemberRecord = { readonly [Name in keyof RecordValues]?: RecordValues[Name] | undefined };
+
+/** The markers that have a file of their own. */
+export interface FileValues {
+  readonly walMark: WalMark;
+  readonly repairs: { readonly repairs: readonly Repair[] };
+}
+
+export type MarkerValues = RecordValues & FileValues;
+
+/** The path of the member's record, relative to the data directory. */
+export const RECORD_PATH = "member/record.json";
+
+type JsonObject = { readonly [key: string]: ParsedJson | undefined };
+type Reader<T> = (value: ParsedJson) => T | undefined;
+
+export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<RecordValues[Name]> } = {
+  claim: object(({ files, database = "", address = "", listedUrls }) =>
+    typeof files === "string" && typeof database === "string" && typeof address === "string"
+      ? { files, database, address, listedUrls: textsOf(listedUrls) }
+      : undefined,
+  ),
+  copy: (value) => COPY_SIGNS.find((each) => each === value),
+  unproven: (value) => PROOF_CAUSES.find((each) => each === value),
+  newcomer: object((fields) => ({ formerVoters: idsOf(fields.formerVoters) })),
+  forced: idOf,
+  bootstrap: object((fields) => {
+    const proposal = proposalFromJson(fields.proposal);
+    return proposal && { proposal, hasRun: fields.hasRun !== false };
+  }),
+  rejoin: object((fields) => {
+    const clusterId = idOf(fields.clusterId);
+    const ids = { formerIds: idsOf(fields.formerIds), unalarmedIds: idsOf(fields.unalarmedIds) };
+    return clusterId === undefined ? undefined : { clusterId, peerUrls: textsOf(fields.peerUrls), ...ids };
+  }),
+  aside: object(({ folder, cause: given, isMoving }) => {
+    const cause = ASIDE_CAUSES.find((each) => each === given);
+    return cause && typeof folder === "string" ? { folder, cause, isMoving: isMoving === true } : undefined;
+  }),
+  incarnation: object((fields) => {
+    const [clusterId, memberId] = [idOf(fields.clusterId), idOf(fields.memberId)];
+    if (typeof fields.incarnation !== "string" || clusterId === undefined || memberId === undefined) return undefined;
+    return { incarnation: fields.incarnation, clusterId, memberId, isRemoved: fields.isRemoved === true };
+  }),
+  follow: object((fields): FollowRecord | undefined => {
+    const [phase, sourceId] = [FOLLOW_PHASES.find((each) => each === fields.phase), idOf(fields.sourceId)];
+    if (phase === undefined || sourceId === undefined || typeof fields.reason !== "string") return undefined;
+    const names = ["term", "surplus", "voters", "authRevision", "sourceRevision", "currentMs"] as const;
+    const numbers = Object.fromEntries(names.map((name) => [name, Number(fields[name] ?? 0)]));
+    const token = typeof fields.token === "string" ? fields.token : "";
+    const [members, budget] = [itemsOf(fields.members).flatMap(sourceMemberOf), budgetOf(fields.budget)];
+    const hasUsers = typeof fields.hasUsers === "boolean" ? fields.hasUsers : undefined;
+    const accessLevel = typeof fields.accessLevel === "number" ? fields.accessLevel : undefined;
+    return {
+      ...NO_SOURCE,
+      ...numbers,
+      phase,
+      sourceId,
+      token,
+      reason: fields.reason,
+      members,
+      budget,
+      hasUsers,
+      accessLevel,
+    };
+  }),
+  quotaAlarm: idOf,
+  quotaBlame: jsonText,
+  origin: jsonText,
+};
+
+interface FileFormat<T> {
   /** The path relative to the data directory. */
   readonly path: string;
   parse(text: string): T | undefined;
   format(value: T): string;
 }
 
-type JsonObject = { readonly [key: string]: ParsedJson | undefined };
-
-export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValues[Name]> } = {
+export const MARKER_FILES: { readonly [Name in keyof FileValues]: FileFormat<FileValues[Name]> } = {
   walMark: {
     path: "member/wal-mark",
     parse(text) {
@@ -193,55 +306,30 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
     },
     format: (mark) => `${idHex(mark.memberId)} ${mark.heldIndex} ${mark.receivedIndex} ${mark.doubtIndex}`,
   },
-  identity: {
-    path: "member/identity",
-    parse: (text) => (/^[\w@-]+ [\w@-]+$/.test(text) ? text : undefined),
-    format: String,
+  repairs: {
+    path: `${SET_ASIDE_FOLDER}/repairs.json`,
+    parse(text) {
+      const fields = parseObject(text);
+      const repairs = itemsOf(fields?.repairs).flatMap((item) =>
+        isJsonObject(item) && typeof item.timeMs === "number" && typeof item.method === "string"
+          ? [{ timeMs: item.timeMs, method: item.method as RepairMethod }]
+          : [],
+      );
+      return fields && { repairs };
+    },
+    format: markerJson,
   },
-  forced: { path: "member/forced", parse: idOf, format: idHex },
-  bootstrap: json("bootstrap.json", (fields) => {
-    const proposal = proposalFromJson(fields.proposal);
-    return proposal && { proposal, hasRun: fields.hasRun !== false };
-  }),
-  rejoin: json("rejoin.json", (fields): RejoinRecord | undefined => {
-    const clusterId = idOf(fields.clusterId);
-    const ids = (list: ParsedJson | undefined): bigint[] => itemsOf(list).flatMap((item) => idOf(item) ?? []);
-    if (clusterId === undefined) return undefined;
-    return {
-      clusterId,
-      peerUrls: itemsOf(fields.peerUrls).filter((item) => typeof item === "string"),
-      formerIds: ids(fields.formerIds),
-      unalarmedIds: ids(fields.unalarmedIds),
-      asideNumber: typeof fields.asideNumber === "number" ? fields.asideNumber : 0,
-      isMoving: fields.isMoving === true,
-      wasRemoved: fields.wasRemoved === true,
-    };
-  }),
-  incarnation: json("member/incarnation.json", (fields) => {
-    const [clusterId, memberId] = [idOf(fields.clusterId), idOf(fields.memberId)];
-    if (typeof fields.incarnation !== "string" || clusterId === undefined || memberId === undefined) return undefined;
-    return { incarnation: fields.incarnation, clusterId, memberId, isRemoved: fields.isRemoved === true };
-  }),
-  follow: json("member/follow.json", (fields): FollowRecord | undefined => {
-    const [phase, sourceId] = [FOLLOW_PHASES.find((each) => each === fields.phase), idOf(fields.sourceId)];
-    if (phase === undefined || sourceId === undefined || typeof fields.reason !== "string") return undefined;
-    const names = ["term", "surplus", "voters", "authRevision", "sourceRevision", "currentMs"] as const;
-    const numbers = Object.fromEntries(names.map((name) => [name, Number(fields[name] ?? 0)]));
-    const token = typeof fields.token === "string" ? fields.token : "";
-    const [members, budget] = [itemsOf(fields.members).flatMap(sourceMemberOf), budgetOf(fields.budget)];
-    return { ...NO_SOURCE, ...numbers, phase, sourceId, token, reason: fields.reason, members, budget };
-  }),
-  repairs: json(`${SET_ASIDE_FOLDER}/repairs.json`, (fields): MarkerValues["repairs"] => ({
-    repairs: itemsOf(fields.repairs).flatMap((item) =>
-      isJsonObject(item) && typeof item.timeMs === "number" && typeof item.method === "string"
-        ? [{ timeMs: item.timeMs, method: item.method as RepairMethod }]
-        : [],
-    ),
-  })),
-  quotaAlarm: { path: "member/quota-alarm", parse: idOf, format: idHex },
-  quotaBlame: jsonText("member/quota-blame"),
-  origin: jsonText("member/backup-origin"),
 };
+
+/** Formats a marker as JSON. IDs are stored as hexadecimal strings. */
+export function markerJson(value: object): string {
+  return JSON.stringify(value, (_key, each: unknown) => (typeof each === "bigint" ? idHex(each) : each));
+}
+
+export function parseObject(text: string): JsonObject | undefined {
+  const parsed = parseBigJson(text);
+  return parsed.ok && isJsonObject(parsed.value) ? parsed.value : undefined;
+}
 
 export function proposalFromJson(value: ParsedJson | undefined): BootstrapProposal | undefined {
   if (value === undefined || !isJsonObject(value)) return undefined;
@@ -252,8 +340,7 @@ export function proposalFromJson(value: ParsedJson | undefined): BootstrapPropos
 function sourceMemberOf(value: ParsedJson): SourceMember | [] {
   if (!isJsonObject(value)) return [];
   const id = idOf(value.id);
-  const texts = (list: ParsedJson | undefined): string[] => itemsOf(list).filter((item) => typeof item === "string");
-  const urls = { clientUrls: texts(value.clientUrls), reachedUrls: texts(value.reachedUrls) };
+  const urls = { clientUrls: textsOf(value.clientUrls), reachedUrls: textsOf(value.reachedUrls) };
   return id === undefined ? [] : { id, isLearner: value.isLearner === true, ...urls };
 }
 
@@ -263,20 +350,20 @@ function budgetOf(value: ParsedJson | undefined): Budget {
   return { ...UNUSED_BUDGET, ...Object.fromEntries(numbers) };
 }
 
-/** The format of a JSON marker file. IDs are stored as hexadecimal strings. */
-function json<T>(path: string, read: (fields: JsonObject) => T | undefined): Format<T> {
-  return {
-    path,
-    parse(text) {
-      const parsed = parseBigJson(text);
-      return parsed.ok && isJsonObject(parsed.value) ? read(parsed.value) : undefined;
-    },
-    format: (value) => JSON.stringify(value, (_key, each: unknown) => (typeof each === "bigint" ? idHex(each) : each)),
-  };
+function object<T>(read: (fields: JsonObject) => T | undefined): Reader<T> {
+  return (value) => (isJsonObject(value) ? read(value) : undefined);
 }
 
-function jsonText(path: string): Format<string> {
-  return { path, parse: (text) => (parseBigJson(text).ok ? text : undefined), format: (text) => text };
+function jsonText(value: ParsedJson): string | undefined {
+  return typeof value === "string" && parseBigJson(value).ok ? value : undefined;
+}
+
+function idsOf(list: ParsedJson | undefined): bigint[] {
+  return itemsOf(list).flatMap((item) => idOf(item) ?? []);
+}
+
+function textsOf(list: ParsedJson | undefined): string[] {
+  return itemsOf(list).filter((item) => typeof item === "string");
 }
 
 function idOf(value: ParsedJson | undefined): bigint | undefined {

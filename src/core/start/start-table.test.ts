@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FINDINGS } from "./findings.ts";
-import { type Decision, decide, FLAGS, QUESTIONS, ROWS, type Situation } from "./start-table.ts";
+import { PERMISSIONS } from "./mode.ts";
+import { type Decision, decide, QUESTIONS, ROWS, type Situation } from "./start-table.ts";
 
 type Outcome = Exclude<Decision, { action: "wait" }>;
 
@@ -10,17 +11,18 @@ type Outcome = Exclude<Decision, { action: "wait" }>;
  * calls.
  */
 function forAll(visit: (situation: Situation) => void): void {
-  const columns = Object.entries({ ...FINDINGS, ...FLAGS });
+  const columns = Object.entries({ ...FINDINGS, ...PERMISSIONS });
   const situation: Record<string, unknown> = Object.fromEntries(
     Object.keys(QUESTIONS).map((name) => [name, undefined]),
   );
   const fill = (at: number): void => {
-    if (at === columns.length) visit(situation as Situation);
-    else
+    if (at < columns.length)
       for (const value of columns[at]![1]) {
         situation[columns[at]![0]] = value;
         fill(at + 1);
       }
+    // The site of a copy always counts as changed.
+    else if (situation.origin !== "copied" || situation.site === "changed") visit(situation as Situation);
   };
   fill(0);
 }
@@ -49,14 +51,12 @@ function forAllAnswers(situation: Situation, visit: (outcome: Outcome) => void):
  * - 0: the member refuses to start.
  */
 function riskRank({ action }: Outcome, { log }: Situation): number {
-  if (action === "repair") return log === "whole" ? 3 : 2;
+  if (action === "repair" || action === "restart") return log === "whole" ? 3 : 2;
   const ranks: Partial<Record<Outcome["action"], number>> = {
     found: 3,
     restore: 3,
     force: 3,
-    restart: 3,
     adopt: 3,
-    "catch-up": 2,
     refuse: 0,
   };
   return ranks[action] ?? 1;
@@ -70,7 +70,7 @@ function riskRank({ action }: Outcome, { log }: Situation): number {
 function mayJoin({ pending, log, database, origin, standing, state, search }: Situation): boolean {
   const isEmpty = (log === "none" || log === "erased") && (database === "intact" || database === "missing");
   const matchesFlags = !["unflagged", "uncopied", "discarded", "swapped"].includes(origin);
-  const hasWorkLeft = pending !== "none" || standing === "readmitted";
+  const hasWorkLeft = (pending !== "none" && pending !== "backup") || standing === "readmitted";
   const hasCluster = state === "existing" || (state === "search" && search === "joined");
   return isEmpty && matchesFlags && !hasWorkLeft && hasCluster;
 }
@@ -84,27 +84,36 @@ test("every combination of findings, flags and answers matches a row and obeys t
   forAll((situation) =>
     forAllAnswers(situation, (outcome) => {
       const { action, row } = outcome;
-      const { pending, log, database, origin, standing, force, repairs, replaces } = situation;
+      const { pending, log, database, origin, standing, site, force, repairs, renews } = situation;
       const holds = (rule: string, condition: boolean): void => check(condition, rule, situation, outcome);
       reached.add(row);
-      if (["found", "join", "restart", "catch-up", "force", "repair"].includes(action)) {
-        holds("nothing runs on unfinished work", pending === "none" && log !== "misplaced");
+      if (["found", "join", "restart", "force", "repair"].includes(action)) {
+        holds("nothing runs on unfinished work", (pending === "none" || pending === "backup") && log !== "misplaced");
         holds("a lost log is never used", log !== "lost" && log !== "behind");
       }
-      if (action === "restart" || action === "catch-up" || action === "repair") {
+      if (action === "restart" || action === "repair") {
         holds("a short log is used only by force", log !== "short" && !force);
         holds(
           "only its own data is used",
           origin !== "foreign" && origin !== "earlier" && situation.siblings !== "known",
         );
-        holds("no member runs twice", situation.cloned !== true && situation.outgrown !== true);
+        holds("no member runs twice", situation.cloned !== true && situation.outgrown !== "running");
         holds("a removed member stays out", standing === "member" || standing === "alone");
       }
-      if (action === "restart") holds("a log in doubt has no vote", log === "whole" && situation.outrun !== true);
+      if (action === "restart") {
+        const { outrun, reached, outgrown } = situation;
+        if (standing === "member") holds("the backup is asked", outrun !== undefined);
+        else if (log === "whole") holds("the only voter is not older than its backup", outrun === false);
+        if (standing === "member" && site === "changed") holds("no copy stands in elsewhere", reached === true);
+        if (origin === "copied" && log === "whole") holds("no early copy leads alone", outgrown !== "listed");
+      }
       if (action === "found" || action === "restore") holds("no cluster is founded where one has run", log === "none");
       if (action === "found") {
         const { dialed, archived, founders, state } = situation;
         holds("no rival is founded", !dialed && (archived !== true || founders !== "none"));
+        if (state === "new" || state === "lone")
+          holds("the backup is asked", archived === false || founders !== "none");
+        holds("no cluster is founded instead of a restore", pending !== "backup" || state === "follow");
         if (state === "new") holds("the others are asked", founders === "none" || founders === "running");
       }
       if (action === "force") holds("force leaves no archived write behind", situation.outrun === false);
@@ -113,15 +122,13 @@ test("every combination of findings, flags and answers matches a row and obeys t
       if (action === "force")
         holds("force spares a running majority", force && (situation.quorum !== true || situation.cloned === true));
       if (action === "repair") holds("a repair needs a copy", repairs === "on" && situation.copy === true);
-      if (action === "rejoin" && standing !== "readmitted")
-        holds("data is given up only to a quorum", replaces && !force && situation.place === "held");
-      if (action === "abandon")
-        holds(
-          "or to a backup that has it all",
-          standing === "alone" && situation.restores && situation.covered === true,
-        );
+      if (action === "set-aside" && pending !== "move" && origin !== "discarded" && standing !== "readmitted") {
+        const hasQuorum = renews !== "never" && situation.place === "held";
+        const hasBackup = standing === "alone" && renews === "restore" && situation.covered === true;
+        holds("data is given up only to a quorum, or to a backup that has it all", !force && (hasQuorum || hasBackup));
+      }
       const isSound = pending === "none" && log === "whole" && origin === "own" && !force && situation.outrun !== true;
-      if (!isSound || (standing !== "member" && standing !== "alone")) return;
+      if (!isSound || site === "changed" || (standing !== "member" && standing !== "alone")) return;
       if (database === "intact") holds("intact files always start", action === "restart");
       if (database === "damaged" && repairs === "on")
         holds("an intact copy is enough", action === (situation.copy === true ? "repair" : "refuse"));
@@ -136,18 +143,18 @@ test("every combination of findings, flags and answers matches a row and obeys t
 test("every row lists known findings and flags first, and its questions last", () => {
   for (const [row, [conditions]] of Object.entries(ROWS)) {
     const names = Object.keys(conditions);
-    const known = names.filter((name) => name in FINDINGS || name in FLAGS);
+    const known = names.filter((name) => name in FINDINGS || name in PERMISSIONS);
     assert.deepEqual(names, [...known, ...names.filter((name) => name in QUESTIONS)], row);
   }
 });
 
-test("a member with intact files and no backup to compare with restarts without asking any question", () => {
-  const healthy = { pending: "none", log: "whole", database: "intact", origin: "own", force: false, restores: false };
+test("a member with intact files asks nothing but its backup", () => {
+  const healthy = { pending: "none", log: "whole", database: "intact", origin: "own", force: false, site: "same" };
   const pairs = Object.entries(healthy) as [keyof Situation, unknown][];
   forAll((situation) => {
     if (pairs.some(([name, value]) => situation[name] !== value) || !["member", "alone"].includes(situation.standing))
       return;
-    assert.equal(decide(situation).action, "restart");
+    assert.equal(decide({ ...situation, outrun: false }).action, "restart");
   });
 });
 
@@ -164,6 +171,7 @@ const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = 
   ["origin", "own", "earlier"],
   ["origin", "own", "foreign"],
   ["repairs", "on", "spent"],
+  ["site", "same", "changed"],
 ];
 
 test("an additional fault never leads to a riskier action, whatever the peers and the archive report", () => {
@@ -173,12 +181,13 @@ test("an additional fault never leads to a riskier action, whatever the peers an
     for (const [name, before, after] of FURTHER_FAULTS) {
       if (situation[name] !== before) continue;
       forAllAnswers(situation, (outcome) => {
-        const worse = { ...situation, [name]: after };
+        const worse = { ...situation, [name]: after, ...(after === "copied" && { site: "changed" as const }) };
         const limit = riskRank(outcome, situation);
         // An additional fault may turn a refusal into giving up the member's ID (rank 1), because that never risks a
         // write.
         forAllAnswers(worse, (next) => {
-          if (situation.outrun !== true)
+          // A restore gives up later data on purpose.
+          if (situation.outrun !== true && !(after === "restored" && situation.outgrown === "running"))
             check(
               riskRank(next, worse) <= Math.max(limit, 1),
               `${name} was ${before}, and ${outcome.action}`,

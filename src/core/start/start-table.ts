@@ -1,11 +1,10 @@
 /**
  * The table that decides what a starting member does (ADR 0061). Its inputs are the findings about the data directory
- * (`findings.ts`), the flags, and the answers to questions that need a request to peers or to the backup archive.
+ * (`findings.ts`), the mode (`mode.ts`), and the answers to questions that need a request to peers or to the archive.
  *
  * Order matters: the first row whose conditions all hold determines the action. If a row depends on a question that has
- * not been asked yet, `decide()` returns that question. So a healthy restart makes no requests, with one exception: the
- * only voter, if it may restore itself from the backup, checks whether the archive is ahead of its WAL (row
- * `walBehindBackup`).
+ * not been asked yet, `decide()` returns that question. So a healthy restart makes no requests, except that a
+ * member with a backup compares its WAL with it.
  *
  * In the rows, a "copy" is a data directory that was copied or put back from a file backup. A "standby's copy" is the
  * data that a member with --follow replicates from another cluster.
@@ -15,33 +14,7 @@
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
-
-export const FLAGS = {
-  /**
-   * How a member without data starts.
-   * - `new`, `existing`: the value of --initial-cluster-state.
-   * - `lone`: the state is `new`, and --initial-cluster lists only this member. Such a member is a "lone founder".
-   * - `search`: --join is set, or the state is `auto`. The member searches for its cluster.
-   * - `follow`: --follow is set. The member is a standby, which keeps a copy of another cluster.
-   */
-  state: ["new", "lone", "existing", "search", "follow"],
-  /** True if --force-new-cluster is set. */
-  force: [false, true],
-  /** Whether --auto-maintenance is on. `spent`: it is on, but the limit of repairs per day is reached. */
-  repairs: ["off", "on", "spent"],
-  /**
-   * True if the member may replace itself, by rejoining under a new ID: --join-replace is set, or
-   * --initial-cluster-state is `auto`.
-   */
-  replaces: [false, true],
-  /**
-   * True if the member may restore itself from the backup: --initial-cluster-state is `auto`,
-   * --initial-cluster-from-backup is set, and --initial-cluster lists only this member.
-   */
-  restores: [false, true],
-  /** True if --backup-refuse-empty-start and --backup-url are set. */
-  guarded: [false, true],
-} as const;
+import type { OneOf, Permissions } from "./mode.ts";
 
 export const QUESTIONS = {
   /**
@@ -54,7 +27,7 @@ export const QUESTIONS = {
    * all initial members agreed to found an empty cluster, or to restore one.
    */
   search: ["joined", "empty", "backup"],
-  /** Does the backup archive contain a backup? */
+  /** Does the backup archive contain a backup? False if the operator has allowed an empty start beside it. */
   archived: [false, true],
   /**
    * What do the other members in --initial-cluster report?
@@ -69,16 +42,27 @@ export const QUESTIONS = {
    * one-member cluster, the question is about the cluster of any peer that dials it.
    */
   quorum: [false, true],
+  /** Does a cluster with the same ID run at the peer URLs of the other members, without this member? */
+  split: [false, true],
   /** Is another process running as this same member, at the member's peer URLs? */
   cloned: [false, true],
-  /** The member's files list no other voter. Does a peer of the same cluster dial it, and report other voters? */
-  outgrown: [false, true],
+  /**
+   * Do the member's peer URLs in the member list lead to this process? The member waits until they do, or until it
+   * finds another process there.
+   */
+  reached: [false, true],
+  /**
+   * The member's files list no other voter. Has its cluster grown since?
+   * - `running`: a peer of the same cluster responds, and reports other voters.
+   * - `listed`: no peer does, but --initial-cluster has members that the files do not know.
+   */
+  outgrown: ["no", "running", "listed"],
   /**
    * Does the cluster list a member with this name and these peer URLs, as confirmed by a quorum without this member?
    * `held`: yes. `none`: no. `silent`: no peer responds.
    */
   place: ["held", "none", "silent"],
-  /** Does the backup archive have later entries of the same Raft log than the WAL has? */
+  /** Is the data older than its backup? False if there is no backup, or its store does not respond in time. */
   outrun: [false, true],
   /** Does the backup archive have every write that is still in the member's files? */
   covered: [false, true],
@@ -93,33 +77,14 @@ export const QUESTIONS = {
   siblings: ["agreed", "other", "known"],
 } as const;
 
-type OneOf<Values extends Record<string, readonly unknown[]>> = {
-  readonly [Name in keyof Values]: Values[Name][number];
-};
-
-export type Flags = OneOf<typeof FLAGS>;
 export type Question = keyof typeof QUESTIONS;
 export type Answers = OneOf<typeof QUESTIONS>;
-export type Situation = Findings & Flags & Partial<Answers>;
+export type Situation = Findings & Permissions & Partial<Answers>;
 
-/**
- * The actions that run the member. `catch-up` runs it "in doubt": its voting is restricted until it has caught up with
- * a leader (`core/raft/doubt.ts`).
- */
-export type Launch = "found" | "join" | "restart" | "catch-up" | "force";
+/** The actions that run the member. */
+export type Launch = "found" | "join" | "restart" | "force";
 /** The actions that change the files, or what is known about them. The data directory is then examined again. */
-export type Change =
-  | "resume"
-  | "discard"
-  | "remember"
-  | "restore"
-  | "adopt"
-  | "accept"
-  | "distrust"
-  | "repair"
-  | "rejoin"
-  | "abandon"
-  | "reset";
+export type Change = "set-aside" | "discard" | "remember" | "restore" | "adopt" | "accept" | "distrust" | "repair";
 
 export type Action = Launch | Change | "refuse";
 
@@ -137,7 +102,7 @@ type Row = readonly [Conditions, Action, reason: string];
 export const ROWS = {
   // Interrupted work, and files that do not match the flags.
   /** A crash interrupted setting the data aside: finish the move. */
-  interruptedMove: [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
+  interruptedMove: [{ pending: "move" }, "set-aside", "setting the data aside was interrupted"],
   /**
    * This member's own restore was interrupted before the member ever ran, and the member searches for its cluster:
    * delete the partial restore.
@@ -150,17 +115,15 @@ export const ROWS = {
   /** --follow is set, but the data is not a standby's copy: refuse. */
   followWithoutStandby: [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
   /** The operator has discarded this standby's copy: set the data aside and start empty. */
-  discardedStandby: [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
+  discardedStandby: [{ origin: "discarded" }, "set-aside", "the operator has given this standby's copy up"],
   /** The data belongs to one member, but the name and peer URLs in the flags belong to another: refuse. */
   swappedData: [{ origin: "swapped" }, "refuse", "the data is one member's, and the name and the peer URLs are another's"],
   /**
    * The cluster removed this member, and --join-incarnation has changed since: set the data aside and join as a new
    * member.
    */
-  readmitted: [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
-  /**
-   * The WAL that belongs to the database is in another directory, or the data was restored one level too deep: refuse.
-   */
+  readmitted: [{ standing: "readmitted" }, "set-aside", "its cluster has removed it, and --join-incarnation has changed"],
+  /** The WAL that belongs to the database is in another directory: refuse. */
   misplacedWal: [{ log: "misplaced" }, "refuse", "its log is in another folder"],
   /** The database is intact, but this release cannot open it: refuse. */
   unsupportedDatabase: [{ database: "unsupported" }, "refuse", "this release cannot open the database"],
@@ -184,35 +147,37 @@ export const ROWS = {
   joinExisting: [{ log: ["none", "erased"], state: "existing" }, "join", "the data directory is empty"],
   /** No WAL, and the search has made this member part of a running cluster: join that cluster. */
   joinAfterSearch: [{ log: ["none", "erased"], state: "search", search: "joined" }, "join", "the data directory is empty"],
-  /** No WAL, but other files show that a member has run here, and there is no cluster to join: refuse. */
+  /** No WAL, but other files show that a member has run here or nearby, and there is no cluster to join: refuse. */
   erasedData: [{ log: "erased" }, "refuse", "it has run here, and its data is lost"],
   /** The search found every initial member empty, and they agreed on a backup or snapshot: restore it. */
   restoreAgreed: [{ log: "none", state: "search", search: "backup" }, "restore", "every initial member is empty, and there is a backup"],
+  /** The data was set aside to restore the backup, but there is no backup to restore any more: refuse. */
+  backupGone: [{ pending: "backup", log: "none", state: ["new", "lone", "search"] }, "refuse", "it has set its data aside, and finds no backup to restore"],
   /**
-   * The member would found an empty cluster, but the archive holds a backup, --backup-refuse-empty-start is set, and no
-   * other initial member has a cluster: refuse.
+   * The member would found an empty cluster, but the archive holds a backup, and no other initial member has a cluster:
+   * refuse.
    */
-  emptyBesideBackup: [{ log: "none", state: ["new", "lone"], guarded: true, archived: true, founders: "none" }, "refuse", "it is empty, but there is a backup"],
+  emptyBesideBackup: [{ log: "none", state: ["new", "lone"], founders: "none", archived: true }, "refuse", "it is empty, but there is a backup"],
   /**
-   * The member would found a cluster, but the other initial members report that it has already run in theirs: refuse.
+   * The member would found a cluster, but the other initial members know that it has run in theirs, or were restored,
+   * or run a different cluster: refuse.
    */
-  alreadyBootstrapped: [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
-  /** The member would found a cluster, but other initial members were restored or run a different cluster: refuse. */
-  rivalCluster: [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
+  foundedAlready: [{ log: "none", state: "new", founders: ["known", "rival"] }, "refuse", "it is empty, and the other initial members have a cluster already"],
   /** The data directory is empty, and none of the above applies: found the cluster. */
   firstStart: [{ log: "none" }, "found", "the data directory is empty"],
 
-  // Copied data directories.
+  // Data that may be older than its cluster.
   /**
-   * --force-new-cluster is set on a copy that lists no other voter, but voters that joined after the copy was made dial
-   * it: refuse.
+   * --force-new-cluster is set, and the files list no other voter, but voters that joined since are running: refuse.
    */
-  forcedOutgrownCopy: [{ origin: "copied", standing: "alone", force: true, outgrown: true }, "refuse", "it is a copy from before its cluster grew"],
+  forcedOutgrown: [{ site: "changed", standing: "alone", force: true, outgrown: "running" }, "refuse", "its data is from before its cluster grew"],
   /**
-   * A copy with a usable WAL lists no other voter, but voters that joined after the copy was made dial it: treat the
-   * WAL as having lost entries, so that the copy cannot lead a second cluster.
+   * The files list no other voter, but voters that joined since are running: treat the WAL as having lost entries, so
+   * that the member cannot lead a second cluster.
    */
-  outgrownCopy: [{ origin: "copied", standing: "alone", log: ["whole", "behind", "doubtful"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
+  outgrown: [{ site: "changed", standing: "alone", origin: ["own", "copied"], log: ["whole", "behind", "doubtful"], outgrown: "running" }, "distrust", "its data is from before its cluster grew"],
+  /** A copy lists no other voter, but --initial-cluster has gained members since, and none of them responds: refuse. */
+  earlyCopy: [{ origin: "copied", standing: "alone", force: false, log: ["whole", "behind", "doubtful"], outgrown: "listed" }, "refuse", "it is a copy, and --initial-cluster has members that it does not know"],
   /**
    * The WAL of a copy ends before entries that its other files show, as happens when a running member is copied: make
    * the files consistent and continue.
@@ -225,7 +190,9 @@ export const ROWS = {
    * because forcing would remove them.
    */
   forceAgainstQuorum: [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],
-  /** The files are readable, but the archive has later entries than the WAL: refuse. */
+  /** Another member has been forced too, and runs the cluster without this one: refuse. */
+  forcedElsewhere: [{ force: true, split: true }, "refuse", "another member runs the cluster without it"],
+  /** The files are readable, but are older than their backup: refuse. */
   forceBehindBackup: [{ force: true, log: ["whole", "doubtful", "short"], database: ["intact", "missing"], outrun: true }, "refuse", "its backup has later entries"],
   /** The files are readable: run as a one-member cluster, even if the WAL lacks entries. */
   forceNewCluster: [{ force: true, log: ["whole", "doubtful", "short"], database: ["intact", "missing"] }, "force", "--force-new-cluster is set"],
@@ -239,44 +206,31 @@ export const ROWS = {
    * The cluster removed this member, but has a successor with the same name and peer URLs, and the member may replace
    * itself: set the data aside and rejoin.
    */
-  removedWithSuccessor: [{ standing: "removed", replaces: true, place: "held" }, "rejoin", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
+  removedWithSuccessor: [{ standing: "removed", renews: ["rejoin", "restore"], place: "held" }, "set-aside", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
   /** The cluster removed this member: refuse. */
   removed: [{ standing: "removed" }, "refuse", "its cluster has removed it"],
-  /** The data is a copy of a member of a larger cluster, and that member is still running: refuse. */
-  runningClone: [{ origin: "copied", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
+  /** The data is a copy, or has moved, and the same member of a larger cluster is still running elsewhere: refuse. */
+  runningClone: [{ site: "changed", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
 
   // The WAL has lost entries, so the member must not run under its ID again.
   /**
-   * The WAL of the only voter looks complete, but the archive has later entries, --auto-maintenance is on, and
-   * the member may restore itself: treat the WAL as having lost entries.
+   * The only voter is older than its backup, and may restore itself: treat the WAL as having lost entries.
    */
-  walBehindBackup: [{ log: "whole", standing: "alone", repairs: ["on", "spent"], restores: true, outrun: true }, "distrust", "its backup has later entries"],
-  /** Entries are lost, and --auto-maintenance is off: refuse. */
-  lostWalRepairsOff: [{ log: ["short", "lost"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
-  /** Entries are lost, and the limit of repairs per day is reached: refuse. */
-  lostWalRepairsSpent: [{ log: ["short", "lost"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
-  /** Entries are lost, and the member may not replace itself: refuse. */
-  lostWalMayNotReplace: [{ log: ["short", "lost"], replaces: false }, "refuse", "a member rejoins by itself only with --initial-cluster-state=auto or --join-replace"],
+  restoreNewerBackup: [{ log: "whole", standing: "alone", repairs: "on", renews: "restore", outrun: true }, "distrust", "its backup has later entries"],
+  /** The only voter is older than its backup: refuse. */
+  olderThanBackup: [{ log: "whole", standing: "alone", outrun: true }, "refuse", "its backup has later entries"],
   /**
-   * Entries are lost, but the other members have a quorum, and list a member with this name and these peer URLs: set
-   * the data aside and rejoin.
+   * Entries are lost, the member may replace itself, and the other members have a quorum and list a member with this
+   * name and these peer URLs: set the data aside and rejoin.
    */
-  lostWalRejoin: [{ log: ["short", "lost"], place: "held" }, "rejoin", "a quorum without it has every acknowledged write"],
-  /** Entries are lost, and the cluster lists no member with this name and these peer URLs: refuse. */
-  lostWalNotListed: [{ log: ["short", "lost"], place: "none" }, "refuse", "the cluster has no member with this name and these peer URLs"],
-  /** Entries are lost, and there are other voters, but none responds: refuse. */
-  lostWalPeersSilent: [{ log: ["short", "lost"], standing: "member" }, "refuse", "no other member of its cluster responds"],
-  /** The only voter has lost entries, and may not restore itself (--initial-cluster-from-backup): refuse. */
-  lostWalMayNotRestore: [{ log: ["short", "lost"], restores: false }, "refuse", "it is the only member, and --initial-cluster-from-backup is not set"],
+  lostWalRejoin: [{ log: ["short", "lost"], repairs: "on", renews: ["rejoin", "restore"], place: "held" }, "set-aside", "a quorum without it has every acknowledged write"],
   /**
-   * The only voter has lost entries, and the archive has every write that is still in its files: set the data aside, to
-   * restore the backup.
+   * The only voter has lost entries and may restore itself, and the archive has every write that is still in its files:
+   * set the data aside, to restore the backup.
    */
-  lostWalRestore: [{ log: ["short", "lost"], covered: true }, "abandon", "its backup has every write that its files still hold"],
-  /**
-   * The only voter has lost entries, and restoring the backup would lose writes that are still in its files: refuse.
-   */
-  lostWalBackupIncomplete: [{ log: ["short", "lost"] }, "refuse", "a restore would lose data"],
+  lostWalRestore: [{ log: ["short", "lost"], standing: "alone", repairs: "on", renews: "restore", place: "silent", covered: true }, "set-aside", "its backup has every write that its files still hold"],
+  /** Entries are lost, and the member can neither rejoin nor restore: refuse. */
+  lostWal: [{ log: ["short", "lost"] }, "refuse", "a restore would lose data"],
 
   // The WAL is usable, so the member keeps its ID.
   /**
@@ -284,6 +238,11 @@ export const ROWS = {
    * there: refuse.
    */
   outdatedDatabase: [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
+  /**
+   * The data is a copy, or has moved. The member waits until its peer URLs in the member list lead to it, and another
+   * process runs there instead: refuse.
+   */
+  standIn: [{ site: "changed", standing: "member", reached: false }, "refuse", "it is a copy of a member that still runs"],
   /** This member was restored, but its peers still run with the data from before the restore: refuse. */
   restoredWithoutPeers: [{ origin: "restored", standing: "member", siblings: "known" }, "refuse", "it was restored alone, and its peers have other data"],
   /** This member was restored as a one-member cluster, but its former peers are running with a quorum: refuse. */
@@ -298,17 +257,13 @@ export const ROWS = {
    * replacement: install the replacement.
    */
   repairDatabase: [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
-  /** The database is damaged, and --auto-maintenance is off: refuse. */
-  damagedRepairsOff: [{ database: ["damaged", "unfinished"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
-  /** The database is damaged, and the limit of repairs per day is reached: refuse. */
-  damagedRepairsSpent: [{ database: ["damaged", "unfinished"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
-  /** The database is damaged, and no intact replacement fits the WAL: refuse. */
-  damagedNoReplacement: [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
-  /**
-   * The WAL may have lost entries, but nothing proves it: run in doubt until the member has caught up with a leader.
-   */
-  doubtfulWal: [{ log: "doubtful" }, "catch-up", "its WAL may have lost entries"],
-  /** The WAL is complete and continues the database: restart normally. */
+  /** The database is damaged, and repairs are not allowed, or no intact replacement fits the WAL: refuse. */
+  damagedDatabase: [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
+  /** The backup has later entries than the WAL: restart, but vote for no log that lacks them. */
+  laggingBackup: [{ standing: "member", outrun: true }, "restart", "it has to catch up with its backup"],
+  /** The WAL may have lost entries, but nothing proves it: restart in doubt. */
+  doubtfulWal: [{ log: "doubtful" }, "restart", "its WAL may have lost entries, so it does not vote until it has caught up"],
+  /** The WAL continues the database: restart. A copy and a newcomer do so in doubt. */
   healthy: [{ log: "whole" }, "restart", "the WAL continues the database"],
 } as const;
 
@@ -328,12 +283,23 @@ export function decide(situation: Situation): Decision {
     const name = firstUnmet(conditions, situation);
     if (name === undefined) {
       assertSafe(action, situation);
-      return { action, row, reason } as Decision;
+      return { action, row, reason: obstacleOf(row as RowName, situation) ?? reason } as Decision;
     }
     // A row lists its questions last, so a question is asked only if all other conditions hold.
     if (situation[name] === undefined) return { action: "wait", question: name as Question };
   }
   throw new AssertionError("the start table has no row for this situation");
+}
+
+/** For the refusal of damaged files, returns what kept the member from trying a repair, if anything did. */
+function obstacleOf(row: RowName, { repairs, renews, place, standing }: Situation): string | undefined {
+  if (row !== "lostWal" && row !== "damagedDatabase") return undefined;
+  if (repairs !== "on") return repairs === "off" ? "--auto-maintenance is off" : "the day's repairs are used up";
+  if (row === "damagedDatabase") return undefined;
+  if (renews === "never") return "a member rejoins by itself only with --initial-cluster-state=auto or --join-replace";
+  if (place === "none") return "the cluster has no member with this name and these peer URLs";
+  if (standing === "member") return "no other member of its cluster responds";
+  return renews === "rejoin" ? "it is the only member, and --initial-cluster-from-backup is not set" : undefined;
 }
 
 function firstUnmet(conditions: Conditions, situation: Situation): keyof Situation | undefined {
@@ -346,15 +312,17 @@ function firstUnmet(conditions: Conditions, situation: Situation): keyof Situati
 }
 
 /** Asserts the safety rules that must hold regardless of the order of the rows. */
-function assertSafe(action: Action, { log, database, origin, standing, place, covered }: Situation): void {
+function assertSafe(action: Action, situation: Situation): void {
+  const { pending, log, database, origin, standing, place, covered } = situation;
   if (action === "found" || action === "restore") assert(log === "none", "no cluster is founded over data");
-  if (action === "restart") assert(log === "whole", "only a member with a whole log votes freely");
-  if (action === "restart" || action === "catch-up" || action === "force")
+  if (action === "restart") assert(log === "whole" || log === "doubtful", "no member runs on a log that lost entries");
+  if (action === "restart" || action === "force")
     assert(database === "intact" || database === "missing", "no member runs on a damaged database");
   if (action === "repair")
     assert((log === "whole" || log === "doubtful") && origin !== "foreign", "a repair hides no other fault");
   if (action === "adopt")
     assert(origin === "restored" && log === "whole", "a member that has voted keeps its cluster ID");
-  if (action === "rejoin") assert(place === "held" || standing === "readmitted", "a quorum has all that is given up");
-  if (action === "abandon") assert(covered === true, "the backup has all that is given up");
+  const isOrdered = pending === "move" || origin === "discarded" || standing === "readmitted";
+  if (action === "set-aside")
+    assert(isOrdered || place === "held" || covered === true, "a quorum or the backup has all that is given up");
 }

@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FINDINGS, type Findings } from "./findings.ts";
-import { FLAGS } from "./start-table.ts";
+import { PERMISSIONS } from "./mode.ts";
 import { describeStart } from "./start-text.ts";
 
-const HEALTHY: Findings = { pending: "none", log: "whole", database: "intact", origin: "own", standing: "member" };
+const HEALTHY: Findings = {
+  pending: "none",
+  log: "whole",
+  database: "intact",
+  origin: "own",
+  standing: "member",
+  site: "same",
+};
 const WOULD = "with default flags, the member would ";
 
 test("describeStart() describes every combination of findings, and gives two outcomes only for a repair", () => {
@@ -12,7 +19,7 @@ test("describeStart() describes every combination of findings, and gives two out
   for (const [name, values] of Object.entries(FINDINGS))
     all = all.flatMap((findings) => values.map((value) => ({ ...findings, [name]: value })));
   for (const findings of all)
-    for (const repairs of FLAGS.repairs) {
+    for (const repairs of PERMISSIONS.repairs) {
       const text = describeStart(findings, repairs);
       assert.match(text, /^with default flags, the member would .+ \(.+\)$/);
       if (findings.database === "intact" || repairs !== "on") assert.doesNotMatch(text, /or else/);

@@ -4,13 +4,13 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
-import { type Answers, type Decision, decide, type Flags } from "./start-table.ts";
+import { DEFAULT_MODE, type Permissions } from "./mode.ts";
+import { type Answers, type Decision, decide } from "./start-table.ts";
 
 const VERBS: Partial<Record<Decision["action"], string>> = {
   found: "found a cluster",
-  "catch-up": "restart without a vote until it has caught up",
   accept: "start",
-  resume: "finish moving its data",
+  "set-aside": "finish moving its data",
   discard: "discard what is there",
   repair: "repair the database",
 };
@@ -25,8 +25,10 @@ const NO_OBJECTION: Omit<Answers, "copy"> = {
   archived: false,
   founders: "none",
   quorum: false,
+  split: false,
   cloned: false,
-  outgrown: false,
+  reached: true,
+  outgrown: "no",
   place: "silent",
   outrun: false,
   covered: false,
@@ -34,10 +36,9 @@ const NO_OBJECTION: Omit<Answers, "copy"> = {
 };
 
 /** Describes a start with the default flags of `etcd`. */
-export function describeStart(findings: Findings, repairs: Flags["repairs"]): string {
-  const flags = { state: "new", force: false, repairs, replaces: false, restores: false, guarded: false } as const;
+export function describeStart(findings: Findings, repairs: Permissions["repairs"]): string {
   const text = (copy: boolean): string => {
-    const decision = decide({ ...findings, ...flags, ...NO_OBJECTION, copy });
+    const decision = decide({ ...DEFAULT_MODE, ...findings, repairs, ...NO_OBJECTION, copy });
     assert(decision.action !== "wait", "every question has an answer");
     return `${VERBS[decision.action] ?? decision.action} (${decision.reason})`;
   };

@@ -122,7 +122,7 @@ function packed<Item extends { readonly bytes: number }>(
   blockOf: (members: readonly Item[], bytes: number) => EncodedEvent,
 ): EncodedEvent[] {
   const blocks: EncodedEvent[] = [];
-  for (let to = 0; to < all.length; ) {
+  for (let to = 0; to < all.length;) {
     const from = to;
     let bytes = all[to++]!.bytes;
     while (to < all.length && bytes + all[to]!.bytes <= BLOCK_BYTES) bytes += all[to++]!.bytes;

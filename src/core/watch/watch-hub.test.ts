@@ -351,7 +351,7 @@ test("the watches of a closed stream are removed in slices, and nothing is queue
   assert.ok(hub.watcherCount <= before - 10);
   hub.notify(history.write([{ key: "k4000", value: "v" }]), 2);
   assert.equal(hub.pendingEvents, 0);
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     before = hub.watcherCount;
     isMore = hub.catchUp();
     assert.ok(before - hub.watcherCount <= 1000);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Activity } from "../../base/member-activity.ts";
-import { SERVER_OPTIONS } from "../../cli/config/given-form.ts";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
 import { stateFromStatus } from "../member-state.ts";
 import { parseMetrics } from "../metrics.ts";
@@ -54,7 +53,7 @@ function up(name: string, { hasLeader = true, metrics = "", isAuto = false } = {
 
 function listed(...members: MemberSurvey[]): Report {
   const endpoints = members.map(({ endpoint }) => endpoint!);
-  return diagnose({ atMs: 0, clusterId: "1", hasMemberList: true, members, endpoints }, undefined, SERVER_OPTIONS);
+  return diagnose({ atMs: 0, clusterId: "1", hasMemberList: true, members, endpoints });
 }
 
 /** Builds a report for a cluster in which no member is serving, so there is no member list. */
@@ -129,8 +128,8 @@ test("a member that is down needs no join flags if its peers use --initial-clust
   const text = (isAuto: boolean): string =>
     textOf(listed(up("a", { isAuto, metrics }), up("b", { isAuto, metrics }), down("c")));
   assert.match(text(false), /join-replace/);
-  assert.match(text(true), /`initial-cluster-state: auto` it rejoins by itself/);
-  assert.doesNotMatch(text(true), /join-replace|In \/e.yaml: It/);
+  assert.match(text(true), /--initial-cluster-state=auto it rejoins by itself/);
+  assert.doesNotMatch(text(true), /join-replace/);
 });
 
 test("doctor checks the join certificate for expiry, although no port presents it", () => {

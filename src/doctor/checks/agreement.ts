@@ -1,4 +1,4 @@
-/** Checks that the members have the same key-value hash and run the same version. */
+/** Checks that the members have the same key-value hash and state, and run the same version. */
 
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
@@ -6,13 +6,16 @@ import {
   nameOf,
   namesOf,
   replaceStep,
+  reportsDifference,
   responding,
+  saveStep,
   snapshotName,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results } from "../finding.ts";
+import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
-import type { KeyHash, MemberSurvey, Survey } from "../survey.ts";
+import type { Difference, KeyHash, MemberSurvey, Survey } from "../survey.ts";
+import { separations } from "./identity.ts";
 
 type Hashed = KeyHash & { readonly member: MemberSurvey };
 
@@ -20,6 +23,7 @@ const MISMATCH = "etcd_ts_maintenance_hash_mismatch";
 
 export function* checkHashes(survey: Survey, etcdctl: Etcdctl): Results {
   yield* compareHashes(survey, etcdctl);
+  yield* compareState(survey, etcdctl);
   const witnesses = responding(survey).filter((member) => metricValue(metricsOf(member) ?? new Map(), MISMATCH));
   if (witnesses.length === 0) return;
   yield {
@@ -78,11 +82,6 @@ export function agreeingMajority(survey: Survey): MemberSurvey[] {
 function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl): Finding {
   const [largest = [], ...rest] = groups.map((group) => group.map(({ member }) => member));
   const outliers = agreeingMajority(survey).includes(largest[0]!) ? rest.flat() : [];
-  const fileOf = ({ id }: MemberSurvey): string => snapshotName(survey, `member-${id}`);
-  const save = (member: MemberSurvey) => ({
-    text: `Save the data of ${nameOf(member)}:`,
-    command: changing`${etcdctl(member.endpoint!.url)} snapshot save ${fileOf(member)}`,
-  });
   return {
     code: "hash-mismatch",
     severity: "critical",
@@ -93,15 +92,63 @@ function mismatch(survey: Survey, groups: readonly Hashed[][], etcdctl: Etcdctl)
     evidence: groups
       .flat()
       .map(({ member, hash, revision }) => `${nameOf(member)}: hash ${hash} at revision ${revision}`),
-    remedy:
-      outliers.length > 0
-        ? outliers.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")])
-        : [
-            ...[...largest, ...rest.flat()].map(save),
-            {
-              text: "No majority agrees, so empty no member. Bring back the voters that are down, or compare the data to choose one.",
-            },
-          ],
+    remedy: disagreementSteps(survey, { outliers, involved: [...largest, ...rest.flat()] }, etcdctl),
+  };
+}
+
+/** `outliers` are the members that differ from an agreeing majority. There are none if no majority agrees. */
+function disagreementSteps(
+  survey: Survey,
+  { outliers, involved }: Record<"outliers" | "involved", readonly MemberSurvey[]>,
+  etcdctl: Etcdctl,
+): Step[] {
+  if (separations(survey).length > 0) return [{ text: "Follow the steps of separate-clusters." }];
+  const save = (member: MemberSurvey): Step =>
+    responding(survey).some((each) => each === member && reportsDifference(each))
+      ? { text: `Keep the data directory of ${nameOf(member)}, which gives no snapshot.` }
+      : saveStep(survey, { subject: `member-${member.id}`, name: nameOf(member) }, etcdctl(member.endpoint!.url));
+  if (outliers.length > 0)
+    return outliers.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")]);
+  return [
+    ...involved.map(save),
+    {
+      text: "No majority agrees, so empty no member. Bring back the voters that are down, or compare the data to choose one.",
+    },
+  ];
+}
+
+/** Reports what the hashes do not cover: later revisions, and all state other than keys. */
+function* compareState(survey: Survey, etcdctl: Etcdctl): Results {
+  const members = responding(survey);
+  // Only the endpoint that stands for a member counts. Another one may be a load balancer.
+  const pairsOf = (kind: Difference["kind"]) =>
+    (survey.differences ?? []).flatMap(({ ends, evidence, ...each }) => {
+      const pair = members.filter(({ endpoint }) => ends.some(({ url }) => url === endpoint.url));
+      return each.kind === kind && pair.length === 2 ? { pair, evidence } : [];
+    });
+  const [differing, unknown] = [pairsOf("state"), pairsOf("unknown")];
+  for (const { pair } of unknown) yield { skipped: `${namesOf(pair)} could not be compared at one Raft index` };
+  // In these cases another finding has the same steps.
+  if (differing.length === 0 || hashesDiffer(survey) || members.some(reportsDifference)) return;
+  const agreeing = (member: MemberSurvey): MemberSurvey[] =>
+    members.filter(
+      (other) =>
+        other === member ||
+        ![...differing, ...unknown].some(({ pair }) => pair.every((each) => each === member || each === other)),
+    );
+  const isVoter = ({ isLearner }: MemberSurvey): boolean => !isLearner;
+  const isSampled = (member: MemberSurvey): boolean => member.endpoint?.statusFailure === undefined;
+  const isInMajority = (member: MemberSurvey): boolean =>
+    survey.hasMemberList &&
+    agreeing(member).filter(isVoter).filter(isSampled).length > survey.members.filter(isVoter).length / 2;
+  const involved = members.filter((member) => differing.some(({ pair }) => pair.includes(member)));
+  const outliers = involved.some(isInMajority) ? involved.filter((member) => !isInMajority(member)) : [];
+  yield {
+    code: "state-mismatch",
+    severity: "critical",
+    summary: `at the same Raft index, ${outliers.length > 0 ? `the state of ${namesOf(outliers)} differs from the majority's` : "the members' state differs"}`,
+    evidence: differing.flatMap(({ evidence }) => evidence),
+    remedy: disagreementSteps(survey, { outliers, involved }, etcdctl),
   };
 }
 

@@ -10,6 +10,7 @@ import { activeLabels, metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
 
 export const RESTORABLE_TIME = "etcd_ts_backup_restorable_timestamp_seconds";
+export const BACKUP_ENDED = "etcd_ts_backup_ended";
 /** Tolerance for timestamps in the future. Synchronized clocks differ by far less. */
 const AHEAD_MS_MAX = 5 * 60_000;
 
@@ -27,9 +28,11 @@ export function* checkBackupEvidence(survey: Survey): Results {
       reported.add(history);
       yield rivalHistories(url || "BACKUP_URL", `${nameOf(member)} ships to history ${history}`, history);
     }
+    if (metricValue(metrics, BACKUP_ENDED) === 1) yield { ...endedBackup(nameOf(member)), memberId: member.id };
     if (metricValue(metrics, "etcd_ts_backup_lacks_recipient") === 1)
       yield {
-        ...plaintext(`${nameOf(member)} has no --backup-recipient, so whatever it ships is in plaintext`),
+        ...plaintext(`${nameOf(member)} has no --backup-recipient, so it uploads nothing`),
+        summary: "a member cannot write to the encrypted backup",
         memberId: member.id,
       };
     const timeMs = 1000 * (metricValue(metrics, RESTORABLE_TIME) ?? 0);
@@ -65,6 +68,22 @@ function rivalHistories(url: string, evidence: string, history: string): Finding
         text: "If this cluster has the right data, stop any other that uses this URL, and record your choice:",
         command: changing`etcdutl backup choose ${url} --history=${history}`,
       },
+    ],
+  };
+}
+
+function endedBackup(name: string): Finding {
+  return {
+    code: "backup-ended",
+    severity: "critical",
+    summary: `member ${name} has lost its backup settings`,
+    evidence: [
+      "it has backed up before, and now runs without --backup-url",
+      "an upgrade that rewrites the manifest or unit file causes this",
+    ],
+    remedy: [
+      { text: "Put --backup-url and the other backup settings back, and restart the member." },
+      { text: "If the backup was ended on purpose, or this is a clone, start the member once with --backup-ended." },
     ],
   };
 }

@@ -2,27 +2,47 @@
 import { CATCH_UP_PROBLEMS, type CatchUp, catchUpText } from "../../base/catch-up.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
+  hasOnlySharedUrls,
   isAvailable,
   isCatchingUp,
   isServing,
+  isStalled,
   isStuck,
   isUnstarted,
   mayBeFrozen,
   nameOf,
   namesOf,
   peerCertificateStep,
+  type Quorum,
   quorumOf,
+  reportsDifference,
   responding,
+  strayEndpoint,
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
 import { lostMajority, recoverySteps, SEE_MAJORITY_LOST } from "./lost-majority.ts";
+import { sicknessText } from "./sickness.ts";
 
 export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
   if (!members.some((member) => isServing(member) && (!member.isLearner || !survey.hasMemberList))) {
     yield noQuorum(survey, etcdctl);
+    return;
+  }
+  const quorum = quorumOf(survey);
+  const stalled = survey.members.filter((member) => !member.isLearner && isStalled(survey, member));
+  const fixDisks = `Fix the disk of ${namesOf(stalled)}`;
+  // Reads need only heartbeats, so they go on.
+  if (stalled.length > 0 && quorum !== undefined && quorum.available < quorum.needed) {
+    yield {
+      code: "no-quorum",
+      severity: "critical",
+      summary: "writes have stopped, because too few voters have a working disk",
+      evidence: [availability(quorum)],
+      remedy: [statusStep(survey, etcdctl, `${fixDisks}, or start the missing members. That loses no data.`)],
+    };
     return;
   }
   for (const member of members.filter((each) => !isServing(each) && !isCatchingUp(each)))
@@ -32,25 +52,37 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
       memberId: member.id,
       summary: `member ${nameOf(member)} cannot serve requests, although the cluster has a quorum`,
       evidence: [outage(member)],
-      remedy: [statusStep(survey, etcdctl, "Check its network path to the peer URLs, and its peer certificates.")],
+      remedy: [statusStep(survey, etcdctl, adviceForIsolated(survey, member))],
     };
   for (const member of survey.members.filter((each) => !each.isLearner && mayBeFrozen(survey, each)))
     yield {
       skipped: `a stock etcd follower cannot tell whether ${nameOf(member)} is frozen; run doctor on the leader`,
     };
-  const quorum = quorumOf(survey);
   if (quorum === undefined)
     yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
+  // No further failure is needed then, and `data-differs` has the steps.
+  if (quorum.available < quorum.needed && members.some(reportsDifference)) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
   const advice = missing.length > 0 ? adviceForMissingVoters(missing) : adviceForTwoVoters(survey);
   yield {
     code: "no-fault-tolerance",
     severity: missing.length > 0 ? "critical" : "warning",
     summary: "one more failure stops the cluster",
-    evidence: [`${quorum.available} of ${quorum.voters} voters are available, and a quorum needs ${quorum.needed}`],
-    remedy: [statusStep(survey, etcdctl, advice)],
+    evidence: [availability(quorum)],
+    remedy: [statusStep(survey, etcdctl, stalled.length > 0 ? `${fixDisks} before any restart.` : advice)],
   };
+}
+
+function availability({ available, voters, needed }: Quorum): string {
+  return `${available} of ${voters} voters are available, and a quorum needs ${needed}`;
+}
+
+function adviceForIsolated(survey: Survey, member: RespondingMember): string {
+  const sickness = sicknessText(survey, member);
+  return sickness === undefined
+    ? "Check its network path to the peer URLs, and its peer certificates."
+    : `Fix this first: ${sickness}.`;
 }
 
 /** Returns advice for a cluster with two voters, both available. A third member may already be joining. */
@@ -142,7 +174,9 @@ function catchUpCost(survey: Survey, member: MemberSurvey, catchUp: CatchUp, etc
 
 export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
   if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
-  for (const member of survey.members.filter((each) => isUnstarted(each) && !isCatchingUp(each) && !each.activity))
+  // `foreign-member` covers a member that runs on another cluster's data.
+  const unstarted = survey.members.filter((each) => isUnstarted(each) && strayEndpoint(survey, each) === undefined);
+  for (const member of unstarted.filter((each) => !isCatchingUp(each) && !each.activity))
     yield {
       code: "member-unstarted",
       severity: "warning",
@@ -163,12 +197,12 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
   // This step suggests `endpoint status --cluster`, which dials the advertised client URLs and so fails through a
-  // port-forward.
+  // port-forward, or if the members share them.
   const url = workingEndpoint(survey);
   // `endpoint status --cluster` also fails while a member is not serving yet. In both cases, suggest `doctor` instead.
   const isStarting = survey.members.some(({ activity }) => activity) || (survey.unlisted ?? []).length > 0;
   const command =
-    survey.isForwarded || isStarting
+    survey.isForwarded || isStarting || survey.members.some((member) => hasOnlySharedUrls(survey, member))
       ? reading`${etcdctl(url)} doctor`
       : reading`${etcdctl(url)} endpoint status --cluster -w table`;
   return { text: `${advice} Follow the progress with:`, command };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
+import { quorumOf } from "../cluster-facts.ts";
 import { stateFromStatus } from "../member-state.ts";
 import { failure, type MemberSurvey } from "../survey.ts";
 import { checkDamage } from "./damage.ts";
@@ -46,4 +47,22 @@ test("the last remedy step for a damaged single member needs neither a snapshot 
   assert.equal(command!.join(" "), "etcdutl recover DATA_DIR --member=m --data-dir=DATA_DIR");
   const files = finding.remedy.flatMap((step) => step.command?.filter((word) => word.endsWith(".db")) ?? []);
   assert.deepEqual(files, Array(2).fill("rescue-m-19700101T000000Z.db"), "a later report overwrites no earlier rescue");
+});
+
+test("doctor blames no disk if a member's data differs, and advises by who serves", () => {
+  const differing = (name: string, end: string): MemberSurvey => {
+    const errors = [`etcdserver: this member serves no data: its data differs from that of b (keys), ${end}`];
+    return { ...surveyed(name, "intact"), state: stateFromStatus(StatusResponse.create({ errors, leader: 1n })) };
+  };
+  const disputed = (name: string): MemberSurvey => differing(name, "and no majority agrees");
+  const textOf = (...members: MemberSurvey[]): string => JSON.stringify(findingsOf(...members));
+  const intact = [surveyed("b", "intact"), surveyed("c", "intact")];
+  const alone = textOf(disputed("a"), disputed("b"), surveyed("c", "down"));
+  assert.match(alone, /data-differs.*Start c.*"recover"/);
+  assert.doesNotMatch(alone, /disk|--join/);
+  assert.match(textOf(disputed("a"), ...intact), /To keep what b, c serve.*--join-replace/);
+  assert.match(textOf(differing("a", "who are a majority"), ...intact), /copies the majority's.*--join-replace/);
+  const members = [disputed("a"), ...intact];
+  const quorum = quorumOf({ atMs: 0, clusterId: "0", endpoints: [], hasMemberList: true, members });
+  assert.deepEqual(quorum, { voters: 3, needed: 2, available: 2, tolerance: 0 });
 });

@@ -8,6 +8,7 @@ import {
   metricsOf,
   nameOf,
   replaceStep,
+  reportsDifference,
   responding,
   restoreFlags,
   snapshotName,
@@ -16,6 +17,7 @@ import {
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 import { activityEvidence } from "./activity.ts";
+import { dataDiffers } from "./data-differs.ts";
 
 export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
@@ -31,6 +33,10 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
         remedy: [{ text: "Check its disk. Its log says what was damaged, and where the files were set aside." }],
       };
     if (evidence.length === 0) continue;
+    if (reportsDifference(member)) {
+      yield dataDiffers(survey, member);
+      continue;
+    }
     const isAlone = survey.hasMemberList && survey.members.every((other) => other === member || other.isLearner);
     const others = survey.members.filter((other) => other !== member && !other.isLearner);
     const intact = responding(survey).filter((other) => others.includes(other) && damageOf(other).length === 0);

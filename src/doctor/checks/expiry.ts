@@ -4,7 +4,7 @@ import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results, Skip } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Certificate, RespondingMember, Survey } from "../survey.ts";
-import { checkBackupEvidence, isInFuture, RESTORABLE_TIME } from "./backup-evidence.ts";
+import { BACKUP_ENDED, checkBackupEvidence, isInFuture, RESTORABLE_TIME } from "./backup-evidence.ts";
 import { progressOf } from "./follow.ts";
 import { missingMetrics } from "./latency.ts";
 
@@ -122,6 +122,8 @@ function* checkBackupMetrics(survey: Survey): Results {
   const shippers = responding(survey)
     .flatMap((member) => metricsOf(member) ?? [])
     .filter((metrics) => metrics.has(RESTORABLE_TIME));
+  // `backup-ended` reports these members.
+  if (shippers.length > 0 && shippers.every((metrics) => metricValue(metrics, BACKUP_ENDED) === 1)) return;
   if (shippers.length === 0) {
     yield { skipped: "no member reports a backup, and no --backup-url was given" };
     return;

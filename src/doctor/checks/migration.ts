@@ -37,7 +37,12 @@ const OLDEST_PATCH = 26;
 const RSA_BITS_MIN = 2048;
 
 /** Codes of regular findings that mean doctor lacks access, not that the cluster is faulty. */
-const NO_ACCESS_CODES: readonly string[] = ["access-denied", "client-url-unreachable"];
+const NO_ACCESS_CODES: readonly string[] = [
+  "proxy-endpoint",
+  "shared-client-url",
+  "access-denied",
+  "client-url-unreachable",
+];
 /** The regular checks that must pass before a member can be stopped safely. */
 const HEALTH_CHECKS: readonly string[] = [
   "reachability",

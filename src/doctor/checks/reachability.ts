@@ -2,6 +2,7 @@
 import { reading } from "../../base/text/printed-command.ts";
 import { connectionAdvice } from "../../net/transport/client/connection-advice.ts";
 import {
+  hasOnlySharedUrls,
   isAvailabilityUnknown,
   isAvailable,
   isCatchingUp,
@@ -17,10 +18,13 @@ import {
   peerCertificateStep,
   replaceStep,
   responding,
+  saveStep,
+  strayEndpoint,
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
+import { separations } from "./identity.ts";
 
 const USE_OTHER_ENDPOINTS: Step = {
   text: "If its process runs, it may be joining or repairing itself, with its client port closed. Do not restart it: give doctor the URLs of the other members.",
@@ -29,12 +33,15 @@ const USE_OTHER_ENDPOINTS: Step = {
 const LOG_FIRST = "If it was started, read its log first: it may be exiting in a loop, and the last line says why.";
 
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
+  yield* checkProxies(survey, etcdctl);
+  yield* checkSharedUrls(survey, etcdctl);
   for (const member of survey.members) {
     if (isResponding(member) || member.endpoint === undefined || member.catchUp !== undefined) continue;
     if (member.activity !== undefined && !isForeign(survey, member.endpoint)) continue;
     const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
     const isNamed = survey.endpoints.includes(member.endpoint);
-    if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
+    const isOutOfReach = survey.isForwarded && !isNamed && !member.endpoint.port.isOpen;
+    if (mayBeUp && (isOutOfReach || isBehindSharedUrl(survey, member)))
       yield { skipped: notCheckedReason(survey, member) };
     else yield { ...unresponsiveMember(survey, member, member.endpoint, etcdctl), memberId: member.id };
   }
@@ -42,7 +49,7 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   // starting.
   const mayBeStarting = (each: EndpointSurvey): boolean =>
     isHung(each) || each.connectionFailure?.behaviour === "drops";
-  const unexplained = survey.endpoints.filter(({ url }) => survey.busyEndpoints?.includes(url) !== true);
+  const unexplained = survey.endpoints.filter(({ url, isProxy }) => !isProxy && !survey.busyEndpoints?.includes(url));
   const firstHung = responding(survey).length === 0 ? unexplained.find(mayBeStarting) : undefined;
   // True if doctor has no reports from starting members (activity-survey.ts): no member responded, and no endpoint said
   // that it is starting. A closed client port may then belong to a member that is still starting.
@@ -65,10 +72,60 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
           ...(endpoint === firstClosed ? [USE_OTHER_ENDPOINTS] : []),
         ],
       };
-    } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
+    } else if (isForeign(survey, endpoint) && !isSeparate(survey, endpoint))
+      yield foreignEndpoint(survey, endpoint, etcdctl);
   }
   yield* failedCalls(survey, etcdctl);
   yield* lostDuringSurvey(survey, etcdctl);
+}
+
+function* checkProxies(survey: Survey, etcdctl: Etcdctl): Results {
+  for (const { url } of survey.endpoints.filter(({ isProxy }) => isProxy)) {
+    if (responding(survey).length > 0) yield { note: `${url} is a gRPC proxy, and was not checked` };
+    else
+      yield {
+        code: "proxy-endpoint",
+        severity: "warning",
+        summary: `${url} is a gRPC proxy, so no member was checked`,
+        evidence: ["it lists proxies in place of the members, and passes each request to a member of its choice"],
+        remedy: [
+          {
+            text: "Give doctor the client URL of a member, such as one of the proxy's --endpoints:",
+            command: reading`${etcdctl("MEMBER_URL")} doctor`,
+          },
+        ],
+      };
+  }
+}
+
+/** True if the member did not respond because the client URL that it shares led to another member, or to a proxy. */
+function isBehindSharedUrl(survey: Survey, member: MemberSurvey): boolean {
+  const { endpoint } = member;
+  if (isResponding(member) || endpoint === undefined || !hasOnlySharedUrls(survey, member)) return false;
+  return endpoint.isProxy === true || (endpoint.state !== undefined && !isForeign(survey, endpoint));
+}
+
+/** Members may share a client URL on purpose, so it is a finding only if it keeps doctor from checking one of them. */
+function* checkSharedUrls(survey: Survey, etcdctl: Etcdctl): Results {
+  const sharing = survey.members.filter((member) => hasOnlySharedUrls(survey, member));
+  if (sharing.length === 0) return;
+  const urls = [...new Set(sharing.flatMap(({ clientUrls }) => clientUrls))].join(", ");
+  const cause = `several members advertise ${urls}, which leaves ${namesOf(sharing)} without a client URL of their own`;
+  const unchecked = sharing.filter((member) => isBehindSharedUrl(survey, member));
+  if (unchecked.length === 0) yield { note: `${cause}. Commands with --cluster may not reach each member` };
+  else
+    yield {
+      code: "shared-client-url",
+      severity: "warning",
+      summary: `a shared client URL kept doctor from checking ${namesOf(unchecked)}`,
+      evidence: [cause],
+      remedy: [
+        {
+          text: "Add each member's own address to its --advertise-client-urls, or give doctor all those addresses:",
+          command: reading`${etcdctl("MEMBER_URLS")} doctor`,
+        },
+      ],
+    };
 }
 
 /**
@@ -102,6 +159,11 @@ function noQuorumSteps(etcdctl: Etcdctl): Step[] {
   return [{ ...certificate, text: `${useOtherEndpoints} ${certificate.text}` }, movedMembersStep("")];
 }
 
+/** True if `separate-clusters` covers the endpoint. It may be the side whose data to keep. */
+function isSeparate(survey: Survey, endpoint: EndpointSurvey): boolean {
+  return separations(survey).some(({ ends }) => ends.some(({ url }) => url === endpoint.url));
+}
+
 function isForeign({ clusterId, members }: Survey, { state }: EndpointSurvey): boolean {
   if (state === undefined) return false;
   return (state.clusterId ?? clusterId) !== clusterId || !members.some(({ id }) => id === state.id);
@@ -124,14 +186,15 @@ function unresponsiveMember(survey: Survey, member: MemberSurvey, endpoint: Endp
       summary: `member ${nameOf(member)} is connected to its peers, but cannot be reached from here`,
       remedy: [confirmStep(advice, endpoint, etcdctl)],
     };
-  const remedy = survey.isForwarded
-    ? [
-        {
-          text: "Start it, or fix its network. Then confirm:",
-          command: reading`${etcdctl(workingEndpoint(survey))} doctor`,
-        },
-      ]
-    : finding.remedy;
+  const remedy =
+    survey.isForwarded || hasOnlySharedUrls(survey, member)
+      ? [
+          {
+            text: "Start it, or fix its network. Then confirm:",
+            command: reading`${etcdctl(workingEndpoint(survey))} doctor`,
+          },
+        ]
+      : finding.remedy;
   const serving = responding(survey).filter(isServing);
   if (serving.length === 0) return { ...finding, remedy };
   const witnesses = serving.filter((peer) => isConnected(peer, member) === false);
@@ -187,14 +250,16 @@ function confirmStep(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl):
   return { text: `${advice} Then confirm:`, command: reading`${etcdctl(url)} endpoint status` };
 }
 
-function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey, etcdctl: Etcdctl): Finding {
+function foreignEndpoint(survey: Survey, endpoint: EndpointSurvey, etcdctl: Etcdctl): Finding {
+  const { url, state, follow } = endpoint;
   // One of the two clusters may be a standby (--follow) that copies the other. Never advise stopping the cluster that
   // is being copied.
   const hasStandby = follow !== undefined || responding(survey).some(isStandby);
   const advice = hasStandby
     ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
     : "Clients that use it see other data. Stop it, or take it out of their endpoints.";
-  return {
+  const stray = hasStandby ? undefined : survey.members.find((each) => strayEndpoint(survey, each) === endpoint);
+  const finding: Finding = {
     code: "foreign-member",
     severity: "critical",
     summary: `${url} is not a member of cluster ${survey.clusterId}`,
@@ -203,6 +268,19 @@ function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey,
       {
         text: `${advice} Its own view:`,
         command: reading`${etcdctl(url)} member list --consistency=s -w table`,
+      },
+    ],
+  };
+  if (stray === undefined) return finding;
+  const name = nameOf(stray);
+  return {
+    ...finding,
+    evidence: [...finding.evidence, `it runs as ${name}, but on earlier data, so its --initial-cluster has no effect`],
+    remedy: [
+      saveStep(survey, { subject: "foreign", name: url }, etcdctl(url)),
+      { text: `If that data is not needed, stop ${name}, move its data directory aside, and start it again.` },
+      {
+        text: `If it is the data to keep, save the others' data too. Stop them, move their data directories aside, and add them to ${name} with --join.`,
       },
     ],
   };

@@ -1,5 +1,5 @@
 /** Checks alarms and database sizes. */
-import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
+import { reportedDamage } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { STOPPED_PREFIX } from "../../proto/follow-methods.ts";
@@ -41,7 +41,7 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
   const noSpaceIds = alarmedIds(survey, "NOSPACE");
   if (noSpaceIds.length > 0) yield noSpace(survey, noSpaceIds, etcdctl);
   for (const id of alarmedIds(survey, "CORRUPT")) yield corruptAlarm(survey, id, etcdctl);
-  const hasOwnCheck = (text: string): boolean => text.startsWith(DAMAGED_PREFIX) || text.startsWith(STOPPED_PREFIX);
+  const hasOwnCheck = (text: string): boolean => reportedDamage(text) !== undefined || text.startsWith(STOPPED_PREFIX);
   for (const member of members.filter(({ state }) => !state.errors.every(hasOwnCheck)))
     yield {
       code: "member-error",
@@ -54,7 +54,7 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
           ? [{ text: "If its files were moved, move them back: writes then resume." }]
           : []),
         {
-          text: "Read its log. Save its data before you stop it:",
+          text: "Read its log. Save its data before you stop it. Without a quorum, the command fails but writes the file:",
           command: changing`${etcdctl(member.endpoint.url)} snapshot save ${snapshotName(survey, `rescue-${member.id}`)}`,
         },
       ],

@@ -12,8 +12,10 @@ import { type KeyDifference, mergeDifferences } from "../diff.ts";
 import { requireUnchanged } from "../guarded-writes.ts";
 import { keyHistory } from "../history.ts";
 import { kubernetesRoots } from "../kubernetes-roots.ts";
+import { scanScope } from "../selection/resolve.ts";
+import { asScope, type Scope } from "../selection/scope.ts";
 import type { KeySpan } from "../source/key-span.ts";
-import { type ScanOptions, scan } from "../source/scan.ts";
+import type { ScanOptions } from "../source/scan.ts";
 import type { Entry, Source } from "../source/source.ts";
 import { readLiveState } from "../undelete/live-state.ts";
 import { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "../undelete/plan.ts";
@@ -25,7 +27,8 @@ export interface RevertOptions extends ScanOptions {
   readonly source: Source;
   /** The live cluster to revert. It may be the same object as `source`. */
   readonly cluster: Source;
-  readonly span: KeySpan;
+  /** The keys to revert: a range, or a resolved selection. */
+  readonly span: KeySpan | Scope;
   /** If true, deletes the keys that did not exist in the earlier state. By default they are skipped. */
   readonly deletesNew?: boolean | undefined;
   /**
@@ -52,15 +55,23 @@ export function isWritten({ action }: RevertItem): boolean {
 }
 
 export async function planRevert(options: RevertOptions): Promise<RevertPlan> {
-  const { source, cluster, span, signal, onProgress, deletesNew = false } = options;
-  const revision = options.revision ?? (await source.view(span, options)).revision;
-  const { revision: clusterRevision } = await cluster.view(span, options);
-  const now = { signal, revision: clusterRevision };
-  const differences = await collect(mergeDifferences(scan(cluster, [span], now), earlierEntries(options, revision)));
-  const unchanged = (await cluster.count(span, now)) - differences.filter(({ before }) => before !== undefined).length;
+  const { source, cluster, signal, onProgress, deletesNew = false } = options;
+  const scope = asScope(options.span);
+  const revision = options.revision ?? (await source.view(scope.bounds, options)).revision;
+  const { revision: clusterRevision } = await cluster.view(scope.bounds, options);
+  let unchanged = 0;
+  const differences = await collect(
+    mergeDifferences(
+      scanScope(cluster, scope, { signal, revision: clusterRevision }),
+      earlierEntries(source, scope, { signal, onProgress, revision }),
+      { matches: scope.matches, onUnchanged: () => unchanged++ },
+    ),
+  );
   // Detecting the Kubernetes prefixes may scan all keys, so skip it if no value looks like a Kubernetes object.
   const roots =
-    options.roots ?? (differences.some(mayBeObject) ? await kubernetesRoots(cluster, { signal }) : DEFAULT_ROOTS);
+    options.roots ??
+    scope.roots ??
+    (differences.some(mayBeObject) ? await kubernetesRoots(cluster, { signal }) : DEFAULT_ROOTS);
   const candidates = candidatesOf(differences, roots);
   const live = await readLiveState(cluster, [...candidates.earlier.keys()], { signal, onProgress, roots });
   const { items, warnings } = decideRevert(candidates, live, { deletesNew, sourceDamage: source.damage });
@@ -69,11 +80,12 @@ export async function planRevert(options: RevertOptions): Promise<RevertPlan> {
   return { revision, timeMs, clusterRevision, items, unchanged, warnings };
 }
 
-async function* earlierEntries(options: RevertOptions, revision: number): AsyncGenerator<Entry, undefined> {
-  const { source, span, signal, onProgress } = options;
+async function* earlierEntries(source: Source, scope: Scope, options: ScanOptions): AsyncGenerator<Entry, undefined> {
+  const { signal, revision } = options;
   try {
-    yield* scan(source, [span], { signal, onProgress, revision });
+    yield* scanScope(source, scope, options);
   } catch (error) {
+    const span = scope.bounds;
     const isOneKey = span.to !== undefined && equalBytes(span.to, keyAfter(span.from));
     if (!isOneKey || !(error instanceof EtcdError) || error.kind !== "Compacted") throw error;
     // A single key's version survives the compaction of its revision if it was still current at the compaction.
@@ -92,8 +104,9 @@ async function collect(differences: AsyncIterable<KeyDifference>): Promise<KeyDi
     entry && { ...entry, key: Buffer.from(entry.key), value: Buffer.from(entry.value) };
   const all: KeyDifference[] = [];
   let bytes = 0;
-  for await (const { type, key, before, after } of differences) {
-    all.push({ type, key: Buffer.from(key), before: copy(before), after: copy(after) });
+  for await (const difference of differences) {
+    const { key, before, after } = difference;
+    all.push({ ...difference, key: Buffer.from(key), before: copy(before), after: copy(after) });
     bytes += (before?.value.length ?? 0) + (after?.value.length ?? 0);
     if (all.length > PLAN_KEYS_MAX || bytes > PLAN_BYTES_MAX)
       throw new ToolError(
@@ -113,12 +126,15 @@ function mayBeObject({ before, after }: KeyDifference): boolean {
 function candidatesOf(differences: readonly KeyDifference[], roots: readonly string[]): Candidates {
   const earlier = new Map<StoredObject, StoredObject | undefined>();
   const created: StoredObject[] = [];
-  for (const { before, after } of differences) {
+  const undecided = new Map<StoredObject, string>();
+  for (const { before, after, undecided: doubt } of differences) {
     const current = before && storedObject(before, roots);
-    if (after === undefined) created.push(current!);
     // The rules skip an earlier version that had a lease. If the key still has that same lease, hide the lease from the
     // rules, so that the key is reverted.
-    else earlier.set(storedObject(after.lease === before?.lease ? { ...after, lease: 0n } : after, roots), current);
+    const object = after && storedObject(after.lease === before?.lease ? { ...after, lease: 0n } : after, roots);
+    if (object === undefined) created.push(current!);
+    else earlier.set(object, current);
+    if (doubt !== undefined) undecided.set(object ?? current!, doubt.reason);
   }
-  return { earlier, created };
+  return { earlier, created, undecided };
 }

@@ -19,6 +19,8 @@ export interface Candidates {
   readonly earlier: ReadonlyMap<StoredObject, StoredObject | undefined>;
   /** Keys that exist in the cluster but not in the earlier state. */
   readonly created: readonly StoredObject[];
+  /** The earlier versions and new keys that may not be selected at all, each with the reason. */
+  readonly undecided: ReadonlyMap<StoredObject, string>;
 }
 
 export interface RevertRules {
@@ -30,13 +32,13 @@ export const CREATED_SINCE = "it did not exist then";
 
 /** Decides the action for each key. The items are returned in write order, with deletions last. */
 export function decideRevert(
-  { earlier, created }: Candidates,
+  { earlier, created, undecided }: Candidates,
   live: LiveState,
   rules: RevertRules,
 ): { items: RevertItem[]; warnings: string[] } {
   const vetoes = new Map<StoredObject, string>();
   for (const [object, current] of earlier) {
-    const reason = current && overwriteRefusal({ object, current });
+    const reason = undecided.get(object) ?? (current && overwriteRefusal({ object, current }));
     if (reason !== undefined) vetoes.set(object, reason);
   }
   const decided = decide([...earlier.keys()], { ...live, vetoes, replaced: earlier }, rules.sourceDamage);
@@ -51,8 +53,10 @@ export function decideRevert(
       after: object.entry,
     };
   });
-  for (const object of created)
-    items.push({ ...deletionVerdict(object, rules), key: object.entry.key, before: object.entry, after: undefined });
+  for (const object of created) {
+    const verdict = deletionVerdict(object, rules, undecided.get(object));
+    items.push({ ...verdict, key: object.entry.key, before: object.entry, after: undefined });
+  }
   const warnings = warningsFor(decided);
   if (decided.some(({ action, object }) => action === "restore" && object.path && earlier.get(object)))
     warnings.push("the objects' status, generation and finalizers go back too, and immutable fields are not checked");
@@ -78,10 +82,15 @@ function overwriteRefusal({ object, current }: Record<"object" | "current", Stor
   return undefined;
 }
 
-function deletionVerdict(object: StoredObject, rules: RevertRules): Pick<RevertItem, keyof Verdict> {
+function deletionVerdict(
+  object: StoredObject,
+  rules: RevertRules,
+  doubt: string | undefined,
+): Pick<RevertItem, keyof Verdict> {
   if (!rules.deletesNew) return { action: "skip", reason: CREATED_SINCE };
   if (skipReason(object) !== undefined)
     return { action: "skip", reason: "it belongs to a lease, a controller or the API server" };
+  if (doubt !== undefined) return { action: "refuse", reason: doubt };
   if (object.path !== undefined || object.isFromApiServer)
     return { action: "refuse", reason: "deleting it here would bypass its finalizers; use kubectl delete" };
   if (rules.sourceDamage !== undefined) return { action: "refuse", reason: rules.sourceDamage };

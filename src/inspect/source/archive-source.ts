@@ -2,17 +2,20 @@
  * A source (source.ts) that reads a backup archive, which holds full snapshots ("bases") and the Raft log after them.
  * It replays the log from the nearest base into a temporary database and skips compactions, so that database has every
  * version since the base. When an older revision is first read, another such database is built from an older base. Time
- * and disk space therefore depend on the distance between bases, not on the archive's size.
+ * and disk space therefore depend on the distance between bases, not on the archive's size. Older revisions are
+ * followed through the whole lineage, also to before a restore (timeline.ts).
  */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../../backup/archive/catalog.ts";
+import { parentOf } from "../../backup/lineage/lineage.ts";
+import { pointText } from "../../backup/moment.ts";
 import { openArchive } from "../../backup/open-archive.ts";
 import { planRestore, type RestorePlan, selectHistories } from "../../backup/restore/restore-plan.ts";
-import { timesOfRevisions } from "../../backup/restore/revision-times.ts";
 import { buildDatabase } from "../../backup/restore/snapshot-at.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
+import { timesInLineage } from "../archive-times.ts";
 import { DatabaseSource } from "./database-source.ts";
 import type { KeySpan } from "./key-span.ts";
 import type { ScanOptions } from "./scan.ts";
@@ -20,6 +23,7 @@ import type {
   AccessInfo,
   EntriesOptions,
   Entry,
+  HistoryLimit,
   KeySize,
   LeaseInfo,
   ReadOptions,
@@ -27,6 +31,7 @@ import type {
   Source,
   SourceView,
 } from "./source.ts";
+import { historiesBeside, type Stretch, timelineOf } from "./timeline.ts";
 
 export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
   /**
@@ -49,6 +54,8 @@ export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
    */
   readonly appliesCompactions?: boolean | undefined;
   readonly onReplay?: ((text: string) => void) | undefined;
+  /** Called with each warning, also with those that arise when older revisions are read. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 interface Context {
@@ -60,9 +67,10 @@ interface Context {
 
 export class ArchiveSource implements Source {
   readonly kind = "archive";
-  readonly warnings: readonly string[];
+  readonly warnings: string[] = [];
   readonly #context: Context;
   readonly #history: History;
+  readonly #timeline: readonly Stretch[];
   readonly #newest: DatabaseSource;
   /** The open databases, each with the number of reads that are using it. */
   readonly #readers: Map<DatabaseSource, number>;
@@ -70,11 +78,12 @@ export class ArchiveSource implements Source {
   #building: Promise<unknown> = Promise.resolve();
 
   private constructor(context: Context, history: History, newest: DatabaseSource) {
-    this.warnings = newest.warnings;
     this.#context = context;
     this.#history = history;
+    this.#timeline = timelineOf(context.catalog, history.id, newest.revision);
     this.#newest = newest;
     this.#readers = new Map([[newest, 1]]);
+    this.#warn(newest.warnings);
   }
 
   static async open(environment: ToolEnvironment, url: string, options: ArchiveOptions): Promise<ArchiveSource> {
@@ -84,7 +93,9 @@ export class ArchiveSource implements Source {
       const context = { environment, archive, catalog, options };
       const { timeMs, history, revision = 0 } = options;
       // A revision outside the archived log may still be in the key history stored in a base snapshot.
-      const isInLog = selectHistories(catalog, history).some((each) => firstRestorable(each, revision) === revision);
+      const isInLog = selectHistories(catalog, history).some(({ periods }) =>
+        periods.some(({ from, to }) => from.revision <= revision && revision <= to.revision),
+      );
       const plan = await planRestore(archive, { timeMs, history, revision: isInLog ? revision : undefined }, catalog);
       return new ArchiveSource(context, plan.history, await build(context, plan));
     } catch (error) {
@@ -111,8 +122,8 @@ export class ArchiveSource implements Source {
 
   async changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention> {
     const { compactRevision } = await this.#read(options, (database) => database.changes(span, options, visit));
-    const period = this.#history.periods.findLast(({ from }) => from.revision < compactRevision);
-    return { compactRevision, earlierRevision: period && Math.min(compactRevision - 1, period.to.revision) };
+    const stretch = this.#timeline.findLast(({ from }) => from < compactRevision);
+    return { compactRevision, earlierRevision: stretch && Math.min(compactRevision - 1, stretch.to) };
   }
 
   leaseIds(): Promise<readonly bigint[]> {
@@ -128,7 +139,11 @@ export class ArchiveSource implements Source {
   }
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
-    return timesOfRevisions(this.#context.archive, this.#history.id, revisions);
+    return timesInLineage(this.#context.archive, this.#context.catalog.lineage, this.#history.id, revisions);
+  }
+
+  async historyLimit(): Promise<HistoryLimit | undefined> {
+    return archiveLimit(this.#context.catalog, { id: this.#history.id, revision: this.#newest.revision });
   }
 
   async close(): Promise<void> {
@@ -163,7 +178,9 @@ export class ArchiveSource implements Source {
    * returned database rejects reads of it as compacted.
    */
   async #olderDatabase(revision: number): Promise<DatabaseSource> {
-    const target = firstRestorable(this.#history, revision);
+    const stretch = this.#timeline.find(({ to }) => revision <= to);
+    if (stretch === undefined) return this.#newest;
+    const target = Math.max(revision, stretch.from);
     const hasRevision = (each: DatabaseSource): boolean =>
       each.revision === target || (each.compactRevision <= revision && revision <= each.revision);
     const open = [...this.#readers.keys()].find(hasRevision);
@@ -172,7 +189,27 @@ export class ArchiveSource implements Source {
       if (readers === 0 && this.#readers.delete(database)) await database.close();
     }
     const { archive, catalog } = this.#context;
-    return build(this.#context, await planRestore(archive, { revision: target, history: this.#history.id }, catalog));
+    const plan = await planRestore(archive, { revision: target, history: stretch.history.id }, catalog);
+    const database = await build(this.#context, plan);
+    this.#warn([...database.warnings, ...this.#leftBehind(stretch.history, target)]);
+    return database;
+  }
+
+  /** Says so if a restore between this revision and the newest one went back to before it. */
+  #leftBehind({ id }: History, revision: number): string[] {
+    return this.#context.catalog.lineage.outlines.flatMap((outline) => {
+      const parent = this.#timeline.some(({ history }) => history.id === outline.id) ? parentOf(outline) : undefined;
+      if (parent?.history !== id || parent.revision >= revision) return [];
+      return `backup history ${id} is read too: a restore left its changes after revision ${parent.revision} behind`;
+    });
+  }
+
+  #warn(warnings: readonly string[]): void {
+    for (const warning of warnings) {
+      if (this.warnings.includes(warning)) continue;
+      this.warnings.push(warning);
+      this.#context.options.onWarning?.(warning);
+    }
   }
 
   #addReaders(database: DatabaseSource, count: number): DatabaseSource {
@@ -181,10 +218,30 @@ export class ArchiveSource implements Source {
   }
 }
 
-/** Returns the first restorable revision at or above `revision`. */
-function firstRestorable({ periods }: History, revision: number): number | undefined {
-  const period = periods.find(({ to }) => revision <= to.revision);
-  return period && Math.max(revision, period.from.revision);
+/**
+ * Explains what the lineage of backup history `id` lacks of the changes up to `revision`. `url` is given if the user
+ * did not name the archive.
+ */
+export function archiveLimit(
+  catalog: Catalog,
+  { id, revision, url }: { readonly id: string; readonly revision: number; readonly url?: string },
+): HistoryLimit | undefined {
+  const [oldest] = timelineOf(catalog, id, revision);
+  const hasGaps = catalog.histories.some((each) => each.id === id && each.periods.length > 1);
+  const start = oldest?.history.periods[0]?.from;
+  const others = historiesBeside(catalog, id).map((each) => each.id);
+  const backup = url === undefined ? "the backup" : `the backup at ${url}`;
+  const clauses = [
+    start !== undefined && start.revision > 1 && `${backup} begins at ${pointText(start)}`,
+    others.length > 0 && `${backup} has changes in other backup histories, which were not searched`,
+  ].filter(Boolean);
+  if (clauses.length === 0) return undefined;
+  const flags = url === undefined ? "--history" : "--from and --history";
+  const rest = hasGaps
+    ? "it may also lack later revisions; `etcdutl backup list` shows those that it can restore."
+    : "only an older snapshot can have more.";
+  const hint = others.length > 0 ? `choose one with ${flags}: ${others.join(", ")}` : rest;
+  return { message: clauses.join(", and "), hint };
 }
 
 function build({ environment, archive, options }: Context, plan: RestorePlan): Promise<DatabaseSource> {

@@ -4,11 +4,13 @@
  */
 import { X509Certificate } from "node:crypto";
 import { equalBytes, keyAfter } from "../../base/bytes.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { parseVersion } from "../../base/text/semver.ts";
 import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient, EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { KeySelector } from "../../client/kv/key-range.ts";
 import type { KeyValue } from "../../client/kv/key-value.ts";
-import { coveredParts, type KeySpan, requestSpan } from "./key-span.ts";
+import { ALL_KEYS, coveredParts, type KeySpan, keySpan, requestSpan } from "./key-span.ts";
 import { undefinedOnError } from "./scan.ts";
 import type {
   AccessInfo,
@@ -82,6 +84,10 @@ export class ClusterSource implements Source {
     // Validate the revision with a read first. A read rejects a future revision, whereas a watch would wait for it.
     const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
     const { revision = header.revision, signal } = options;
+    // A release that denies this call to a user is a recent one.
+    const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
+    if (status !== undefined && reportsProgressEarly(status.version))
+      return await this.#changesAmongAll(span, { revision, signal }, visit);
     const compactRevision = await this.client.replay(selectorOf(span), {
       revision,
       signal,
@@ -102,16 +108,52 @@ export class ClusterSource implements Source {
   async access(options: Cancellable = {}): Promise<AccessInfo> {
     const { auth } = this.client;
     const [status, users, roles] = await Promise.all([auth.status(options), auth.users(options), auth.roles(options)]);
+    // A user or role that is deleted between the list and its own read is left out.
+    const readUser = async (name: string) => {
+      const granted = await undefinedOnError("UserNotFound", auth.rolesOfUser(name, options));
+      return granted === undefined ? [] : [{ name, roles: granted }];
+    };
+    const readRole = async (name: string) => {
+      const permissions = await undefinedOnError("RoleNotFound", auth.permissionsOfRole(name, options));
+      return permissions === undefined ? [] : [{ name, permissions }];
+    };
     return {
       isEnabled: status.enabled,
-      users: await Promise.all(users.map(async (name) => ({ name, roles: await auth.rolesOfUser(name, options) }))),
-      roles: await Promise.all(
-        roles.map(async (name) => ({ name, permissions: await auth.permissionsOfRole(name, options) })),
-      ),
+      users: (await Promise.all(users.map(readUser))).flat(),
+      roles: (await Promise.all(roles.map(readRole))).flat(),
     };
   }
 
   async close(): Promise<void> {}
+
+  /** Each revision after the first changes some key, so a watch of all keys needs no progress response to end. */
+  async #changesAmongAll(
+    span: KeySpan,
+    { revision, signal }: Cancellable & { readonly revision: number },
+    visit: (change: Entry) => void,
+  ): Promise<Retention> {
+    if (revision <= 1) return { compactRevision: 0 };
+    if ((await this.view(ALL_KEYS, { signal })).isPartial)
+      throw new ToolError(
+        "before etcd 3.4.31 and 3.5.13, only a user who may read all keys gets a complete history",
+      ).withHint("use such a user, or give a snapshot with --from.");
+    // These releases drop a deletion at the compaction's revision, so its event might never come.
+    const before = this.client.range(selectorOf(span), { ...this.#read({ revision: revision - 1, signal }), limit: 1 });
+    if ((await undefinedOnError("Compacted", before)) === undefined) {
+      for await (const entry of this.entries(span, { revision, signal }))
+        if (entry.modRevision === revision) visit(entry);
+      return { compactRevision: revision };
+    }
+    const compactRevision = await this.client.replay(selectorOf(ALL_KEYS), {
+      revision,
+      endsAtEvent: true,
+      signal,
+      visit: ({ kv }) => {
+        if (coveredParts(keySpan(kv.keyBytes), [span]).length > 0) visit(entryOf(kv));
+      },
+    });
+    return { compactRevision };
+  }
 
   #read({ revision, signal }: ReadOptions): ReadOptions & Pick<ClusterSourceOptions, "serializable"> {
     return { revision, signal, serializable: this.#options.serializable };
@@ -135,6 +177,12 @@ export class ClusterSource implements Source {
       .filter(({ access }) => access !== "write")
       .map(({ keyBytes, rangeEndBytes }) => requestSpan({ key: keyBytes, rangeEnd: rangeEndBytes }));
   }
+}
+
+/** These releases of etcd may answer a progress request before the watch has caught up. */
+function reportsProgressEarly(release: string): boolean {
+  const { major, minor, patch } = parseVersion(release) ?? { major: 0, minor: 0, patch: 0 };
+  return major === 3 && (minor < 4 || (minor === 4 && patch < 31) || (minor === 5 && patch < 13));
 }
 
 export function entryOf(kv: KeyValue): Entry {

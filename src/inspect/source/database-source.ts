@@ -62,12 +62,6 @@ export class DatabaseSource implements Source {
     this.warnings = (options.warnings ?? []).concat(
       this.damage === undefined ? [] : `${this.damage}; keys and values may be wrong`,
     );
-    // Warn of a damaged bbolt meta page. The two meta pages of a saved snapshot are equivalent, but the file may be a
-    // copy of a member's database, in which one is older. If the newer one is damaged, the last writes are missing.
-    if (options.kind === "snapshot" && bolt.reader.file.damagedMeta !== undefined)
-      this.warnings = this.warnings.concat(
-        "a meta page is damaged, so the last writes may be missing; --salvage looks for them",
-      );
     this.compactRevision = Math.max(scheduled, finished);
     this.revision = Math.max(1, index.lastRevision, this.compactRevision);
     this.#bolt = bolt;
@@ -92,7 +86,11 @@ export class DatabaseSource implements Source {
     };
     const bolt = await withOpenErrors(OfflineBolt.open({ fileSystem, clock, path, cacheBytes: CACHE_BYTES, visit }));
     index.sort();
-    const damage = damaged > 0 ? `the database has ${damaged} unreadable record(s)` : options.damage;
+    let damage = damaged > 0 ? `the database has ${damaged} unreadable record(s)` : options.damage;
+    // The file may be a copy of a member's database, in which one of bbolt's two meta pages is older. If the newer one
+    // is damaged, the last writes are missing.
+    if (options.kind === "snapshot" && bolt.reader.file.damagedMeta !== undefined)
+      damage ??= "a meta page is damaged, so the last writes may be missing";
     return new DatabaseSource(bolt, index, clock, { ...options, damage });
   }
 

@@ -37,13 +37,27 @@ const UNVERIFIED = "the database is damaged and has no checksums";
 
 /**
  * Opens `location`, which is a path or a backup URL. Temporary copies are unlinked as soon as they are open. Throws
- * ToolError.
+ * ToolError, also for a damaged source unless `salvage` is set.
  */
 export async function openSource(
   environment: ToolEnvironment,
   location: string,
   options: OpenOptions = {},
 ): Promise<Source> {
+  const source = await openUnchecked(environment, location, options);
+  if (source.damage !== undefined && options.salvage === undefined) {
+    await closeAfterFailure(source);
+    throw refusal(location, source.damage);
+  }
+  if (source.kind !== "archive") for (const warning of source.warnings) options.onWarning?.(warning);
+  return source;
+}
+
+function refusal(location: string, damage: string | undefined): ToolError {
+  return new ToolError(`cannot read all of ${goQuote(location)}: ${damage}`).withHint(SALVAGE_HINT);
+}
+
+async function openUnchecked(environment: ToolEnvironment, location: string, options: OpenOptions): Promise<Source> {
   if (isArchiveUrl(location))
     return (await import("./archive-source.ts")).ArchiveSource.open(environment, location, options);
   if (options.timeMs !== undefined)
@@ -67,7 +81,7 @@ function openSnapshotFile(
   { onProgress }: OpenOptions,
 ): Promise<Source> {
   return withUnpacked(environment, location, async (path) => {
-    // A damaged snapshot may be the only backup left, so open it anyway and mark it as damaged.
+    // Open the file even if this fails: that gives the better error for one that is missing, or is no database.
     const isDamaged = await verifySnapshot(environment.fileSystem, path).then(
       () => false,
       (error: unknown) => error instanceof ToolError || Promise.reject(error),
@@ -98,8 +112,7 @@ async function openDataDirectory(
   return await withClosing(member, async () => {
     const { logProblem, members, commitIndex, repair, loss } = member;
     const isShort = (member.knownIndex ?? 0) > member.last.index;
-    if ((loss !== undefined || (isShort && member.damage !== undefined)) && salvage === undefined)
-      throw new ToolError(`cannot read all of ${goQuote(location)}: ${member.damage}`).withHint(SALVAGE_HINT);
+    if ((loss !== undefined || isShort) && salvage === undefined) throw refusal(location, member.damage ?? logProblem);
     // The commit index in the WAL lags behind the real one. A sole voter commits its whole log when it restarts, so all
     // its entries count as committed.
     const isSoleVoter = members.length === 1;

@@ -48,6 +48,16 @@ export interface Retention {
   readonly earlierRevision?: number | undefined;
 }
 
+/** Where a source's history ends. */
+export interface HistoryLimit {
+  /** A clause such as `history before revision 812 was compacted`. */
+  readonly message: string;
+  /** Where older revisions may be, and how to read them. */
+  readonly hint: string;
+  /** The URL of a live cluster's backup, if it is known. */
+  readonly backupUrl?: string | undefined;
+}
+
 /** The size of one key and its values, without the database's overhead. */
 export interface KeySize {
   readonly key: Uint8Array;
@@ -74,7 +84,7 @@ export interface AccessInfo {
 
 export interface Source {
   readonly kind: "cluster" | "snapshot" | "data-dir" | "archive";
-  /** Warnings to show the user about this source, such as a damaged WAL. */
+  /** Warnings to show the user about this source, such as a damaged WAL. Reading an archive can add some. */
   readonly warnings: readonly string[];
   /**
    * Describes the damage if a checksum or record is invalid. Values from a damaged source may be wrong, so they are
@@ -100,9 +110,11 @@ export interface Source {
   lease(id: bigint, options?: Cancellable): Promise<LeaseInfo | undefined>;
   access(options?: Cancellable): Promise<AccessInfo>;
   /**
-   * Returns when the revisions were applied, in Unix milliseconds, omitting unknown ones. Only backup archives
-   * implement this.
+   * Returns when the revisions were applied, in Unix milliseconds, omitting unknown ones. Only sources with a
+   * backup archive implement this.
    */
   timesOf?(revisions: readonly number[]): Promise<ReadonlyMap<number, number>>;
+  /** Implemented by sources whose history does not end at a compaction. Call it through `historyLimit()`. */
+  historyLimit?(): Promise<HistoryLimit | undefined>;
   close(): Promise<void>;
 }

@@ -104,7 +104,7 @@ export class VersionIndex {
   /** Returns the rank (position in key order) of the first key that is greater than or equal to `key`. */
   #rankOf(key: string): number {
     let low = 0;
-    for (let high = this.#starts.length - 1; low < high; ) {
+    for (let high = this.#starts.length - 1; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.key(this.#order[this.#starts[middle]!]!) < key) low = middle + 1;
       else high = middle;

@@ -1,5 +1,6 @@
 /** Streams the keys of a prefix at one revision, in the format of docs/reference/export-format.md. */
 import { idHex } from "../../base/bytes.ts";
+import { prefixLines } from "../../base/text/slices.ts";
 import { escapeControls } from "../../base/text/terminal-text.ts";
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { printableText } from "../../kubernetes/document.ts";
@@ -9,6 +10,7 @@ import { type ScanOptions, scan } from "../source/scan.ts";
 import type { Entry, Source } from "../source/source.ts";
 import { valueText } from "../value-text.ts";
 import { EXPORT_FORMAT, EXPORT_VERSION } from "./records.ts";
+import { type Fields, yamlRecord } from "./yaml-record.ts";
 
 export interface ExportOptions extends ScanOptions {
   readonly prefix: Uint8Array;
@@ -28,9 +30,9 @@ export interface Export {
   readonly chunks: AsyncIterable<string>;
 }
 
-type Fields = Record<string, string | number | boolean>;
-
 const CHUNK_LENGTH = 1 << 16;
+/** A longer comment could make its record too large to import. */
+const COMMENT_LENGTH_MAX = 8 << 20;
 
 export async function exportKeys(source: Source, options: ExportOptions): Promise<Export> {
   const { prefix, format, signal, onProgress } = options;
@@ -75,30 +77,12 @@ function jsonRecord(fields: Fields): string {
   return `${escapeControls(JSON.stringify(fields))}\n`;
 }
 
-function yamlRecord(fields: Fields): string {
-  const lines = Object.entries(fields).map(
-    ([name, value]) => `${name}: ${typeof value === "string" ? yamlScalar(value) : value}\n`,
-  );
-  return `- ${lines.join("  ")}`;
-}
-
-/**
- * Formats a string as a YAML scalar. It uses only styles that keep their value when an editor trims trailing spaces or
- * adds blank lines between records.
- */
-function yamlScalar(text: string): string {
-  if (/^\/[\w./-]*$/.test(text)) return text;
-  const isSafe = escapeControls(text) === text;
-  if (isSafe && !text.includes("\n")) return `'${text.replaceAll("'", "''")}'`;
-  if (!isSafe || /^\s|[^\S\n](\n|$)|\n\n$/.test(text)) return escapeControls(JSON.stringify(text));
-  return `${text.endsWith("\n") ? "|" : "|-"}\n${text.trimEnd().replace(/^(?=.)/gm, "    ")}`;
-}
-
 /**
  * Returns a YAML comment with the decoded form of a binary Kubernetes object, because its base64 value is unreadable.
  */
 function decodedComment(value: Uint8Array): string {
   if (printableText(value) !== undefined) return "";
   const decoded = decodeValue(value);
-  return decoded.object === undefined ? "" : valueText(decoded).replace(/.*\n/g, "  # $&");
+  const comment = decoded.object === undefined ? "" : prefixLines(valueText(decoded), "  # ");
+  return comment.length > COMMENT_LENGTH_MAX ? "  # too long to show here; use get --decode\n" : comment;
 }

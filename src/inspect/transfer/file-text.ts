@@ -4,6 +4,7 @@
 import { TextDecoder } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { detectEncoding } from "../../base/text/byte-order-mark.ts";
+import { lineFeeds } from "../../base/text/line-feeds.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
@@ -11,12 +12,6 @@ const SLICE_BYTES = 1 << 16;
 
 export function lineError(line: number, reason: string): ToolError {
   return new ToolError(`line ${line}: ${reason}`);
-}
-
-export function lineFeeds(text: string): number {
-  let count = 0;
-  for (let at = text.indexOf("\n"); at >= 0; at = text.indexOf("\n", at + 1)) count++;
-  return count;
 }
 
 /**

@@ -75,7 +75,7 @@ function encode(records: readonly KeyRecord[]): Buffer {
 
 function decode(bytes: Buffer): KeyRecord[] {
   const records: KeyRecord[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keyEnd = at + HEADER_BYTES + bytes.readUInt32LE(at + 7);
     const end = keyEnd + bytes.readUInt32LE(at + 11);
     records.push({

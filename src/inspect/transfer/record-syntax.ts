@@ -1,9 +1,11 @@
 /** Splits JSON or YAML into records and parses each one separately, so that memory use does not grow with the file. */
-import { parseDocument, visit } from "yaml";
+import { CST, Lexer, parseDocument, visit } from "yaml";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isJsonObject, type ParsedJson, type ParsedJsonObject, parseBigJson } from "../../base/text/big-json.ts";
+import { lineFeeds } from "../../base/text/line-feeds.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { type Chunks, fileText, lineError, lineFeeds } from "./file-text.ts";
+import { type Chunks, fileText, lineError } from "./file-text.ts";
+import { uneditedRecord } from "./yaml-record.ts";
 
 export interface RawRecord {
   readonly line: number;
@@ -21,6 +23,21 @@ interface Splitter {
 }
 
 export const RECORD_LENGTH_MAX: number = 32 << 20;
+/** A valid JSON record has about ten values. */
+const JSON_VALUES_MAX = 1000;
+/**
+ * The YAML library takes up to 1 kB for a token, 200 bytes for a line of a scalar, and 32 bytes for a character in
+ * double quotes. Any value of 1.5 MiB, etcd's default limit, is within these limits in any style. They do not apply
+ * to a record as an export wrote it.
+ */
+export const YAML_RECORD_LIMITS: Readonly<Record<"tokens" | "lines" | "quotedLength", number>> = {
+  tokens: 20_000,
+  lines: 2_000_000,
+  quotedLength: 12 << 20,
+};
+/** A valid record is flat. The library formats a collection that is a key again at each level of nesting. */
+const YAML_PATH_MAX = 16;
+const TOO_MANY_ITEMS = "the record has too many items: a key and its value must be strings";
 
 /**
  * Yields the records of each chunk. The caller must consume them before it requests the next chunk. Throws ToolError.
@@ -49,15 +66,28 @@ const TYPING_MISTAKES: readonly [RegExp, string][] = [
 /** Accumulates the text of a record that is not complete yet. */
 class PendingRecord {
   readonly line: number;
-  text = "";
+  #joined = "";
+  /** Joined in batches, because a string that grows by `+=` keeps 32 bytes for each part. */
+  readonly #parts: string[] = [];
+  #length = 0;
 
   constructor(line: number) {
     this.line = line;
   }
 
+  get text(): string {
+    this.#join();
+    return this.#joined;
+  }
+
   add(text: string): void {
-    this.text += text;
-    if (this.text.length > RECORD_LENGTH_MAX) throw this.error("the record exceeds the limit of 32 MiB");
+    if (this.#parts.push(text) === 1000) this.#join();
+    this.#length += text.length;
+    if (this.#length > RECORD_LENGTH_MAX) throw this.error("the record exceeds the limit of 32 MiB");
+  }
+
+  #join(): void {
+    if (this.#parts.length > 0) this.#joined += this.#parts.splice(0).join("");
   }
 
   error(reason: string, offset: number = 0): Error {
@@ -168,7 +198,10 @@ class JsonSplitter implements Splitter {
       this.#response = record;
       return;
     }
-    const parsed = parseBigJson(record.text);
+    let values = 0;
+    const parsed = parseBigJson(record.text, () => {
+      if (++values > JSON_VALUES_MAX) throw record.error(TOO_MANY_ITEMS);
+    });
     if (!parsed.ok) throw record.syntaxError(`invalid JSON: ${parsed.reason}`, parsed.offset);
     const fields = parsed.value as ParsedJsonObject;
     if (Object.keys(fields).length < this.#fieldCount) throw record.error("a field is given twice");
@@ -201,7 +234,8 @@ class YamlSplitter implements Splitter {
     const record = this.#record;
     this.#record = undefined;
     if (record === undefined) return;
-    const items = parseYaml(record);
+    const unedited = uneditedRecord(record.text);
+    const items = unedited === undefined ? parseYaml(record) : [unedited];
     const fields: ParsedJson | undefined = Array.isArray(items) && items.length === 1 ? items[0] : undefined;
     if (!isJsonObject(fields)) throw record.error(NOT_A_RECORD);
     yield { line: record.line, fields, isInResponse: false };
@@ -220,14 +254,47 @@ class YamlSplitter implements Splitter {
 }
 
 /**
+ * Returns a record's text without the comments at its end, where an export shows a decoded object. Throws ToolError if
+ * the rest exceeds a limit.
+ */
+function boundedYaml(record: PendingRecord): string {
+  const { text } = record;
+  if (text.length <= YAML_RECORD_LIMITS.tokens) return text;
+  if (lineFeeds(text) > YAML_RECORD_LIMITS.lines)
+    throw record.error("the record exceeds the limit of 2,000,000 lines; use valueBase64 or JSON");
+  let [tokens, offset, end] = [0, 0, 0];
+  let isScalar = false;
+  for (const token of new Lexer().lex(text)) {
+    const type: string | null = isScalar ? "text" : CST.tokenType(token);
+    isScalar = type === "scalar";
+    // These are the lexer's markers, which are not in the text.
+    if (isScalar || type === "doc-mode" || type === "flow-error-end") continue;
+    offset += token.length;
+    tokens++;
+    if (type === "comment" || type === "space" || type === "newline") continue;
+    if (tokens > YAML_RECORD_LIMITS.tokens) throw record.error(TOO_MANY_ITEMS);
+    if (type === "double-quoted-scalar" && token.length > YAML_RECORD_LIMITS.quotedLength)
+      throw record.error("the text in double quotes exceeds the limit of 12 MiB; use valueBase64 or JSON");
+    end = offset;
+  }
+  return text.slice(0, text.indexOf("\n", end - 1) + 1);
+}
+
+/**
  * Parses a record with YAML's failsafe schema. Every scalar is a string, so `1.10` and `no` stay as they were typed.
  */
 function parseYaml(record: PendingRecord): ParsedJson {
-  const document = parseDocument(record.text, { schema: "failsafe", prettyErrors: false, logLevel: "error" });
+  const document = parseDocument(boundedYaml(record), { schema: "failsafe", prettyErrors: false, logLevel: "error" });
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined)
     throw record.syntaxError(`invalid YAML: ${problem.message}`, Math.min(problem.pos[0], record.text.length - 1));
   visit(document, {
+    Alias(_, { range }): void {
+      throw record.error("put text in quotes if it starts with *", range?.[0]);
+    },
+    Collection(_, __, path): void {
+      if (path.length > YAML_PATH_MAX) throw record.error(TOO_MANY_ITEMS);
+    },
     Scalar(_, { anchor, type, value, range }): void {
       // YAML reads an unquoted password such as `&x9` or `#x9` as an empty value. The user would not notice, because
       // the diff of a secret is masked.

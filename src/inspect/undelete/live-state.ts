@@ -3,13 +3,13 @@
  * denied, planning the undelete fails as a whole.
  */
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
-import { encryptionOf } from "../../kubernetes/decode.ts";
+import { EncryptionKeys } from "../../kubernetes/encryption.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import { prefixSpan } from "../source/key-span.ts";
 import { readKey, type ScanOptions, scan } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import type { LiveState } from "./rules.ts";
-import { containersOf, encryptionId, type StoredObject, skipReason, storedObject } from "./stored-object.ts";
+import { containersOf, type StoredObject, storedObject } from "./stored-object.ts";
 
 export interface LiveOptions extends ScanOptions {
   readonly roots: readonly string[];
@@ -21,7 +21,7 @@ export async function readLiveState(
   options: LiveOptions,
 ): Promise<LiveState> {
   const { roots } = options;
-  const wanted = candidates.filter((each) => each.path && skipReason(each) === undefined);
+  const wanted = candidates.filter((each) => each.path);
   const containers = wanted.flatMap((object) => [...containersOf(object).values()]);
   const objects = new Map<string, StoredObject>();
   for (const key of new Set([...containers, ...(await possibleOwners(cluster, wanted, options))])) {
@@ -64,13 +64,10 @@ async function encryptionsInUse(
   cluster: Source,
   objects: readonly StoredObject[],
   options: ScanOptions,
-): Promise<Set<string>> {
-  const used = new Set<string>();
+): Promise<EncryptionKeys> {
+  const used = new EncryptionKeys();
   for (const prefix of resourcePrefixes(objects.filter(({ encryption }) => encryption !== undefined))) {
-    for await (const { value } of scan(cluster, [prefixSpan(prefix)], options)) {
-      const encryption = encryptionOf(value);
-      if (encryption !== undefined) used.add(encryptionId(prefix, encryption));
-    }
+    for await (const { value } of scan(cluster, [prefixSpan(prefix)], options)) used.add(prefix, value);
   }
   return used;
 }

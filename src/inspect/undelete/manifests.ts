@@ -1,99 +1,128 @@
 /**
- * Converts an undelete plan (the deleted keys to restore, plan.ts) to manifests for `kubectl apply`. Applied objects
- * get new UIDs, so references to the old UIDs are removed.
+ * Converts an undelete plan (the deleted keys to restore, plan.ts) to manifests for `kubectl apply`. It covers the same
+ * objects as the plan. Applied objects get new UIDs, so references to the old UIDs are removed (manifest.ts).
  */
-import { decodeValue } from "../../kubernetes/decode.ts";
-import { type Document, valueAt, without } from "../../kubernetes/document.ts";
-import { inServedVersion } from "../../kubernetes/served-version.ts";
+import type { Document } from "../../kubernetes/document.ts";
+import { manifestOf, reboundVolume } from "./manifest.ts";
 import type { UndeletePlan } from "./plan.ts";
-import { ADMISSION_WARNING, ALLOCATION_WARNING, type PlanItem } from "./rules.ts";
+import { ADMISSION_WARNING, ALLOCATION_WARNING, BEGUN_REASON, type PlanItem } from "./rules.ts";
+import type { StoredObject } from "./stored-object.ts";
+import { isContainer } from "./timeline.ts";
 
+/** Read `warnings` and `failures` after `objects`, which adds to them. */
 export interface Manifests {
-  readonly objects: readonly Document[];
+  /** In the order in which to apply them. Each is decoded when it is read, and they can be read once. */
+  readonly objects: Iterable<Document>;
   readonly warnings: readonly string[];
-  /** Keys that should be restored but cannot be converted to a manifest. */
+  /** Keys that should be restored, but that the manifests lack in whole or in part. */
   readonly failures: readonly { readonly key: string; readonly reason: string }[];
 }
 
-type Paths = readonly (readonly string[])[];
-
-const below = (parent: string, names: readonly string[]): Paths => names.map((name) => [...parent.split("."), name]);
-
-const SERVER_FIELDS: Paths = [
-  ["status"],
-  ...below("metadata", ["uid", "resourceVersion", "selfLink", "generation", "managedFields", "ownerReferences"]),
-  ...below("metadata", ["creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"]),
+const DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io";
+const OTHERS = "*";
+/**
+ * kubectl applies one object at a time, while controllers run. Data comes before the workloads and operators that would
+ * create empty replacements. Whatever can reject or alter other objects comes last.
+ */
+const APPLY_ORDER: readonly string[] = [
+  DEFINITIONS,
+  "namespaces",
+  "priorityclasses",
+  "runtimeclasses",
+  "storageclasses",
+  "networkpolicies",
+  "serviceaccounts",
+  "secrets",
+  "configmaps",
+  "clusterroles",
+  "roles",
+  "clusterrolebindings",
+  "rolebindings",
+  "persistentvolumes",
+  "persistentvolumeclaims",
+  "services",
+  OTHERS,
+  "limitranges",
+  "resourcequotas",
+  "validatingadmissionpolicybindings",
+  "mutatingwebhookconfigurations",
+  "validatingwebhookconfigurations",
 ];
-const ALLOCATIONS: Paths = [
-  ...below("spec", ["clusterIP", "clusterIPs", "healthCheckNodePort"]),
-  ["spec", "ports", "nodePort"],
-];
-const JOB_LABELS = ["controller-uid", "batch.kubernetes.io/controller-uid"];
-const UID_REFERENCES: ReadonlyMap<string | undefined, Paths> = new Map([
-  [
-    "jobs",
-    ["metadata.labels", "spec.selector.matchLabels", "spec.template.metadata.labels"].flatMap((at) =>
-      below(at, JOB_LABELS),
-    ),
-  ],
-  ["persistentvolumes", below("spec.claimRef", ["uid", "resourceVersion"])],
-  [
-    "persistentvolumeclaims",
-    below("metadata.annotations", ["pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller"]),
-  ],
-]);
+
+interface Exported extends Pick<PlanItem, "object" | "hasTakenAllocation"> {
+  /** True for a volume that still exists, and is exported to bind it again. */
+  readonly isRebound?: true;
+}
 
 /**
  * Returns the manifests for a plan. Keys that the plan refuses as unsafe to write directly to etcd are included,
- * because the API server validates manifests. Objects that controllers recreate are omitted.
+ * because the API server validates manifests.
  */
 export function manifestsOf(plan: UndeletePlan): Manifests {
-  const items = plan.items.filter(({ action }) => action !== "skip");
-  const uids = new Set(items.map(({ object }) => object.uid));
-  const objects: Document[] = [];
-  const failures: { key: string; reason: string }[] = [];
-  for (const item of items) {
-    const { key, isReadable, unreadable, owners } = item.object;
-    if (!isReadable)
-      failures.push({
-        key,
-        reason: `it is ${unreadable ?? "not a known Kubernetes object"}`,
-      });
-    else if (!owners.some(({ uid, isController }) => isController && uids.has(uid))) objects.push(manifestOf(item));
-  }
   const warnings = plan.warnings.filter((warning) => warning !== ADMISSION_WARNING && warning !== ALLOCATION_WARNING);
-  for (const { object } of items.filter(({ hasTakenAllocation }) => hasTakenAllocation))
-    warnings.push(`${object.key} gets a new cluster IP and new node ports, because one of them is taken`);
-  return { objects: objects.filter((object) => !isGenerated(object)), failures, warnings };
-}
-
-function manifestOf({ object, hasTakenAllocation }: PlanItem): Document {
-  const paths = [
-    ...SERVER_FIELDS,
-    ...(UID_REFERENCES.get(object.path?.resource) ?? []),
-    ...(hasTakenAllocation ? ALLOCATIONS : []),
-  ];
-  return paths.reduce<Document>(without, inServedVersion(decodeValue(object.entry.value).object!));
-}
-
-/**
- * True for objects that controllers create without an owner reference. Applying them with kubectl would race with those
- * controllers.
- */
-function isGenerated(object: Document): boolean {
-  const name = valueAt(object, "metadata", "name");
-  switch (valueAt(object, "kind")) {
-    case "ConfigMap":
-      return name === "kube-root-ca.crt";
-    case "Endpoints":
-      return valueAt(object, "metadata", "labels", "endpoints.kubernetes.io/managed-by") !== undefined;
-    case "ServiceAccount": {
-      // A customized default ServiceAccount is kept. An unmodified one has only apiVersion, kind, and metadata with a
-      // name and a namespace.
-      const fields = Object.keys(object!).length + Object.keys(valueAt(object, "metadata")!).length;
-      return name === "default" && fields === 5;
-    }
-    default:
-      return false;
+  const failures: { key: string; reason: string }[] = [];
+  const exported: Exported[] = [];
+  for (const item of plan.items.filter(({ action }) => action !== "skip")) {
+    const reason = obstacleOf(item);
+    if (reason === undefined) exported.push(item);
+    else failures.push({ key: item.object.key, reason });
   }
+  const keys = new Set(exported.map(({ object }) => object.key));
+  // A volume whose claim exists, and has the UID in its claimRef, is bound already.
+  for (const { volume, claimKey, value } of plan.volumes)
+    if (keys.has(claimKey) || value !== undefined)
+      exported.push({ object: volume, hasTakenAllocation: false, isRebound: true });
+  warnings.push(...applyWarnings(exported.map(({ object }) => object)));
+  const newUids = new Set(plan.items.map(({ object }) => object.uid));
+
+  function* objects(): Generator<Document> {
+    for (const { object, hasTakenAllocation, isRebound } of inApplyOrder(exported)) {
+      const manifest = isRebound ? reboundVolume(object) : manifestOf(object, { hasTakenAllocation, newUids });
+      if (manifest === undefined) continue;
+      warnings.push(...manifest.changes.map((change) => `${object.key} ${change}`));
+      if (manifest.loss !== undefined) failures.push({ key: object.key, reason: manifest.loss });
+      yield manifest.document;
+    }
+  }
+  return { objects: objects(), warnings, failures };
+}
+
+function obstacleOf({ object, reason, exists, isLost }: PlanItem): string | undefined {
+  if (exists || isLost) return reason;
+  if (object.isTerminating && isContainer(object)) return BEGUN_REASON;
+  return object.isReadable ? undefined : `it is ${object.unreadable ?? "not a known Kubernetes object"}`;
+}
+
+/** Dependents come before their owners, which then adopt them instead of creating new ones under the same names. */
+function inApplyOrder(items: readonly Exported[]): Exported[] {
+  const byUid = new Map(items.map(({ object }) => [object.uid, object]));
+  const depths = new Map<StoredObject, number>();
+  const depthOf = (object: StoredObject): number => {
+    if (!depths.has(object)) {
+      // The first value ends a cycle of owners.
+      depths.set(object, 0);
+      const owners = object.owners.flatMap(({ uid }) => byUid.get(uid) ?? []);
+      depths.set(object, Math.max(-1, ...owners.map(depthOf)) + 1);
+    }
+    return depths.get(object)!;
+  };
+  const rankOf = ({ path }: StoredObject): number =>
+    APPLY_ORDER.indexOf(APPLY_ORDER.includes(path?.resource ?? "") ? path!.resource : OTHERS);
+  // The plan has owners first, so this never recurses deeply.
+  for (const { object } of items) depthOf(object);
+  return items.toSorted(({ object: a }, { object: b }) => rankOf(a) - rankOf(b) || depthOf(b) - depthOf(a));
+}
+
+function applyWarnings(objects: readonly StoredObject[]): string[] {
+  const resources = new Set(objects.map(({ path }) => path?.resource));
+  const owned = objects.filter(({ owners }) => owners.length > 0).length;
+  const warnings: string[] = [];
+  if (objects.some(({ path }) => path?.resource === DEFINITIONS && resources.has(path.name)))
+    warnings.push("apply the export twice: the first run rejects the objects of the definitions that it creates");
+  if (owned > 0)
+    warnings.push(
+      `${owned} object(s) are exported without their owner references, because owners get new UIDs. ` +
+        "Kubernetes' controllers adopt theirs again; an operator may not. --yes keeps the references",
+    );
+  return warnings;
 }

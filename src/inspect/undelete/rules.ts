@@ -2,19 +2,33 @@
  * Decides which deleted keys may be restored, and in which order. There is no I/O: the cluster's state is passed in. A
  * candidate is a key that is being considered for restoring.
  */
-import { containersOf, encryptionId, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
+import { decodeValue } from "../../kubernetes/decode.ts";
+import { textAt } from "../../kubernetes/document.ts";
+import { EncryptionKeys } from "../../kubernetes/encryption.ts";
+import { replaceUid } from "./replace-uid.ts";
+import { containersOf, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
+import { groupBy, isIrreplaceable, mayHaveKind } from "./timeline.ts";
 
 /** The parts of the live cluster that the decisions depend on. */
 export interface LiveState {
   /** The live namespaces, CustomResourceDefinitions and possible owners of the candidates, by key. */
   readonly objects: ReadonlyMap<string, StoredObject>;
   readonly services: readonly StoredObject[];
-  /** The encryption keys that live values use, as returned by `encryptionId()`. */
-  readonly encryptions: ReadonlySet<string>;
+  /** The encryption keys that live values use. */
+  readonly encryptions: EncryptionKeys;
   /** For a revert: the candidates that must not overwrite their live version, each with the reason. */
   readonly vetoes?: ReadonlyMap<StoredObject, string>;
   /** For a revert: the live version that each candidate would overwrite. */
   readonly replaced?: ReadonlyMap<StoredObject, StoredObject | undefined>;
+}
+
+export interface DecideOptions {
+  /** Returns why a candidate is left out. Default: `skipReason()`. */
+  readonly omits?: (object: StoredObject) => string | undefined;
+  /** The candidates that the caller refuses, each with the reason. Default: those of the live state. */
+  readonly vetoes?: LiveState["vetoes"];
+  /** If true, an object whose owner was created again gets the new owner's UID. Otherwise it is refused. */
+  readonly followsOwners?: boolean;
 }
 
 export interface Verdict {
@@ -28,6 +42,14 @@ export interface PlanItem extends Verdict {
   readonly object: StoredObject;
   /** True if a live Service holds this Service's cluster IP or one of its node ports. */
   readonly hasTakenAllocation: boolean;
+  /** Maps the UID of each owner that was created again to its new UID. */
+  readonly newOwners?: ReadonlyMap<string, string>;
+  /** The value to write, if it is not the original one because of `newOwners`. */
+  readonly value?: Uint8Array;
+  /** Set for a refused key that the cluster has: it is terminating, or was created again with other contents. */
+  readonly exists?: true;
+  /** Set for a refused key that an export cannot bring back either, such as a volume whose storage was deleted. */
+  readonly isLost?: true;
 }
 
 /**
@@ -53,12 +75,15 @@ const WRITE_ORDER: readonly string[] = [
   "services",
 ];
 const OWNER_DEPTH_MAX = 100;
-const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new Set() };
+const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new EncryptionKeys() };
 export const ADMISSION_WARNING = "writing to etcd keeps the objects' UIDs but bypasses admission control";
 
 export const ALLOCATION_WARNING: string =
   "the Services' node ports and cluster IPs are not reserved until the API server's next repair, within 3 minutes; " +
   "create no Service until then, or it may get the same ones";
+
+export const BEGUN_REASON: string =
+  "its deletion had begun at this revision, so some of its objects may be gone already; choose an earlier revision";
 
 const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
 
@@ -69,17 +94,26 @@ export function decide(
   absent: readonly StoredObject[],
   live: LiveState | undefined,
   sourceDamage?: string,
+  options: DecideOptions = {},
 ): PlanItem[] {
-  const checker = new RestoreChecker(absent, live ?? UNKNOWN_CLUSTER);
-  for (const object of absent.toSorted((a, b) => writeRank(a) - writeRank(b))) checker.verdict(object);
+  const checker = new RestoreChecker(absent, live ?? UNKNOWN_CLUSTER, options);
+  const ordered = absent.toSorted((a, b) => writeRank(a) - writeRank(b));
+  // An owner's Secrets and claims follow it at once, before its controller can create empty ones.
+  for (const group of groupBy(ordered, (each) => (followsOwner(each) ? each.owners[0]!.uid : each)).values())
+    for (const object of group) checker.verdict(object);
   return Array.from(checker.items.values(), (item) =>
     sourceDamage !== undefined && item.action === "restore" ? { ...item, ...refuse(sourceDamage) } : item,
   );
 }
 
-function writeRank({ path }: StoredObject): number {
-  const rank = WRITE_ORDER.indexOf(path?.resource ?? "");
-  return rank < 0 ? WRITE_ORDER.length : rank;
+function followsOwner(object: StoredObject): boolean {
+  return isIrreplaceable(object) && object.owners.length > 0;
+}
+
+function writeRank(object: StoredObject): number {
+  if (followsOwner(object)) return WRITE_ORDER.length;
+  const rank = WRITE_ORDER.indexOf(object.path?.resource ?? "");
+  return rank < 0 ? WRITE_ORDER.length + 1 : rank;
 }
 
 class RestoreChecker {
@@ -88,6 +122,10 @@ class RestoreChecker {
    */
   readonly items = new Map<StoredObject, PlanItem>();
   readonly #live: LiveState;
+  readonly #omits: (object: StoredObject) => string | undefined;
+  readonly #vetoes: LiveState["vetoes"];
+  /** The live objects that may take the place of a deleted owner, by object name. */
+  readonly #successors: ReadonlyMap<string, readonly StoredObject[]>;
   readonly #byKey: ReadonlyMap<string, StoredObject>;
   readonly #byUid: ReadonlyMap<string, StoredObject>;
   readonly #liveByUid: ReadonlyMap<string, StoredObject>;
@@ -96,10 +134,18 @@ class RestoreChecker {
   readonly #unreadableByName = new Map<string, StoredObject[]>();
   readonly #undecided = new Set<StoredObject>();
 
-  constructor(absent: readonly StoredObject[], live: LiveState) {
+  constructor(
+    absent: readonly StoredObject[],
+    live: LiveState,
+    { omits = skipReason, vetoes = live.vetoes, followsOwners }: DecideOptions,
+  ) {
     const byUid = (objects: readonly StoredObject[]): Map<string, StoredObject> =>
       new Map(objects.filter(({ uid }) => uid !== "").map((object) => [object.uid, object]));
     this.#live = live;
+    this.#omits = omits;
+    this.#vetoes = vetoes;
+    const successors = followsOwners ? [...live.objects.values()].filter(({ path, uid }) => path && uid !== "") : [];
+    this.#successors = groupBy(successors, ({ path }) => path!.name);
     this.#byKey = new Map(absent.map((object) => [object.key, object]));
     this.#byUid = byUid(absent);
     this.#liveByUid = byUid([...live.objects.values()]);
@@ -117,7 +163,7 @@ class RestoreChecker {
     if (known !== undefined) return known;
     if (this.#undecided.has(object) || this.#undecided.size > OWNER_DEPTH_MAX) return refuse("circular ownership");
     this.#undecided.add(object);
-    const verdict = this.#check(object) ?? this.#restore(object);
+    const verdict = this.#check(object) ?? this.#withNewOwners(object, this.#restore(object));
     this.#undecided.delete(object);
     const hasTakenAllocation = object.allocations.some((each) => this.#holders.has(each));
     this.items.set(object, { ...verdict, object, hasTakenAllocation });
@@ -125,9 +171,9 @@ class RestoreChecker {
   }
 
   #check(object: StoredObject): Verdict | undefined {
-    const reason = skipReason(object);
+    const reason = this.#omits(object);
     if (reason !== undefined) return { action: "skip", reason };
-    const veto = this.#live.vetoes?.get(object);
+    const veto = this.#vetoes?.get(object);
     if (veto !== undefined) return refuse(veto);
     if (this.#live === UNKNOWN_CLUSTER) return this.#checkValue(object);
     return (
@@ -156,6 +202,26 @@ class RestoreChecker {
     return unchecked.length === 0 ? { action: "restore" } : { action: "restore", reason: unchecked.join("; ") };
   }
 
+  /** Points the object at the owners that were created again, or the garbage collector would delete it. */
+  #withNewOwners(object: StoredObject, verdict: Verdict): Verdict & Pick<PlanItem, "newOwners" | "value"> {
+    const newOwners = new Map<string, string>();
+    let value: Uint8Array | undefined = object.entry.value;
+    for (const owner of object.owners) {
+      const to = this.#successor(object, owner)?.uid;
+      if (to === undefined) continue;
+      newOwners.set(owner.uid, to);
+      value = replaceUid(value, { path: ["metadata", "ownerReferences", "uid"], from: owner.uid, to });
+      if (value === undefined)
+        return refuse(`its owner ${owner.kind} ${owner.name} was created again, and the reference cannot be changed`);
+    }
+    return newOwners.size === 0 ? verdict : { ...verdict, newOwners, value };
+  }
+
+  #successor(object: StoredObject, owner: Owner): StoredObject | undefined {
+    if (this.#liveByUid.has(owner.uid) || this.#byUid.has(owner.uid)) return undefined;
+    return this.#successors.get(owner.name)?.find((each) => mayOwn(each, object, owner) && kindOf(each) === owner.kind);
+  }
+
   #checkValue({ path, damage, isFromApiServer, isTerminating }: StoredObject): Verdict | undefined {
     if (path === undefined) {
       return isFromApiServer
@@ -167,9 +233,9 @@ class RestoreChecker {
     return damage === undefined ? undefined : refuse(`its value could break listing ${path.resource} (${damage})`);
   }
 
-  #checkEncryption({ path, encryption }: StoredObject): Verdict | undefined {
+  #checkEncryption({ entry, path, encryption }: StoredObject): Verdict | undefined {
     if (path === undefined || encryption === undefined) return undefined;
-    if (this.#live.encryptions.has(encryptionId(path.resourcePrefix, encryption))) return undefined;
+    if (this.#live.encryptions.has(path.resourcePrefix, entry.value)) return undefined;
     const { provider, keyName } = encryption;
     return refuse(
       `no live value of ${path.resource} uses its encryption key ${keyName} (${provider}); listing them could fail`,
@@ -190,23 +256,20 @@ class RestoreChecker {
   #checkOwners(object: StoredObject): Verdict | undefined {
     const verdicts = object.owners.map((owner) => {
       const name = `owner ${owner.kind} ${owner.name} (UID ${owner.uid})`;
-      const found = { live: this.#liveByUid.get(owner.uid), planned: this.#byUid.get(owner.uid) };
+      const found = {
+        live: this.#liveByUid.get(owner.uid) ?? this.#successor(object, owner),
+        planned: this.#byUid.get(owner.uid),
+      };
       const hidden = (found.live ?? found.planned) ? undefined : this.#unreadableOwner(object, owner);
       if (hidden === undefined) return this.#checkDependency(name, found);
       return refuse(`its ${name} cannot be checked, as ${hidden.key} is ${hidden.unreadable}`);
     });
-    return verdicts.includes(undefined) ? undefined : verdicts[0];
+    const [verdict] = verdicts.includes(undefined) ? [] : verdicts;
+    return verdict && isIrreplaceable(object) ? { ...verdict, action: "refuse" } : verdict;
   }
 
-  /**
-   * Finds an unreadable object that may be this owner. Its resource is matched by the start of the kind's name, as in
-   * NetworkPolicy and networkpolicies.
-   */
-  #unreadableOwner(object: StoredObject, { kind, name }: Owner): StoredObject | undefined {
-    const stem = kind.toLowerCase().slice(0, -1);
-    const namespaces = [undefined, object.path?.namespace];
-    const sameName = this.#unreadableByName.get(name);
-    return sameName?.find(({ path }) => path!.resource.startsWith(stem) && namespaces.includes(path!.namespace));
+  #unreadableOwner(object: StoredObject, owner: Owner): StoredObject | undefined {
+    return this.#unreadableByName.get(owner.name)?.find((each) => mayOwn(each, object, owner));
   }
 
   #checkDependency(
@@ -232,6 +295,15 @@ class RestoreChecker {
     const cause = `${unknown.key} is ${unknown.unreadable ?? "not a Service"}`;
     return refuse(`its cluster IP and node ports cannot be checked, as ${cause}`);
   }
+}
+
+/** True if the key of an object with the owner's name fits the owner's kind and the dependent's namespace. */
+function mayOwn({ path }: StoredObject, dependent: StoredObject, { kind }: Owner): boolean {
+  return mayHaveKind(path!, kind) && [undefined, dependent.path?.namespace].includes(path!.namespace);
+}
+
+function kindOf({ entry }: StoredObject): string {
+  return textAt(decodeValue(entry.value).object, "kind");
 }
 
 /** Returns warnings about what restoring these keys does not bring back, and about checks that could not run. */

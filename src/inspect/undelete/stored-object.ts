@@ -75,7 +75,7 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
     unreadable,
     isReadable,
     damage,
-    uid: textAt(metadata, "uid"),
+    uid: copyAt(metadata, "uid"),
     isTerminating: textAt(metadata, "deletionTimestamp") !== "",
     owners: listAt(metadata, "ownerReferences").map(ownerOf),
     allocations: allocationsOf(service),
@@ -98,7 +98,7 @@ export function skipReason({ entry, key, path, owners }: StoredObject): string |
  * Returns the Namespace and CustomResourceDefinition that must exist for an object, as a map from a description to the
  * key.
  */
-export function containersOf({ path }: StoredObject): ReadonlyMap<string, string> {
+export function containersOf({ path }: Pick<StoredObject, "path">): ReadonlyMap<string, string> {
   const containers = new Map<string, string>();
   if (path === undefined) return containers;
   const { resource, namespace } = path;
@@ -112,21 +112,18 @@ export function containersOf({ path }: StoredObject): ReadonlyMap<string, string
   return containers;
 }
 
-/**
- * Identifies an encryption key together with a resource. The API server's encryption keys are configured per resource,
- * so a key that another resource uses proves nothing.
- */
-export function encryptionId(resourcePrefix: string, { provider, keyName }: Encryption): string {
-  return `${resourcePrefix} ${provider}:${keyName}`;
-}
-
 function ownerOf(reference: Document): Owner {
   return {
-    kind: textAt(reference, "kind"),
-    name: textAt(reference, "name"),
-    uid: textAt(reference, "uid"),
+    kind: copyAt(reference, "kind"),
+    name: copyAt(reference, "name"),
+    uid: copyAt(reference, "uid"),
     isController: valueAt(reference, "controller") === true,
   };
+}
+
+/** A parsed string is a slice of the object's whole text, which it would keep in memory. */
+function copyAt(document: Document | undefined, name: string): string {
+  return Buffer.from(textAt(document, name)).toString();
 }
 
 function allocationsOf(spec: Document | undefined): string[] {

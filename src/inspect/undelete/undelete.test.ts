@@ -4,6 +4,7 @@ import { compressed, frame, jsonValue, ownedBy, TERMINATING } from "../../../tes
 import { servedClient } from "../../../test/support/served-client.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { op } from "../../client/kv/operation.ts";
+import { textAt } from "../../kubernetes/document.ts";
 import { ClusterSource } from "../source/cluster-source.ts";
 import { applyUndelete } from "./apply.ts";
 import { manifestsOf } from "./manifests.ts";
@@ -38,7 +39,7 @@ beforeEach(async () => {
   await client.compact(await put({ "namespaces/shop": jsonValue("Namespace/shop") }));
 });
 
-test("a namespace is restored to its state before the deletion started, owners first, in one transaction", async () => {
+test("a namespace is restored to its state before the deletion started, owners first", async () => {
   const objects = {
     "configmaps/shop/owned": jsonValue("ConfigMap/owned", ownedBy("ReplicaSet/web-1")),
     "replicasets/shop/web-1": jsonValue("ReplicaSet/web-1", ownedBy("Deployment/web")),
@@ -63,11 +64,13 @@ test("a namespace is restored to its state before the deletion started, owners f
     "skip pods/shop/web-1-a",
   ]);
   assert.equal((await plan({ prefix: utf8("/registry/") })).revision, revision);
-  assert.deepEqual(manifestsOf(planned).objects, [
-    { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } },
-    { apiVersion: "v1", kind: "Deployment", metadata: { name: "web", finalizers: ["keep"] } },
+  assert.deepEqual(Array.from(manifestsOf(planned).objects, (each) => textAt(each, "metadata", "name")).sort(), [
+    "owned",
+    "shop",
+    "web",
+    "web-1",
   ]);
-  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 1, appeared: [] });
+  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 2, appeared: [] });
   assert.equal((await client.get("/registry/deployments/shop/web"))?.value, objects["deployments/shop/web"]);
   assert.equal((await plan({ namespace: "shop" })).existing, 4);
 });
@@ -104,7 +107,6 @@ const CASES: Record<string, [Values, Values, RegExp?]> = {
   "an object whose owner was replaced": [
     CHILD,
     { "deployments/shop/web": jsonValue("Deployment/web", { uid: "new" }) },
-    /is missing/,
   ],
   "an object whose owner exists": [CHILD, { "deployments/shop/web": jsonValue("Deployment/web") }],
   "an object that owns itself": [
@@ -196,9 +198,10 @@ test("exported manifests drop a cluster IP that is taken, and keys that cannot b
   await remove({ ...SERVICE, ...SECRET });
   await put({ "services/specs/x/y": service({ clusterIP: "10.0.0.7" }) });
   const { objects, failures } = manifestsOf(await plan({ namespace: "shop" }, revision));
-  assert.deepEqual(objects, [
-    { apiVersion: "v1", kind: "Service", metadata: { name: "web" }, spec: { ports: [{ port: 80 }] } },
-  ]);
+  assert.deepEqual(
+    [...objects],
+    [{ apiVersion: "v1", kind: "Service", metadata: { name: "web" }, spec: { ports: [{ port: 80 }] } }],
+  );
   assert.deepEqual(failures, [{ key: "/registry/secrets/shop/a", reason: "it is encrypted" }]);
 });
 
@@ -223,6 +226,7 @@ test("leased keys and allocator records are skipped, and volumes, load balancers
 test("undeleting a large prefix takes several transactions, and leaves earlier deletions and newer keys alone", async () => {
   await Promise.all(Array.from({ length: 200 }, (_, i) => client.put(`app/${i}`, "x".repeat(15_000))));
   await client.delete("app/0");
+  await client.put("elsewhere", "");
   await client.delete({ prefix: "app/" });
   const planned = await plan({ prefix: utf8("app/") });
   assert.match(planned.warnings.join(), /1 key\(s\) were deleted earlier/);

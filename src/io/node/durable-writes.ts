@@ -6,7 +6,8 @@
  * Such a write makes only its own range durable.
  *
  * Whole blocks also bypass the page cache with O_DIRECT (ADR 0044). If the file system rejects that, they are written
- * through the cache.
+ * through the cache. Where locks are mandatory, as on SMB, a locked file cannot be written through these descriptors at
+ * all.
  */
 import * as fs from "node:fs";
 import { totalLength } from "../../base/bytes.ts";
@@ -23,7 +24,7 @@ export class DurableWrites {
   readonly descriptors: readonly number[];
   readonly #file: NamedFile;
   readonly #memory: AlignedMemory;
-  readonly #cachedFd: number;
+  #cachedFd: number | undefined;
   #directFd: number | undefined;
 
   private constructor(file: NamedFile, memory: AlignedMemory, cachedFd: number, directFd: number | undefined) {
@@ -43,36 +44,36 @@ export class DurableWrites {
   }
 
   /**
-   * Writes durably. Resolves to false if O_DIRECT was rejected, and the caller must repeat the write. Rejects with
-   * FileError.
+   * Writes durably. Resolves to false if the descriptor was rejected, and the caller must repeat the write. Rejects
+   * with FileError.
    */
   async write(parts: readonly Uint8Array[], position: number): Promise<boolean> {
+    if (this.#cachedFd === undefined) return false;
     const blocks = this.#blocksOf(parts, position);
-    if (blocks === undefined) await writeAll(this.#cachedFd, this.#file.path, parts, position);
-    else
-      try {
-        await writeAll(this.#directFd!, this.#file.path, [blocks], position);
-      } catch (error) {
-        return this.#disableDirectWrites(error);
-      } finally {
-        this.#memory.giveBack();
-      }
-    return true;
+    try {
+      if (blocks === undefined) await writeAll(this.#cachedFd, this.#file.path, parts, position);
+      else await writeAll(this.#directFd!, this.#file.path, [blocks], position);
+      return true;
+    } catch (error) {
+      return this.#giveUpDescriptor(error, blocks !== undefined);
+    } finally {
+      if (blocks !== undefined) this.#memory.giveBack();
+    }
   }
 
   /** Like {@link write}, but blocks the event loop. */
   writeSync(parts: readonly Uint8Array[], position: number): boolean {
+    if (this.#cachedFd === undefined) return false;
     const blocks = this.#blocksOf(parts, position);
-    if (blocks === undefined) writeAllSync(this.#cachedFd, this.#file.path, parts, position);
-    else
-      try {
-        writeAllSync(this.#directFd!, this.#file.path, [blocks], position);
-      } catch (error) {
-        return this.#disableDirectWrites(error);
-      } finally {
-        this.#memory.giveBack();
-      }
-    return true;
+    try {
+      if (blocks === undefined) writeAllSync(this.#cachedFd, this.#file.path, parts, position);
+      else writeAllSync(this.#directFd!, this.#file.path, [blocks], position);
+      return true;
+    } catch (error) {
+      return this.#giveUpDescriptor(error, blocks !== undefined);
+    } finally {
+      if (blocks !== undefined) this.#memory.giveBack();
+    }
   }
 
   /** Copies the parts into borrowed aligned memory if they qualify for O_DIRECT. Otherwise returns undefined. */
@@ -84,11 +85,13 @@ export class DurableWrites {
 
   /**
    * Disables O_DIRECT after EINVAL: some file systems accept the flag but reject the write, and some need larger
-   * blocks. Rethrows any other error.
+   * blocks. Disables both descriptors after EACCES, which comes from a mandatory lock. Rethrows any other error.
    */
-  #disableDirectWrites(error: unknown): false {
-    if (!(error instanceof FileError) || error.code !== "EINVAL") throw error;
-    this.#directFd = undefined;
+  #giveUpDescriptor(error: unknown, isDirect: boolean): false {
+    const code = error instanceof FileError ? error.code : undefined;
+    if (code === "EACCES") this.#cachedFd = undefined;
+    else if (code === "EINVAL" && isDirect) this.#directFd = undefined;
+    else throw error;
     return false;
   }
 }

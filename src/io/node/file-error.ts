@@ -3,6 +3,7 @@ import { statfsSync } from "node:fs";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import { ERRNO_TEXTS } from "../../base/errors/errno-text.ts";
+import { shownPath } from "../../base/text/shown-path.ts";
 import { FileError } from "../file-system.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -59,5 +60,5 @@ export function isAbsent({ code }: NodeJS.ErrnoException): boolean {
 
 /** Formats a failure to read a file like Go's os.ReadFile: `open ca.pem: permission denied`. */
 export function readErrorText(path: string, error: unknown): string {
-  return `${codeOf(error) === "EISDIR" ? "read" : "open"} ${path}: ${fileErrorText(error)}`;
+  return `${codeOf(error) === "EISDIR" ? "read" : "open"} ${shownPath(path)}: ${fileErrorText(error)}`;
 }

@@ -18,6 +18,7 @@ import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { codeOf, fileError, isAbsent } from "./file-error.ts";
 import { freeBytes } from "./free-space.ts";
+import { PinnedDirectories } from "./pinned-directories.ts";
 import { mkdirForService, openForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -43,8 +44,15 @@ const ENVIRONMENT: Omit<FileEnvironment, "programThread" | "alignedMemory"> = {
   isPrivate: false,
 };
 
+/** A path as the caller gave it, for errors, and as the system gets it. */
+interface Place {
+  readonly path: string;
+  readonly target: string;
+}
+
 export class NodeFileSystem implements FileSystem {
   readonly #environment: FileEnvironment;
+  readonly #pins: PinnedDirectories = new PinnedDirectories();
 
   constructor(environment: Partial<FileEnvironment> = {}) {
     this.#environment = {
@@ -55,19 +63,57 @@ export class NodeFileSystem implements FileSystem {
     };
   }
 
+  pin(directories: readonly string[]): () => void {
+    return this.#pins.pin(directories);
+  }
+
   open(path: string, mode: OpenMode): Promise<File> {
-    const given = mode === "read" ? undefined : openForService(path, { flags: OPEN_FLAGS[mode], mode: FILE_MODE });
+    return this.#pins.via("open", path, (target) => this.#open({ path, target }, mode));
+  }
+
+  list(path: string): Promise<string[]> {
+    return this.#pins.via("list", path, (target) => this.#list({ path, target }));
+  }
+
+  stat(path: string): Promise<FileStat | undefined> {
+    return this.#pins.via("stat", path, (target) => this.#stat({ path, target })).catch(unlessGone);
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return this.#pins.via("mkdir", path, (target) => this.#makeDirectory({ path, target }));
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    const rename = (source: string, target: string): Promise<NodeJS.ErrnoException | null> =>
+      new Promise((resolve) => fs.rename(systemPath(source), systemPath(target), resolve));
+    const error = await this.#pins.via("rename", from, (source) =>
+      this.#pins.via("rename", to, (target) => rename(source, target)),
+    );
+    if (error?.code === "EPERM" && isWindows()) replaceOpenFile(from, to);
+    else if (error) throw fileError("rename", from, error);
+  }
+
+  remove(path: string): Promise<void> {
+    return this.#pins.via("remove", path, (target) => this.#remove({ path, target })).catch(unlessGone);
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.#pins.via("syncDirectory", path, (target) => this.#syncDirectory({ path, target }));
+  }
+
+  #open({ path, target }: Place, mode: OpenMode): Promise<File> {
+    const given = mode === "read" ? undefined : openForService(target, { flags: OPEN_FLAGS[mode], mode: FILE_MODE });
     if (given !== undefined) return Promise.resolve(new NodeFile(path, given, this.#environment));
     return new Promise((resolve, reject) => {
-      fs.open(systemPath(path), OPEN_FLAGS[mode], FILE_MODE, (error, fd) =>
+      fs.open(systemPath(target), OPEN_FLAGS[mode], FILE_MODE, (error, fd) =>
         error ? reject(fileError("open", path, error)) : resolve(new NodeFile(path, fd, this.#environment)),
       );
     });
   }
 
-  list(path: string): Promise<string[]> {
+  #list({ path, target }: Place): Promise<string[]> {
     return new Promise((resolve, reject) => {
-      fs.readdir(systemPath(path), (error, names) =>
+      fs.readdir(systemPath(target), (error, names) =>
         // Sort by code unit, not by locale. For our file names this matches Go's sort.Strings.
         error ? reject(fileError("list", path, error)) : resolve(names.sort()),
       );
@@ -78,9 +124,9 @@ export class NodeFileSystem implements FileSystem {
     return freeBytes(path);
   }
 
-  stat(path: string): Promise<FileStat | undefined> {
+  #stat({ path, target }: Place): Promise<FileStat | undefined> {
     return new Promise((resolve, reject) => {
-      fs.stat(systemPath(path), (error, stat) => {
+      fs.stat(systemPath(target), (error, stat) => {
         if (!error)
           resolve({
             size: stat.size,
@@ -94,15 +140,15 @@ export class NodeFileSystem implements FileSystem {
     });
   }
 
-  async makeDirectory(path: string): Promise<void> {
-    mkdirForService(path, DIRECTORY_MODE);
+  async #makeDirectory({ path, target }: Place): Promise<void> {
+    mkdirForService(target, DIRECTORY_MODE);
     // Avoid `recursive`: if a parent exists but allows no subdirectories (as in /proc), Node retries forever.
     const parent = dirname(path);
     const above = parent === path ? undefined : await this.stat(parent);
     if (above?.isDirectory === false) throw new FileError("mkdir", parent, "ENOTDIR");
     if (parent !== path && above === undefined) await this.makeDirectory(parent);
     await new Promise<void>((resolve, reject) => {
-      fs.mkdir(systemPath(path), { mode: DIRECTORY_MODE }, (error) => {
+      fs.mkdir(systemPath(target), { mode: DIRECTORY_MODE }, (error) => {
         if (!error) resolve();
         else if (error.code !== "EEXIST") reject(fileError("mkdir", path, error));
         else
@@ -114,25 +160,17 @@ export class NodeFileSystem implements FileSystem {
     });
   }
 
-  async rename(from: string, to: string): Promise<void> {
-    const error = await new Promise<NodeJS.ErrnoException | null>((resolve) => {
-      fs.rename(systemPath(from), systemPath(to), resolve);
-    });
-    if (error?.code === "EPERM" && isWindows()) replaceOpenFile(from, to);
-    else if (error) throw fileError("rename", from, error);
-  }
-
-  remove(path: string): Promise<void> {
+  #remove({ path, target }: Place): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.unlink(systemPath(path), (error) =>
+      fs.unlink(systemPath(target), (error) =>
         error && error.code !== "ENOENT" ? reject(fileError("remove", path, error)) : resolve(),
       );
     });
   }
 
-  syncDirectory(path: string): Promise<void> {
+  #syncDirectory({ path, target }: Place): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.open(systemPath(path), constants.O_RDONLY, (openError, fd) => {
+      fs.open(systemPath(target), constants.O_RDONLY, (openError, fd) => {
         // EACCES: an ancestor of our directory may belong to another user and be unreadable.
         if (openError?.code === "EACCES" || NO_DIRECTORY_SYNC.includes(openError?.code)) return resolve();
         if (openError) return reject(fileError("syncDirectory", path, openError));
@@ -146,6 +184,12 @@ export class NodeFileSystem implements FileSystem {
       });
     });
   }
+}
+
+/** Treats a file as absent if its pinned directory is out of reach. */
+function unlessGone(error: unknown): undefined {
+  if (error instanceof FileError && error.code === "ENOENT") return undefined;
+  throw error;
 }
 
 /**

@@ -5,6 +5,9 @@
  * `writevDurable` normally does one O_DSYNC write (`durable-writes.ts`), which makes only its own range durable. If
  * unsynced plain writes precede it, it uses write + fdatasync instead. So after `writevDurable`, all earlier writes to
  * the file are durable too.
+ *
+ * On SMB, locks are mandatory: I/O on a locked file fails with EACCES, except through the descriptor that holds the
+ * lock. A member opens its locked WAL segments again to read them, so such a read goes through the holder.
  */
 
 import * as fs from "node:fs";
@@ -52,6 +55,9 @@ const STAT_BLOCK_BYTES = 512;
  */
 const CLOSED_FD = 2 ** 31 - 1;
 
+/** The files of this thread that hold a lock, or are taking or releasing one, with their device and inode numbers. */
+const lockHolders = new Map<NodeFile, string>();
+
 export class NodeFile implements File {
   path: string;
   #fd: number;
@@ -66,6 +72,9 @@ export class NodeFile implements File {
   /** The value of `#writes` at the start of the last datasync that succeeded. */
   #syncedWrites: number;
   #lock: HeldLock | undefined;
+  /** Settles when the reads for other files have ended. The descriptor stays open until then. */
+  #lentReads: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
 
   constructor(path: string, fd: number, environment: FileEnvironment) {
     this.path = path;
@@ -76,13 +85,20 @@ export class NodeFile implements File {
     this.#writes = 0;
     this.#syncedWrites = 0;
     this.#lock = undefined;
+    this.#lentReads = undefined;
+    this.#closing = undefined;
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
+    return this.#read(into, position, true);
+  }
+
+  #read(into: Uint8Array, position: number, mayAskHolder: boolean): Promise<number> {
     return new Promise((resolve, reject) => {
       let done = 0;
       const next = (): void => {
         fs.read(this.#fd, into, done, into.length - done, position + done, (error, bytes) => {
+          if (error?.code === "EACCES" && mayAskHolder) return resolve(this.#readLocked(into, position));
           if (error) return isInterruption(error) ? next() : reject(fileError("read", this.path, error));
           done += bytes;
           if (bytes === 0 || done === into.length) resolve(done);
@@ -94,7 +110,33 @@ export class NodeFile implements File {
     });
   }
 
+  /** Repeats a read that a lock has barred. Rejects with EACCES if the lock is another process's. */
+  async #readLocked(into: Uint8Array, position: number): Promise<number> {
+    const holder = this.#lockHolder();
+    if (holder !== undefined && holder.#closing === undefined) {
+      const reading = holder.#read(into, position, false);
+      const ended = Promise.allSettled([holder.#lentReads, reading]);
+      holder.#lentReads = ended.then(() => undefined);
+      // The holder may have begun to close between two parts of the read.
+      const [, read] = await ended;
+      if (read.status === "fulfilled") return read.value;
+      if (holder.#closing === undefined) throw read.reason;
+    }
+    if (holder !== undefined) await Promise.allSettled([holder.#closing]);
+    return await this.#read(into, position, false);
+  }
+
+  #lockHolder(): NodeFile | undefined {
+    if (this.#fd === CLOSED_FD) return undefined;
+    const identity = identityOf(this.#lockTarget());
+    return [...lockHolders].find(([file, locked]) => locked === identity && file !== this)?.[0];
+  }
+
   readSync(into: Uint8Array, position: number): number {
+    return this.#readSync(into, position, true);
+  }
+
+  #readSync(into: Uint8Array, position: number, mayAskHolder: boolean): number {
     let done = 0;
     while (done < into.length) {
       try {
@@ -102,6 +144,8 @@ export class NodeFile implements File {
         if (bytes === 0) break;
         done += bytes;
       } catch (error) {
+        const holder = mayAskHolder && codeOf(error) === "EACCES" ? this.#lockHolder() : undefined;
+        if (holder !== undefined) return holder.#readSync(into, position, false);
         if (!isInterruption(error)) throw fileError("read", this.path, error as NodeJS.ErrnoException);
       }
     }
@@ -232,7 +276,14 @@ export class NodeFile implements File {
     const thread = mayHoldLoop ? undefined : programThread;
     const program = reserveBytes > 0 ? await this.#usableFallocate(reserveBytes) : undefined;
     const next = program === undefined ? undefined : [program, ...fallocateArgs(reserveBytes)];
-    this.#lock = await takeLock({ ...this.#lockTarget(), shared, flockOnly, thread, next }, flockProgram, log);
+    const target = { ...this.#lockTarget(), shared, flockOnly, thread, next };
+    // The lock is in force before the child that takes it has exited.
+    lockHolders.set(this, identityOf(target));
+    try {
+      this.#lock = await takeLock(target, flockProgram, log);
+    } finally {
+      if (this.#lock === undefined) lockHolders.delete(this);
+    }
     return this.#lock !== undefined;
   }
 
@@ -246,18 +297,27 @@ export class NodeFile implements File {
     }
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    if (this.#fd === CLOSED_FD) return Promise.resolve();
+    this.#closing = this.#close().finally(() => lockHolders.delete(this));
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     const fd = this.#fd;
-    if (fd === CLOSED_FD) return;
     const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
     // Releasing the lock file needs the descriptor, so wait before closing. A failure is reported below.
-    await Promise.allSettled([released]);
+    await Promise.allSettled([released, this.#lentReads]);
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
     // Close every descriptor even if one close fails, because one of them holds the lock.
     await allAfterSettled([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
   }
+}
+
+function identityOf({ device, inode }: Pick<LockTarget, "device" | "inode">): string {
+  return `${device}:${inode}`;
 }
 
 /**

@@ -1,20 +1,60 @@
 /** Queries the free space on a path's file system (statfs(2)). */
-import { type StatsFs, statfs } from "node:fs";
+import { type StatsFs, statfs, statfsSync } from "node:fs";
+import { type CallC, loadCLibrary } from "./c-library.ts";
 import { fileError } from "./file-error.ts";
 import { systemPath } from "./system-path.ts";
 
-/**
- * The Linux statfs(2) types of file systems that may compress data: ZFS, Btrfs, bcachefs, and FUSE (which may be
- * anything).
- */
-const MAY_COMPRESS: readonly number[] = [0x2fc12fc1, 0x9123683e, 0xca451a4e, 0x65735546];
+/** The Linux statfs(2) type of FUSE, which includes virtiofs. */
+const FUSE = 0x65735546;
+/** The types of file systems that may compress data: ZFS, Btrfs, bcachefs, and FUSE (which may be anything). */
+const MAY_COMPRESS: readonly number[] = [0x2fc12fc1, 0x9123683e, 0xca451a4e, FUSE];
 /** We assume that compression shrinks a database to no less than this fraction of its size. */
 const COMPRESSED_SHARE_MIN = 0.1;
+const USUAL_BLOCK_BYTES = 4096;
 
-function statOf(path: string): Promise<StatsFs> {
-  return new Promise((resolve, reject) => {
+export interface Space {
+  /** The file system's type, as statfs(2) reports it. */
+  readonly type: number;
+  /** 0 if the file system reports no size, as some network file systems do. */
+  readonly totalBytes: number;
+  /** The bytes available to an unprivileged writer. */
+  readonly availableBytes: number;
+  /** Includes the blocks that are reserved for root. */
+  readonly unusedBytes: number;
+}
+
+/** Rejects with FileError. */
+export async function spaceOf(path: string): Promise<Space> {
+  const stat = await new Promise<StatsFs>((resolve, reject) => {
     statfs(systemPath(path), (error, stat) => (error ? reject(fileError("statfs", path, error)) : resolve(stat)));
   });
+  return inBytes(path, stat);
+}
+
+/** Like {@link spaceOf}, but blocks the thread, and throws Node's error. */
+export function spaceOfSync(path: string): Space {
+  return inBytes(path, statfsSync(systemPath(path)));
+}
+
+/**
+ * Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which on virtiofs is 256 times
+ * larger. Node 20 and 22 report only `bsize`, so the C library is asked, except on an ordinary file system.
+ */
+function inBytes(path: string, stat: StatsFs & { readonly frsize?: number }): Space {
+  const { type, bsize } = stat;
+  const isOrdinary = type !== FUSE && bsize <= USUAL_BLOCK_BYTES;
+  const unit = (stat.frsize ?? (isOrdinary ? bsize : fragmentBytes(path))) || bsize;
+  return { type, totalBytes: stat.blocks * unit, availableBytes: stat.bavail * unit, unusedBytes: stat.bfree * unit };
+}
+
+let library: { readonly call: CallC | undefined } | undefined;
+
+/** Returns `f_frsize`, the second `long` of `struct statvfs`, or 0 if it is unknown. */
+function fragmentBytes(path: string): number {
+  library ??= { call: process.arch.endsWith("64") ? loadCLibrary() : undefined };
+  const fields = new BigUint64Array(32);
+  library.call?.("statvfs", Buffer.from(systemPath(`${path}\0`)), Buffer.from(fields.buffer));
+  return Number(fields[1]);
 }
 
 /**
@@ -22,8 +62,8 @@ function statOf(path: string): Promise<StatsFs> {
  * FileError.
  */
 export async function freeBytes(path: string): Promise<number> {
-  const { blocks, bavail, bsize } = await statOf(path);
-  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  const { totalBytes, availableBytes } = await spaceOf(path);
+  return totalBytes === 0 ? Number.POSITIVE_INFINITY : availableBytes;
 }
 
 /**
@@ -32,9 +72,9 @@ export async function freeBytes(path: string): Promise<number> {
  * free. Returns true if the file system reports no size.
  */
 export async function mayFit(path: string, bytes: number): Promise<boolean> {
-  const stat = await statOf(path).catch(() => undefined);
-  if (stat === undefined || stat.blocks === 0) return true;
-  return (process.geteuid?.() === 0 ? stat.bfree : stat.bavail) * stat.bsize >= bytes;
+  const space = await spaceOf(path).catch(() => undefined);
+  if (space === undefined || space.totalBytes === 0) return true;
+  return (process.geteuid?.() === 0 ? space.unusedBytes : space.availableBytes) >= bytes;
 }
 
 /**
@@ -42,6 +82,6 @@ export async function mayFit(path: string, bytes: number): Promise<boolean> {
  * compress.
  */
 export async function mayFitCompressed(path: string, bytes: number): Promise<boolean> {
-  const stat = await statOf(path).catch(() => undefined);
-  return await mayFit(path, MAY_COMPRESS.includes(stat?.type ?? 0) ? bytes * COMPRESSED_SHARE_MIN : bytes);
+  const space = await spaceOf(path).catch(() => undefined);
+  return await mayFit(path, MAY_COMPRESS.includes(space?.type ?? 0) ? bytes * COMPRESSED_SHARE_MIN : bytes);
 }

@@ -72,7 +72,7 @@ export class DescriptorSink implements LogSink {
     if (this.#inFlight !== undefined) pause(IN_FLIGHT_WAIT_MS);
     const bytes = Buffer.from(this.#take());
     let at = 0;
-    for (let tries = 0; at < bytes.length && tries < 400; ) {
+    for (let tries = 0; at < bytes.length && tries < 400;) {
       try {
         at += writeSync(this.#descriptor, bytes, at);
       } catch (error) {

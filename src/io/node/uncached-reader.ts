@@ -7,9 +7,9 @@ import { codeOf, fileError } from "./file-error.ts";
 const READ_BYTES = 256 * 1024;
 /**
  * The errors after which a read is retried through the page cache: the file system rejects O_DIRECT or this alignment,
- * or a signal interrupted the call.
+ * a signal interrupted the call, or a mandatory lock bars this descriptor.
  */
-const RETRIED_THROUGH_CACHE: readonly (string | undefined)[] = ["EINVAL", "EINTR"];
+const RETRIED_THROUGH_CACHE: readonly (string | undefined)[] = ["EINVAL", "EINTR", "EACCES"];
 
 /**
  * An O_DIRECT reader that serves one read at a time. If a direct read returns nothing, as at the end of the file, it
@@ -45,7 +45,7 @@ export class UncachedReader implements FileReader {
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
-    for (let done = 0; done < into.length; ) {
+    for (let done = 0; done < into.length;) {
       const rest = into.subarray(done);
       const { start, length } = blocksAround(position + done, rest.length);
       const got = await new Promise<number>((resolve, reject) => {
@@ -62,7 +62,7 @@ export class UncachedReader implements FileReader {
   }
 
   readSync(into: Uint8Array, position: number): number {
-    for (let done = 0; done < into.length; ) {
+    for (let done = 0; done < into.length;) {
       const rest = into.subarray(done);
       const { start, length } = blocksAround(position + done, rest.length);
       let got = 0;

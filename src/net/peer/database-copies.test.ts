@@ -1,4 +1,4 @@
-/** Both ends of `GET /raft/database` and `GET /members/disk`, over loopback. */
+/** Both ends of `GET /raft/database`, over loopback. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
@@ -11,7 +11,6 @@ import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts
 import { DATABASE_STALL_MS, DatabaseCopies } from "./database-copies.ts";
 import { type DatabaseRequest, requestDatabase } from "./database-request.ts";
 import { DialError } from "./dialer.ts";
-import { PeerRequests } from "./peer-requests.ts";
 import type { DatabaseCopy } from "./peer-server.ts";
 
 const CHUNK = new Uint8Array(256 * 1024).fill(7);
@@ -63,15 +62,6 @@ test("a member that does not support database requests is distinguished from one
   const { ask, source } = await members(t, 1);
   Object.assign(source.network, { handler: (exchange: HttpExchange) => httpError(exchange, 404, "not found") });
   assert.equal(await ask(), undefined);
-});
-
-test("a disk state is accepted only from the member that was asked", async (t) => {
-  const { source } = await members(t, 1);
-  const parts = { dialer: source.dialer, clock: new NodeClock(), logger: SILENT_LOGGER, timeoutMs: 30_000 };
-  const ask = (clusterId: bigint, memberId: bigint) =>
-    new PeerRequests(parts).diskState([source.url], { clusterId, memberId });
-  const states = [await ask(CLUSTER_ID, 1n), await ask(CLUSTER_ID, 2n), await ask(9n, 1n)];
-  assert.deepEqual(states, ["damaged", undefined, undefined]);
 });
 
 test("a transfer that hits a damaged page fails instead of ending normally", async (t) => {

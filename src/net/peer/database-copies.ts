@@ -14,8 +14,8 @@ import { StallWatch } from "./stall-watch.ts";
 
 export const DATABASE_PATH = "/raft/database";
 /**
- * This header is in every response from `/raft/database`. It holds the database size without the checksum, or
- * `DATABASE_REFUSED`.
+ * This header is in every response to a caller that may use `/raft/database`. It holds the database size without the
+ * checksum, or `DATABASE_REFUSED`.
  */
 export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 export const DATABASE_REFUSED = "refused";

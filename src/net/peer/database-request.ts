@@ -28,7 +28,7 @@ export interface ArrivingDatabase {
 
 /**
  * Requests the database from the first peer URL that works. Resolves to undefined if the member, or a proxy in front of
- * it, does not support the request. Rejects with DialError if the member refuses or is unreachable.
+ * it, does not offer the database to this caller. Rejects with DialError if the member refuses or is unreachable.
  */
 export async function requestDatabase(request: DatabaseRequest): Promise<ArrivingDatabase | undefined> {
   let failure = new DialError("it has no peer URL");

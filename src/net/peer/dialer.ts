@@ -72,9 +72,17 @@ export class DialError extends Error {
   /** True if no connection was established, so that any other dial to this peer would currently fail too. */
   get isUnconnected(): boolean {
     if (this.isTlsRefusal) return true;
-    const first: unknown = this.cause instanceof AggregateError ? this.cause.errors[0] : this.cause;
-    if (!(first instanceof Error)) return false;
-    const { syscall } = first as NodeJS.ErrnoException;
+    const syscall = this.#systemError?.syscall;
     return syscall === "connect" || syscall === "getaddrinfo";
+  }
+
+  /** True if the peer's host responded that nothing listens on the port. */
+  get isPortClosed(): boolean {
+    return this.#systemError?.code === "ECONNREFUSED";
+  }
+
+  get #systemError(): NodeJS.ErrnoException | undefined {
+    const first: unknown = this.cause instanceof AggregateError ? this.cause.errors[0] : this.cause;
+    return first instanceof Error ? first : undefined;
   }
 }

@@ -1,7 +1,6 @@
 /**
  * Serves peers' requests about this member and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`,
- * `/downgrade/enabled`, `/version` (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our
- * extension `/members/disk`.
+ * `/downgrade/enabled`, `/version` (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go).
  */
 
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -15,6 +14,7 @@ import { httpError, isMethod } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 import type { DataVersions, PeerServer } from "./peer-server.ts";
+import { STATE_PATH, serveState } from "./state-handler.ts";
 
 const PROMOTE_PREFIX = "/members/promote/";
 const HASH_REQUEST_BYTES_MAX = 64 * 1024;
@@ -28,8 +28,6 @@ export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 
 /** A response with {@link TOKEN_CLAIM_HEADER} also has this header, with the responding member's ID. */
 export const MEMBER_ID_HEADER = "x-etcd-ts-member";
-
-export const DISK_STATE_PATH = "/members/disk";
 
 /** Error texts that etcd's peers match in a response. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
@@ -49,7 +47,7 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
   const { path } = exchange;
   if (path === "/members") serveMemberList(exchange, parts);
   else if (path === "/version") serveVersion(exchange, parts.server.versions());
-  else if (path === DISK_STATE_PATH) serveDiskState(exchange, parts);
+  else if (path === STATE_PATH) await serveState(exchange, parts);
   else if (path === "/members/hashkv") await serveHashKv(exchange, parts);
   else if (path === "/downgrade/enabled") await serveDowngradeEnabled(exchange, parts);
   else if (path.startsWith(PROMOTE_PREFIX)) await promote(exchange, parts);
@@ -68,12 +66,6 @@ function serveMemberList(exchange: HttpExchange, { local, server }: MemberParts)
   exchange.respond(200, headers, `${membersText(server.members())}\n`);
 }
 
-function serveDiskState(exchange: HttpExchange, { local, server }: MemberParts): void {
-  if (!isMethod(exchange, "GET")) return;
-  const body = JSON.stringify({ member: idHex(local.memberId), disk: server.diskState() });
-  exchange.respond(200, { ...clusterHeader(local), ...JSON_TYPE, "cache-control": "no-store" }, body);
-}
-
 async function promote(exchange: HttpExchange, { local, server, logger }: MemberParts): Promise<void> {
   if (!isMethod(exchange, "POST")) return;
   const headers = clusterHeader(local);
@@ -89,7 +81,7 @@ async function promote(exchange: HttpExchange, { local, server, logger }: Member
     const members = await server.promoteMember(id, exchange.header("authorization"));
     exchange.respond(200, { ...headers, ...JSON_TYPE }, `${membersText(members)}\n`);
   } catch (error) {
-    logger.warn("failed to promote a member", { "member-id": idHex(id), error: String(error) });
+    logger.warn("failed to promote a member", { "member-id": idHex(id), error: reasonOf(error) });
     const kind = error instanceof EtcdError ? error.kind : undefined;
     if (kind === "MemberNotFound") httpError(exchange, 404, PROMOTE_NOT_FOUND_TEXT, headers);
     else if (kind === "MemberNotLearner") httpError(exchange, 412, PROMOTE_NOT_LEARNER_TEXT, headers);

@@ -9,7 +9,7 @@ import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/su
 import { until } from "../../../test/support/until.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { Entry, Message, MessageType } from "../../core/raft/types.ts";
-import type { Logger } from "../../io/logger.ts";
+import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { requestHeaders } from "./peer-headers.ts";
 import { SNAPSHOT_PATH } from "./snapshot-body.ts";
 
@@ -118,6 +118,8 @@ test("a lost connection is reported and re-established when the peer returns, an
   assert.ok(!a.network.isCutOff(b.id));
   await b.close();
   await until(() => a.network.isCutOff(b.id), "cut off");
+  await until(() => a.network.isRefusing(b.id) && a.server.unreachable.includes(b.id), "the refusal is reported");
+  a.server.unreachable.length = 0;
   await until(() => a.network.activeSinceMs(b.id) === undefined, "inactive");
   assert.equal(a.network.metrics.of(b.id).active, 0);
   assert.ok(a.network.metrics.of(b.id).disconnected >= 1);
@@ -130,7 +132,7 @@ test("a lost connection is reported and re-established when the peer returns, an
   a.network.updatePeer(b.id, ["http://127.0.0.1:9", again.url]);
   again.network.addPeer(a.id, [a.url]);
   await until(() => a.network.activeSinceMs(b.id) !== undefined, "active again, by the second URL");
-  assert.ok(!a.network.isCutOff(b.id));
+  assert.ok(!a.network.isCutOff(b.id) && !a.network.isRefusing(b.id));
   await until(() => {
     a.network.send([heartbeat(a, b, 1)]);
     return again.server.received.length > 0;
@@ -208,8 +210,14 @@ for (const [reason, body] of Object.entries({
   });
 }
 
-test("members of another cluster are not connected", async () => {
-  const a = await startPeerNode(1n);
+test("members of another cluster are not connected, and log etcd's error", async () => {
+  const errors = new Map<string, unknown>();
+  const logger: Logger = {
+    ...SILENT_LOGGER,
+    warn: (message, fields) => void errors.set(message, fields?.error),
+    with: () => logger,
+  };
+  const a = await startPeerNode(1n, { logger });
   const b = await startPeerNode(2n, { clusterId: 99n });
   nodes.push(a, b);
   a.network.addPeer(b.id, [b.url]);
@@ -218,6 +226,9 @@ test("members of another cluster are not connected", async () => {
   await until(() => a.server.unreachable.length > 0, "refused");
   assert.equal(a.network.activeSinceMs(b.id), undefined);
   assert.deepEqual(b.server.received, []);
+  const message = "request sent was ignored by remote peer due to cluster ID mismatch";
+  await until(() => errors.has(message), "the stream is refused");
+  assert.equal(errors.get(message), "cluster ID mismatch");
 });
 
 async function* chunks(count: number, bytes: number): AsyncGenerator<Uint8Array> {

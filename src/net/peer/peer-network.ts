@@ -6,8 +6,11 @@
  * Raft's responses can reach it through single POST requests. This is needed because others know a joining member
  * before it knows them.
  */
+
 import { idHex } from "../../base/bytes.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
+import { LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import { type Message, NONE } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -58,6 +61,7 @@ export class PeerNetwork {
   #former: readonly { readonly url: string; readonly removedMs: number }[];
   readonly #raft: RaftHandler;
   readonly #peerParts: PeerParts;
+  #receiveReport: PeerParts["onReport"] = undefined;
   #stopped: boolean;
 
   constructor(options: PeerNetworkOptions) {
@@ -88,6 +92,7 @@ export class PeerNetwork {
       clock,
       logger,
       onMessage: (message) => this.#deliver(message),
+      onReport: (from, report) => this.#receiveReport?.(from, report),
       onUnreachable: (id) => this.#reportUnreachable(id),
       onRemoved: () => this.#onRemoved(),
     };
@@ -108,7 +113,7 @@ export class PeerNetwork {
       )
         httpError(exchange, 404, "404 page not found");
     } catch (error) {
-      options.logger.warn("failed to serve a request of a peer", { path: exchange.path, error: String(error) });
+      options.logger.warn("failed to serve a request of a peer", { path: exchange.path, error: reasonOf(error) });
       httpError(exchange, 500, String(error));
     }
   }
@@ -135,6 +140,16 @@ export class PeerNetwork {
       });
     }
     for (const peer of touched) peer.flush();
+  }
+
+  /** Sends a health report as the context of a link heartbeat, which etcd and earlier etcd-ts releases skip. */
+  sendReport(report: Uint8Array): void {
+    const heartbeat = { ...LINK_HEARTBEAT, context: report };
+    for (const peer of this.#peers.values()) peer.sendLinkHeartbeat(heartbeat);
+  }
+
+  onReports(receive: PeerParts["onReport"]): void {
+    this.#receiveReport = receive;
   }
 
   /** Sends a snapshot. Resolves to true once the receiver has stored it. */
@@ -245,6 +260,11 @@ export class PeerNetwork {
   /** True if all connections with the peer are down, so that any message sent to it now is lost. */
   isCutOff(id: bigint): boolean {
     return this.#peers.get(id)?.isCutOff ?? false;
+  }
+
+  /** True if the peer is cut off, and its port refused the last connection. */
+  isRefusing(id: bigint): boolean {
+    return this.#peers.get(id)?.isRefusing ?? false;
   }
 
   /** Whether a peer's message stream is currently connected at this URL. */

@@ -8,6 +8,11 @@ import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
 import { EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
+import {
+  parseSummaryResponse,
+  type SummaryRequest,
+  type SummaryResponse,
+} from "../../core/corruption/state-summary.ts";
 import { parseReadRefusal } from "../../core/kv/response-limit.ts";
 import { decodeInternalLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
 import { LEASE_TTL_SECONDS_MAX } from "../../core/lease/lessor.ts";
@@ -20,7 +25,6 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../proto/gener
 import { DialError, type DialRequest, type PeerDialer } from "./dialer.ts";
 import { LEASE_NOT_FOUND_TEXT } from "./lease-handler.ts";
 import {
-  DISK_STATE_PATH,
   HASH_COMPACTED_TEXT,
   HASH_FUTURE_TEXT,
   PROMOTE_NOT_FOUND_TEXT,
@@ -29,7 +33,8 @@ import {
 } from "./member-handler.ts";
 import { PeerResponseError } from "./peer-error.ts";
 import type { LocalPeer } from "./peer-headers.ts";
-import { DISK_STATES, type DiskState, type HashKv } from "./peer-server.ts";
+import type { HashKv } from "./peer-server.ts";
+import { STATE_INDEX_HEADER, STATE_KEYS_HEADER, STATE_PATH } from "./state-handler.ts";
 
 export interface PeerRequestsOptions {
   readonly dialer: PeerDialer;
@@ -109,21 +114,33 @@ export class PeerRequests {
   }
 
   /**
-   * Fetches the state of a member's data on disk (`DISK_STATES` in peer-server.ts). Undefined unless the response comes
-   * from the expected member and has a state. etcd and earlier etcd-ts releases report none.
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd and earlier etcd-ts releases. Rejects unless
+   * the expected member responds.
    */
-  async diskState(
+  async stateSummary(
     urls: readonly string[],
     expected: Pick<LocalPeer, "clusterId" | "memberId">,
-  ): Promise<DiskState | undefined> {
-    for (const url of this.#urls.sorted(urls)) {
-      const result = await this.#get(url + DISK_STATE_PATH, undefined);
-      if (result?.header("x-etcd-cluster-id") !== idHex(expected.clusterId)) continue;
-      const json = parseJson(result.body);
-      if (json !== undefined && isJsonObject(json) && json.member === idHex(expected.memberId))
-        return DISK_STATES.find((state) => state === json.disk);
-    }
-    return undefined;
+    { index, hashesKeys }: SummaryRequest,
+  ): Promise<SummaryResponse | "unsupported"> {
+    return this.#urls.firstSuccess(urls, async (url) => {
+      const { status, body } = await this.#request({
+        method: "GET",
+        url: url + STATE_PATH,
+        headers: {
+          "X-Etcd-Cluster-ID": idHex(expected.clusterId),
+          [STATE_INDEX_HEADER]: String(index),
+          [STATE_KEYS_HEADER]: String(hashesKeys),
+        },
+        body: undefined,
+      });
+      if (status === 404) return "unsupported";
+      const json = status === 200 ? parseJson(body) : undefined;
+      const isExpected = json !== undefined && isJsonObject(json) && json.member === idHex(expected.memberId);
+      // Check the index, because an HTTP cache may return the response to an earlier request.
+      const response = isExpected && json.index === index ? parseSummaryResponse(json.state) : undefined;
+      if (response !== undefined) return response;
+      throw new PeerResponseError(status, utf8Text(body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd());
+    });
   }
 
   /** Whether a downgrade is in progress. Undefined if no URL returns a valid response. */
@@ -143,14 +160,18 @@ export class PeerRequests {
    * Fetches a member's key-value hash. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch), or with
    * another error if no URL returned a hash.
    */
-  async hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv> {
+  async hashKv(urls: readonly string[], clusterId: bigint, revision: number, timeoutMs?: number): Promise<HashKv> {
     return this.#urls.firstSuccess(urls, async (url) => {
-      const result = await this.#request({
-        method: "GET",
-        url: `${url}/members/hashkv`,
-        headers: { "Content-Type": "application/json", "X-Etcd-Cluster-ID": idHex(clusterId) },
-        body: utf8(JSON.stringify(revision === 0 ? {} : { revision })),
-      });
+      const result = await this.#request(
+        {
+          method: "GET",
+          url: `${url}/members/hashkv`,
+          headers: { "Content-Type": "application/json", "X-Etcd-Cluster-ID": idHex(clusterId) },
+          body: utf8(JSON.stringify(revision === 0 ? {} : { revision })),
+        },
+        RESPONSE_BYTES_MAX,
+        timeoutMs,
+      );
       const text = utf8Text(result.body).trimEnd();
       if (result.status === 400 && text === HASH_COMPACTED_TEXT) throw etcdError("Compacted");
       if (result.status === 400 && text === HASH_FUTURE_TEXT) throw etcdError("FutureRev");

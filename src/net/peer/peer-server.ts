@@ -2,8 +2,9 @@
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
+import type { StateServer } from "./state-handler.ts";
 
-export interface PeerServer {
+export interface PeerServer extends StateServer {
   /** Passes a message to Raft. Its sender and recipient were already validated. */
   step(message: Message): void;
   /** Reports that messages to member `id` were lost. Never called from inside `send`. */
@@ -25,7 +26,6 @@ export interface PeerServer {
    * damaged.
    */
   openDatabase(): Promise<DatabaseCopy>;
-  diskState(): DiskState;
   versions(): DataVersions;
   /** Promotes a learner, on the leader. `token` is the requesting user's auth token, if any. Rejects with EtcdError. */
   promoteMember(id: bigint, token: string | undefined): Promise<readonly Member[]>;
@@ -47,14 +47,6 @@ export interface PeerServer {
    */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
-
-/**
- * The states of a member's data on disk:
- * - `outvoted`: the database's pages are intact, but its hash differs from the majority's.
- * - `misplaced`: the member's files were removed, moved or replaced, so it acknowledges no entries.
- */
-export const DISK_STATES = ["intact", "damaged", "outvoted", "misplaced"] as const;
-export type DiskState = (typeof DISK_STATES)[number];
 
 export interface DatabaseCopy {
   /** The size of the database, without the checksum. */

@@ -29,6 +29,7 @@ export interface PeerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onMessage: (message: Message) => void;
+  readonly onReport?: (from: bigint, report: Uint8Array) => void;
   /** Called when messages to member `id` were lost. */
   readonly onUnreachable: (id: bigint) => void;
   readonly onRemoved: () => void;
@@ -40,6 +41,7 @@ export class Peer {
   readonly #parts: PeerParts;
   readonly #counters: PeerCounters;
   readonly #picker: UrlPicker;
+  readonly #search: PeerSearch;
   readonly #msgAppWriter: StreamWriter;
   readonly #messageWriter: StreamWriter;
   readonly #msgAppReader: StreamReader;
@@ -75,12 +77,14 @@ export class Peer {
       onRemoved,
     };
     const search = new PeerSearch(clock);
+    this.#search = search;
     this.#pipeline = new Pipeline({ ...link, search });
     this.#msgAppWriter = new StreamWriter({ ...link, kind: MSGAPP_STREAM });
     this.#messageWriter = new StreamWriter({ ...link, kind: MESSAGE_STREAM });
     this.#snapshots = new SnapshotSender(link);
     this.#msgAppReader = new StreamReader({ ...link, kind: MSGAPP_STREAM, search, onMessage });
-    this.#messageReader = new StreamReader({ ...link, kind: MESSAGE_STREAM, search, onMessage });
+    const onReport = (report: Uint8Array): void => parts.onReport?.(id, report);
+    this.#messageReader = new StreamReader({ ...link, kind: MESSAGE_STREAM, search, onMessage, onReport });
     this.#prober = new Prober({ peerId: id, urls, dialer, clock, logger, counters });
     logger.info("started remote peer", { "remote-peer-id": idHex(id) });
   }
@@ -92,6 +96,11 @@ export class Peer {
   /** True if there is no connection with the peer in either direction. */
   get isCutOff(): boolean {
     return !this.#messageWriter.isWorking && !this.status.isActive;
+  }
+
+  /** True if the peer is cut off, and its port refused the last connection. */
+  get isRefusing(): boolean {
+    return this.isCutOff && this.#search.isPortClosed;
   }
 
   get streamingUrl(): string | undefined {
@@ -108,6 +117,11 @@ export class Peer {
       this.#orDrop(this.#msgAppWriter.queue(message), message, "streamMsgAppV2");
     else if (this.#messageWriter.isWorking) this.#orDrop(this.#messageWriter.queue(message), message, "streamMsg");
     else this.#orDrop(this.#pipeline.send(message), message, "pipeline");
+  }
+
+  /** Sends a link heartbeat, unless the message stream is down or full. */
+  sendLinkHeartbeat(heartbeat: Message): void {
+    if (this.#messageWriter.isWorking && this.#messageWriter.queue(heartbeat)) this.#messageWriter.flush();
   }
 
   flush(): void {

@@ -2,7 +2,9 @@
  * Receives a posted snapshot (snapshot-sender.ts): stores the database, passes the MsgSnap to Raft, and then responds.
  * Source of behaviour: etcd rafthttp/http.go (snapshotHandler).
  */
+
 import { idHex } from "../../base/bytes.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { type Message, MessageType } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -117,7 +119,7 @@ export class SnapshotReceiver {
         "download-took": `${((clock.now() - startMs) / 1000).toFixed(6)}s`,
       });
     } catch (error) {
-      logger.warn("failed to save incoming database snapshot", { ...fields, error: String(error) });
+      logger.warn("failed to save incoming database snapshot", { ...fields, error: reasonOf(error) });
       counters.snapshotReceiveFailures++;
       httpError(exchange, 500, `failed to save KV snapshot (${String(error)})`, headers);
       return;

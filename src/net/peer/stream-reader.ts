@@ -32,6 +32,8 @@ export interface StreamReaderLink extends PeerLink {
   readonly search: PeerSearch;
   /** Called for each message except link heartbeats. */
   readonly onMessage: (message: Message) => void;
+  /** Called with the health report in a link heartbeat. */
+  readonly onReport?: (report: Uint8Array) => void;
 }
 
 export class StreamReader {
@@ -68,7 +70,7 @@ export class StreamReader {
   }
 
   async #session(): Promise<void> {
-    const { kind, picker, status, logger, search, onRemoved } = this.#link;
+    const { kind, picker, status, logger, search, onRemoved, onUnreachable } = this.#link;
     const base = picker.pick();
     let response: DialResponse;
     try {
@@ -76,11 +78,10 @@ export class StreamReader {
     } catch (error) {
       if (this.#stopped) return;
       if (error instanceof MemberRemovedError) onRemoved();
-      const reason = reasonOf(error);
-      status.deactivate(kind.name, "dial", reason);
-      if (error instanceof DialError && error.isUnconnected) await search.refused(this, reason);
-      else search.end();
-      return;
+      status.deactivate(kind.name, "dial", reasonOf(error));
+      if (!(error instanceof DialError && error.isUnconnected)) return search.end();
+      if (error.isPortClosed && !search.isPortClosed) onUnreachable();
+      return search.refused(this, error);
     }
     if (this.#stopped) return;
     search.end();
@@ -138,12 +139,16 @@ export class StreamReader {
       case 412: {
         const reason = utf8Text(await response.body(REFUSAL_BYTES_MAX)).trimEnd();
         if (reason === "incompatible version")
-          logger.warn("request sent was ignored by remote peer due to server version incompatibility", ids);
+          logger.warn("request sent was ignored by remote peer due to server version incompatibility", {
+            ...ids,
+            error: reason,
+          });
         else if (reason === "cluster ID mismatch")
           logger.warn("request sent was ignored by remote peer due to cluster ID mismatch", {
             ...ids,
             "remote-peer-cluster-id": response.header("x-etcd-cluster-id") ?? "",
             "local-member-cluster-id": idHex(local.clusterId),
+            error: reason,
             "next-step":
               "check the peer URLs. If one of the two formed its own cluster by mistake, start that one on an empty data directory with --join",
           });
@@ -159,7 +164,7 @@ export class StreamReader {
    * cleanly.
    */
   #receive(response: DialResponse): Promise<string | undefined> {
-    const { kind, local, peerId, clock, timeouts, counters, onMessage } = this.#link;
+    const { kind, local, peerId, clock, timeouts, counters, onMessage, onReport } = this.#link;
     const dialed = this.#dialed!;
     const decoder = kind.createDecoder(local.memberId, peerId);
     const messages: Message[] = [];
@@ -177,7 +182,9 @@ export class StreamReader {
             bytesSinceProgress = 0;
             watch.touch();
           }
-          for (const message of messages) if (!isLinkHeartbeat(message)) onMessage(message);
+          for (const message of messages)
+            if (!isLinkHeartbeat(message)) onMessage(message);
+            else if (message.context.length > 0) onReport?.(message.context);
           messages.length = 0;
           if (malformed !== undefined) {
             counters.receivedFailures++;

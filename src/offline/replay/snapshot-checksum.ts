@@ -9,7 +9,7 @@ const CHECKSUM_BYTES = 32;
 
 /** Reads a whole file. The caller owns each chunk. */
 export async function* fileChunks(file: File): AsyncGenerator<Uint8Array> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const chunk = new Uint8Array(CHUNK_BYTES);
     const length = await file.read(chunk, at);
     if (length === 0) return;

@@ -115,7 +115,7 @@ export class LogRuns {
   #addSegment(file: File, bytes: Buffer, previousCrc: number | undefined): number | undefined {
     let crc = previousCrc;
     let isAfterZeros = false;
-    for (let at = 0; at + FRAME_LENGTH_BYTES <= bytes.length; ) {
+    for (let at = 0; at + FRAME_LENGTH_BYTES <= bytes.length;) {
       const frame = frameAt(bytes, at);
       if (frame === undefined) {
         if (bytes.readInt32LE(at) === 0) isAfterZeros = true;

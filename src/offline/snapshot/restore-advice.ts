@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Logger } from "../../io/logger.ts";
-import type { RestoreOptions } from "./snapshot-restore.ts";
+import type { NewCluster } from "./restored-files.ts";
 
 export const DEFAULT_PEER_URL = "http://localhost:2380";
 
@@ -14,15 +14,21 @@ export function warnOfDefaultPeerUrl(logger: Logger, peerURLs: readonly string[]
     );
 }
 
-export function logRestoreAdvice(logger: Logger, options: RestoreOptions): void {
-  const { name, dataDir, walDir, peerURLs, initialCluster } = options;
-  if (options.revisionBump === 0)
+export function logRestoreAdvice(
+  logger: Logger,
+  { dataDir, walDir }: { readonly dataDir: string; readonly walDir: string },
+  { members, local: { name, peerURLs }, revisionBump }: NewCluster & { readonly revisionBump: number },
+): void {
+  if (revisionBump === 0)
     logger.warn(
       "the revision goes back to that of the snapshot, so clients that watch (Kubernetes) keep stale caches. " +
-        "Restart them, or restore with --bump-revision=1000000000 --mark-compacted",
+        "Restart them, or restore without --bump-revision=0",
     );
-  if (initialCluster.split(",").some((entry) => !entry.startsWith(`${name}=`)))
-    logger.info("restore the same snapshot for each member of --initial-cluster; writes need a majority of them");
+  if (members.length > 1)
+    logger.info(
+      "restore the same snapshot for each member of --initial-cluster; writes need a majority of them" +
+        (revisionBump === 0 ? "" : `. With etcd's own etcdutl, add --bump-revision=${revisionBump} --mark-compacted`),
+    );
   else warnOfDefaultPeerUrl(logger, peerURLs);
   const flags = [`--name=${name}`, `--data-dir=${resolve(dataDir)}`];
   if (walDir !== "") flags.push(`--wal-dir=${resolve(walDir)}`);

@@ -9,11 +9,8 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
-import { joinPath } from "../../io/join-path.ts";
 import { databasePath, RESTORE_MARK } from "../../storage/data-dir.ts";
-
-/** How many levels below --data-dir to search for a data directory, as from /var/lib to /var/lib/etcd/default. */
-const DEPTH_MAX = 2;
+import { dataDirBelow, isMemberFolder } from "../../storage/survey/nearby-data.ts";
 
 export interface Misplacement {
   /** Why the directory is wrong, as the rest of a sentence that starts with `data-dir "PATH"`. */
@@ -37,7 +34,7 @@ export async function misplacement(fileSystem: FileSystem, dataDir: string): Pro
     };
   const names = await namesIn(fileSystem, dataDir);
   if (names.some((name) => ["member", SET_ASIDE_FOLDER, RESTORE_MARK].includes(name))) return undefined;
-  const inner = await dataDirBelow(fileSystem, dataDir, DEPTH_MAX);
+  const inner = await dataDirBelow(fileSystem, dataDir);
   if (inner === undefined) return undefined;
   return {
     reason: `has no member of its own, but holds the data directory ${goQuote(inner)}`,
@@ -53,20 +50,9 @@ async function enclosingDataDir(fileSystem: FileSystem, dataDir: string): Promis
   const path = resolve(dataDir);
   const [name, parent] = [basename(path), dirname(path)];
   if (["snap", "wal"].includes(name) && basename(parent) === "member") return dirname(parent);
-  const isMemberFolder = (folder: string): Promise<boolean> => exists(fileSystem, joinPath(folder, "snap", "db"));
-  if (await isMemberFolder(dataDir)) return name === "member" ? parent : "";
+  if (await isMemberFolder(fileSystem, dataDir)) return name === "member" ? parent : "";
   // The path ends in `member`, but the old `member` directory has been moved away or deleted.
   return name === "member" && !(await exists(fileSystem, databasePath(dataDir))) ? parent : undefined;
-}
-
-async function dataDirBelow(fileSystem: FileSystem, directory: string, depth: number): Promise<string | undefined> {
-  for (const name of await namesIn(fileSystem, directory)) {
-    const path = joinPath(directory, name);
-    if (await exists(fileSystem, databasePath(path))) return path;
-    const found = depth > 1 ? await dataDirBelow(fileSystem, path, depth - 1) : undefined;
-    if (found !== undefined) return found;
-  }
-  return undefined;
 }
 
 async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {

@@ -1,30 +1,34 @@
 /**
- * The staging area where a restore builds its database before moving it into place:
+ * The files that a restore keeps in the data directory while it runs, and the checks of that directory:
  *
- *   <data>/restore.unfinished   empty; locked while a restore runs, and removed when one has succeeded
- *   <data>/restore.db           the database, until it becomes <data>/member/snap/db
+ *   <data>/restore.lock         excludes concurrent restores
+ *   <data>/restore.next.db      the new database, until it becomes <data>/member/snap/db
+ *   <data>/restore.unfinished   no member starts while it exists (`data-dir.ts`)
+ *
+ * A directory with a member is marked as unfinished only once its files move, so a restore that fails earlier leaves
+ * that member as it was. Any other directory is marked from the beginning.
  *
  * DIVERGES: etcdutl writes directly into `member`. If it fails, its leftovers block the next attempt, and a member that
- * starts there may found an empty cluster. Here the command can be repeated, and no member starts until it has
- * succeeded (`data-dir.ts`).
+ * starts there may found an empty cluster.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
-import { MARKERS } from "../../core/start/markers.ts";
-import { closeAfterFailure } from "../../io/closing.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { misplacement, requireCorrectDirectoryLevel } from "./restore-place.ts";
 
-const DATABASE = "restore.db";
+const DATABASE = "restore.next.db";
+const LOCK = "restore.lock";
 
-/** Lists a directory, ignoring the `lost+found` of a freshly formatted volume. */
-export async function listContents(fileSystem: FileSystem, directory: string): Promise<string[]> {
-  return (await fileSystem.list(directory)).filter((name) => name !== "lost+found");
+/** Lists a directory, ignoring data that was set aside, and the `lost+found` of a freshly formatted volume. */
+async function listContents(fileSystem: FileSystem, directory: string): Promise<string[]> {
+  return (await fileSystem.list(directory)).filter((name) => name !== "lost+found" && name !== SET_ASIDE_FOLDER);
 }
 
 /**
@@ -36,16 +40,16 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
   if (found === undefined) return await requireCorrectDirectoryLevel(fileSystem, dataDir);
   const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
   if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
-  const names = (await listContents(fileSystem, dataDir)).filter((name) => !name.startsWith(MARKERS.bootstrap.path));
-  const isStaged = (name: string): boolean =>
-    name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
-  if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged)))
-    return await requireCorrectDirectoryLevel(fileSystem, dataDir);
+  const names = await listContents(fileSystem, dataDir);
+  const other = names.find(
+    (name) => ![RESTORE_MARK, DATABASE, LOCK].includes(name) && !name.startsWith(LOCK_FILE_PREFIX),
+  );
+  if (other === undefined) return await requireCorrectDirectoryLevel(fileSystem, dataDir);
   // If the user picked the wrong directory level, do not advise emptying the directory.
   const misplaced = await misplacement(fileSystem, dataDir);
   if (misplaced !== undefined) throw refusal.withHint(`it ${misplaced.reason}; ${misplaced.hint}`);
   throw refusal.withHint(
-    `it contains ${goQuote(names[0]!)}. Stop the member and move the contents elsewhere, or choose another --data-dir.`,
+    `it contains ${goQuote(other)}. Stop the member and move the contents elsewhere, or choose another --data-dir.`,
   );
 }
 
@@ -60,56 +64,77 @@ export async function requireVacantLog(fileSystem: FileSystem, walDir: string, d
   );
 }
 
-export class RestoreStaging {
+export interface Staging {
   readonly databasePath: string;
-  readonly #fileSystem: FileSystem;
-  readonly #dataDir: string;
-  readonly #mark: File;
-
-  private constructor(fileSystem: FileSystem, dataDir: string, mark: File) {
-    this.databasePath = joinPath(dataDir, DATABASE);
-    this.#fileSystem = fileSystem;
-    this.#dataDir = dataDir;
-    this.#mark = mark;
-  }
-
   /**
-   * Creates the data directory and its `restore.unfinished` file, and locks out other restores until {@link close}.
-   * Rejects with ToolError or FileError.
+   * Runs `install`, which replaces the member's files, while the directory is marked as unfinished. `mark` is that
+   * locked file. A member may start once `install` has succeeded.
    */
-  static async claim(fileSystem: FileSystem, dataDir: string): Promise<RestoreStaging> {
-    await makeDurableDirectory(fileSystem, dataDir, true);
-    const mark = await fileSystem.open(joinPath(dataDir, RESTORE_MARK), "write");
-    try {
-      if (!(await mark.lock({ flockOnly: true, mayHoldLoop: true })))
-        throw new ToolError(`data-dir ${goQuote(dataDir)} is being restored by another process`);
-      // Check again: another restore that held the lock a moment ago may have finished.
-      await requireVacant(fileSystem, dataDir);
+  whileUnfinished<T>(install: (mark: File) => Promise<T>): Promise<T>;
+}
+
+/**
+ * Creates the data directory, and locks out other restores while `use` runs. `check` runs first, because another
+ * restore may have finished since the caller looked at the directory. Rejects with ToolError or FileError.
+ */
+export async function withStaging<T>(
+  fileSystem: FileSystem,
+  dataDir: string,
+  { check, use }: { readonly check: () => Promise<void>; readonly use: (staging: Staging) => Promise<T> },
+): Promise<T> {
+  const markPath = joinPath(dataDir, RESTORE_MARK);
+  const [lockPath, staged] = [joinPath(dataDir, LOCK), joinPath(dataDir, DATABASE)];
+  const hasMember = async (): Promise<boolean> => (await fileSystem.stat(joinPath(dataDir, "member"))) !== undefined;
+  const withMark = <R>(marked: (mark: File) => Promise<R>): Promise<R> =>
+    withLock(fileSystem, markPath, async (mark) => {
       await fileSystem.syncDirectory(dataDir);
-      return new RestoreStaging(fileSystem, dataDir, mark);
-    } catch (error) {
-      await closeAfterFailure(mark);
-      throw error;
-    }
-  }
+      return await marked(mark);
+    });
+  const unmark = async (): Promise<void> => {
+    await fileSystem.remove(markPath);
+    await fileSystem.syncDirectory(dataDir);
+  };
+  const clean = async (): Promise<void> => {
+    // The next attempt overwrites a file that cannot be removed.
+    for (const path of [staged, lockPath]) await fileSystem.remove(path).catch(() => undefined);
+    await fileSystem.syncDirectory(dataDir);
+  };
+  const run = (held: File | undefined): Promise<T> =>
+    withLock(fileSystem, lockPath, () =>
+      withClosing({ close: clean }, async () => {
+        await check();
+        return await use({
+          databasePath: staged,
+          whileUnfinished(install) {
+            const finish = async (mark: File) => {
+              const result = await install(mark);
+              await unmark();
+              return result;
+            };
+            return held === undefined ? withMark(finish) : finish(held);
+          },
+        });
+      }),
+    );
+  await makeDurableDirectory(fileSystem, dataDir, true);
+  const wasMarked = (await fileSystem.stat(markPath)) !== undefined;
+  if (await hasMember()) return await run(undefined);
+  return await withMark(async (mark) => {
+    if (!(await hasMember())) return await run(mark);
+    if (!wasMarked) await unmark();
+    throw busy(dataDir);
+  });
+}
 
-  /** Moves the staged database, which must already be synced, to `path`. Creates the parent directories. */
-  async install(path: string): Promise<void> {
-    await makeDurableDirectory(this.#fileSystem, parentOf(path));
-    await this.#fileSystem.rename(this.databasePath, path);
-    await this.#fileSystem.syncDirectory(parentOf(path));
-  }
+async function withLock<T>(fileSystem: FileSystem, path: string, use: (file: File) => Promise<T>): Promise<T> {
+  const file = await fileSystem.open(path, "write");
+  return await withClosing(file, async () => {
+    if (!(await file.lock({ flockOnly: true, mayHoldLoop: true })) || !(await file.isAtPath()))
+      throw busy(parentOf(path));
+    return await use(file);
+  });
+}
 
-  /** Marks the restore as complete, so that a member may start in the directory. */
-  async finish(): Promise<void> {
-    await this.#fileSystem.remove(this.#mark.path);
-    await this.#fileSystem.syncDirectory(this.#dataDir);
-  }
-
-  /** Removes the staged database if it was not installed, and releases the lock. */
-  async close(): Promise<void> {
-    // Ignore errors: the next attempt overwrites a leftover file, and the restore's own error matters more.
-    await this.#fileSystem.remove(this.databasePath).catch(() => undefined);
-    await this.#mark.close();
-  }
+function busy(dataDir: string): ToolError {
+  return new ToolError(`data-dir ${goQuote(dataDir)} is being restored by another process`);
 }

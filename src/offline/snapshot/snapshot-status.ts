@@ -38,18 +38,20 @@ export interface StatusOptions {
    * suggests truncation. An ordinary file without it may be a member's database.
    */
   readonly isStream?: boolean;
+  /** How long to wait for the file lock. The default, 0, waits forever, as etcdutl does. */
+  readonly lockTimeoutMs?: number;
 }
 
-/** Throws ToolError if the file is damaged or not a database. Like etcdutl, it waits indefinitely for the file lock. */
+/** Throws ToolError if the file is damaged or not a database. */
 export async function snapshotStatus(
   environment: ToolEnvironment,
   path: string,
-  { skipHashCheck = false, isStream = false }: StatusOptions = {},
+  { skipHashCheck = false, isStream = false, lockTimeoutMs = 0 }: StatusOptions = {},
 ): Promise<SnapshotStatus> {
   await requireFile(environment.fileSystem, path);
   environment.ensureHeapForKeys?.(path);
   return await withUnpacked(environment, path, async (plainPath) => {
-    const status = await databaseStatus(environment, plainPath).catch(async (error: unknown) => {
+    const status = await databaseStatus(environment, plainPath, lockTimeoutMs).catch(async (error: unknown) => {
       // Prefer to report a wrong SHA-256, which shows that the file was damaged after it was saved.
       if (!skipHashCheck && error instanceof ToolError && error.cause instanceof BoltChecksumError)
         await verifySnapshot(environment.fileSystem, plainPath);
@@ -61,8 +63,14 @@ export async function snapshotStatus(
   });
 }
 
-async function databaseStatus({ fileSystem, clock }: ToolEnvironment, path: string): Promise<SnapshotStatus> {
-  const bolt = await withOpenErrors(withLockWait(clock, 0, () => OfflineBolt.open({ fileSystem, clock, path })));
+async function databaseStatus(
+  { fileSystem, clock }: ToolEnvironment,
+  path: string,
+  lockTimeoutMs: number,
+): Promise<SnapshotStatus> {
+  const bolt = await withOpenErrors(
+    withLockWait(clock, lockTimeoutMs, () => OfflineBolt.open({ fileSystem, clock, path })),
+  );
   return await withClosing(bolt, async () => {
     const { problems } = await bolt.check();
     if (problems.length > 0) {

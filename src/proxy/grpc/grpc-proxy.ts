@@ -14,8 +14,8 @@ import { parseEndpoint } from "../../client/connection/endpoint.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
-import { collectDeadBuffers } from "../../io/node/dead-buffers.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
+import { nodeProcessMemory } from "../../io/node/node-process-memory.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { proxyFromEnvironment, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
@@ -148,7 +148,7 @@ export class GrpcProxy {
       clientMemoryLimits({ ...limits, freeBytes, dataHeapBytes: 0, messageBytesMax: REQUEST_BYTES_MAX }),
       platform,
     );
-    clientMemory.onTurnover = collectDeadBuffers;
+    clientMemory.measureWith(nodeProcessMemory());
     const transport = new Transport({
       clock,
       logger,
@@ -163,7 +163,9 @@ export class GrpcProxy {
       options.metrics === undefined
         ? undefined
         : new Transport({ clock, logger, clientMemory, isForMonitoring: true, http: http.metrics });
+    const measuring = clock.setRepeating(1000, () => clientMemory.measure());
     const close = async (): Promise<void> => {
+      measuring.cancel();
       upstream.close();
       await Promise.all([own.cluster.close(), own.self?.close()]);
       transport.destroy();
@@ -233,6 +235,7 @@ function proxyServices(
   const cacheBytesMax = Math.min(memoryBytes, heapBytes) / 8;
   return {
     methods: new Map<string, GrpcMethod>([
+      ...forwardAll(upstream, AuthService),
       ...kvProxy({ clock, upstream, layers, keepsOrder: options.keepsOrder, counters, cacheBytesMax }),
       ...watchProxy({
         start,
@@ -244,7 +247,6 @@ function proxyServices(
       ...leaseProxy(upstream, space),
       ...clusterProxy({ ...options, upstream, registered: () => registered?.all ?? [] }),
       ...forwardAll(upstream, MaintenanceService),
-      ...forwardAll(upstream, AuthService),
       ...forwardAll(upstream, ElectionService),
       ...forwardAll(upstream, LockService),
     ]),

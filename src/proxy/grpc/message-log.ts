@@ -18,6 +18,12 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { JsonValue, MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 
+/** The fields of the Auth service that are logged, at any depth. DIVERGES: etcd logs passwords and tokens too. */
+const HARMLESS_AUTH_FIELDS = [
+  ...["header", "clusterId", "memberId", "revision", "raftTerm", "enabled", "authRevision"],
+  ...["name", "user", "users", "role", "roles", "options", "noPassword", "perm", "permType", "key", "rangeEnd"],
+];
+
 /** Wraps each method of the router so that its messages are logged. */
 export function loggedRouter(router: GrpcRouter, logger: Logger): Map<string, GrpcMethod> {
   const log = logger.with({ caller: "etcdmain/grpc_proxy_logger.go" });
@@ -62,13 +68,22 @@ class LoggedCall implements ServerCall {
 
   logReceived(message: Uint8Array): void {
     this.#log("received payload logged as grpc.request.content field", {
-      "grpc.request.content": textOf(this.#info.request, message),
+      "grpc.request.content": this.#textOf(this.#info.request, message),
     });
   }
 
   #logSent(parts: readonly Uint8Array[]): void {
-    const content = textOf(this.#info.response, parts.length === 1 ? parts[0]! : Buffer.concat(parts));
+    const content = this.#textOf(this.#info.response, parts.length === 1 ? parts[0]! : Buffer.concat(parts));
     this.#log("returned response payload logged as grpc.response.content field", { "grpc.response.content": content });
+  }
+
+  #textOf(codec: MessageCodec<object>, message: Uint8Array): string {
+    const shown = this.#info.path.startsWith("/etcdserverpb.Auth/") ? HARMLESS_AUTH_FIELDS : undefined;
+    try {
+      return JSON.stringify(withJsonNames(codec.toJson(codec.decode(message))), shown);
+    } catch (error) {
+      return String(error);
+    }
   }
 
   #log(message: string, fields: LogFields): void {
@@ -189,14 +204,6 @@ class LoggedCall implements ServerCall {
   }
   resumeReceiving(): void {
     this.#call.resumeReceiving();
-  }
-}
-
-function textOf(codec: MessageCodec<object>, message: Uint8Array): string {
-  try {
-    return JSON.stringify(withJsonNames(codec.toJson(codec.decode(message))));
-  } catch (error) {
-    return String(error);
   }
 }
 

@@ -6,6 +6,7 @@
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { refuseV2Api } from "../../api/http/absent-apis.ts";
+import { AccessControl } from "../../api/http/access-control.ts";
 import { HealthPages } from "../../api/http/health.ts";
 import { MetricFamilies } from "../../api/http/metric-families.ts";
 import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
@@ -78,8 +79,9 @@ export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHan
     health.installPage(router, "/health", () => clusterHealth(cluster));
     health.installPage(router, "/proxy/health", () => ownHealth(self, clock));
   }
-  if (options.enablePprof) installProfiles(client, new NodeProfiler(clock, [...process.argv]), clock);
-  return { client: client.handle, metrics: metrics.handle };
+  if (options.enablePprof) installProfiles(client, new NodeProfiler(clock, process.argv.slice(0, 2)), clock);
+  const access = new AccessControl({ hostWhitelist: [] }, logger);
+  return { client: access.guardPages(client.handle), metrics: access.guardPages(metrics.handle) };
 }
 
 async function clusterHealth(client: EtcdClient): Promise<string> {

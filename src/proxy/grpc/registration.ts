@@ -130,7 +130,7 @@ export class RegisteredProxies {
       entry = JSON.parse(value) as typeof entry;
       if (entry === null) throw new TypeError("null is no entry");
     } catch (error) {
-      this.#logger.warn("unmarshal endpoint update failed", { key: name, error: String(error) });
+      this.#logger.warn("unmarshal endpoint update failed", { key: name, error: reasonOf(error) });
       return;
     }
     const { Addr: address, Metadata: metadata } = entry;

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
+import { StoppedClock } from "../../../test/support/stopped-clock.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { type Deferred, deferred } from "../../base/deferred.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
@@ -66,7 +67,8 @@ test("a response from a member that has not applied a recent write is not cached
   } as unknown as KvLayer;
   const counters = new ProxyCounters();
   const clock = new HandClock();
-  const methods = kvProxy({ clock, upstream: undefined as unknown as Upstream, layers, keepsOrder: false, counters });
+  const upstream = { unary: async () => new Uint8Array(0) } as unknown as Upstream;
+  const methods = kvProxy({ clock, upstream, layers, keepsOrder: false, counters });
   const ask = async (path: string, request: Uint8Array): Promise<number | undefined> => {
     const call = new FakeCall();
     (methods.get(path) as UnaryMethod).handle(call, request);
@@ -93,14 +95,22 @@ const [GET, PUT, DELETE] = [{ requestRange: { key } }, { requestPut: { key } }, 
 /** The proxy in front of a fake cluster whose responses the test supplies. */
 function playedCluster() {
   const asked: Deferred<Uint8Array>[] = [];
-  const upstream = { unary: () => asked[asked.push(deferred()) - 1]!.promise } as unknown as Upstream;
+  /** The requests with which the proxy checks that anonymous reads are still served. */
+  const probes: Deferred<Uint8Array>[] = [];
+  const unary = (path: string, request: Uint8Array): Promise<Uint8Array> => {
+    const list = path === KVService.range.path && RangeRequest.decode(request).countOnly ? probes : asked;
+    return list[list.push(deferred()) - 1]!.promise;
+  };
+  const upstream = { unary } as unknown as Upstream;
   const counters = new ProxyCounters();
   const methods = kvProxy({ clock: new HandClock(), upstream, layers: undefined, keepsOrder: false, counters });
+  let forwarded = 0;
   /** Sends a request, and returns a function that responds to it. Without a revision, the response is an error. */
   const send = ({ path }: { readonly path: string }, request: Uint8Array, token?: string) => {
     const call = Object.assign(new FakeCall(), { metadata: () => token });
     (methods.get(path) as UnaryMethod).handle(call, request);
     const waiting = asked.pop();
+    if (waiting !== undefined) forwarded++;
     return (revision?: number, rest: TxnAnswer = {}): Promise<void> => {
       if (revision === undefined) waiting?.reject(new Error("no answer"));
       else waiting?.resolve(TxnResponse.encode({ header: { revision }, ...rest }));
@@ -112,30 +122,71 @@ function playedCluster() {
     send,
     read,
     txn: (request: Txn, token?: string) => send(KVService.txn, TxnRequest.encode(request), token),
+    probes,
+    counters,
+    /** True if the read is not forwarded. */
     isKept(token?: string): boolean {
-      const { cacheHits } = counters;
+      const before = forwarded;
       read(token);
-      return counters.cacheHits > cacheHits;
+      return forwarded === before;
     },
   };
 }
 
 const READ_ANSWER = { succeeded: true, responses: [{ responseRange: {} }] };
 
-test("a read, alone or in a transaction, is cached only for its token, and never serves a linearizable read", async (t) => {
+test("a read, alone or in a transaction, is cached only without a token, and never serves a linearizable read", async (t) => {
   for (const inTxn of [false, true]) {
     const { send, read, txn, isKept } = playedCluster();
     await (inTxn ? txn({ success: [GET] }, "alice")(5, READ_ANSWER) : read("alice")(5));
-    assert.deepEqual([isKept("alice"), isKept("bob"), isKept()], [true, false, false]);
+    assert.deepEqual([isKept("alice"), isKept("bob"), isKept()], [false, false, false]);
+    await (inTxn ? txn({ success: [GET] })(5, READ_ANSWER) : read()(5));
+    assert.deepEqual([isKept("alice"), isKept()], [false, true]);
     const { mock } = t.mock.method(FakeCall.prototype, "reply");
-    send(KVService.range, RangeRequest.encode({ key }), "alice");
+    send(KVService.range, RangeRequest.encode({ key }));
     await turn();
     assert.equal(mock.callCount(), 0);
     mock.restore();
   }
-  const { read, isKept } = playedCluster();
+});
+
+test("cached reads share one check of anonymous access, but never one that was sent before them", async () => {
+  const { read, probes, counters } = playedCluster();
   await read()(5);
-  assert.equal(isKept("bob"), false);
+  await read()();
+  for (let i = 0; i < 100; i++) await read()();
+  assert.deepEqual([probes.length, counters.cacheHits], [1, 0]);
+  probes[0]!.resolve(new Uint8Array(0));
+  await turn();
+  assert.deepEqual([probes.length, counters.cacheHits], [2, 1]);
+  probes[1]!.reject(new Error("user name is empty"));
+  await turn();
+  assert.deepEqual([probes.length, counters.cacheHits, counters.cacheMisses], [2, 1, 101]);
+});
+
+test("a revoked permission, or authentication that is enabled at another endpoint, ends access at once", async (t) => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  // No entry expires.
+  const proxy = await startLocalProxy([etcd.clientUrl], {}, undefined, new StoppedClock());
+  t.after(() => proxy.close());
+  const viaProxy = { endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 60_000 };
+  await using anybody = new EtcdClient(viaProxy);
+  const { revision } = (await anybody.put("k", "v")).header;
+  const reads = [{ serializable: true }, { serializable: true, revision }];
+  for (const name of ["root", "alice"]) {
+    await anybody.auth.addUser(name, name);
+    await anybody.auth.grantRole(name, "root");
+  }
+  for (const options of reads) await anybody.range("k", options);
+  await using direct = new EtcdClient({ endpoints: etcd.clientUrl, timeoutMs: 60_000 });
+  await direct.auth.enable();
+  for (const options of reads) await assert.rejects(anybody.range("k", options), { kind: "UserEmpty" });
+
+  await using alice = new EtcdClient({ ...viaProxy, auth: { username: "alice", password: "alice" } });
+  await using root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "root" } });
+  for (const options of reads) await alice.range("k", options);
+  await root.auth.revokeRole("alice", "root");
+  for (const options of reads) await assert.rejects(alice.range("k", options), { kind: "PermissionDenied" });
 });
 
 test("every kind of write, even a failed one, invalidates cached and pending reads and blocks older responses", async () => {
@@ -171,12 +222,14 @@ test("a key that a transaction compared is dropped from the cache", async () => 
 });
 
 test("a read at a past revision is not served from the cache once that revision is compacted", async (t) => {
-  const { send } = playedCluster();
+  const { send, probes } = playedCluster();
   const { mock } = t.mock.method(FakeCall.prototype, "fail");
   const read = () => send(KVService.range, RangeRequest.encode({ key, revision: 3, serializable: true }));
   await read()(5);
   await send(KVService.compact, CompactionRequest.encode({ revision: 4 }))(5);
   await read()(5);
+  probes[0]!.resolve(new Uint8Array(0));
+  await turn();
   assert.match(mock.calls[0]!.arguments[0].message, /compacted/);
 });
 

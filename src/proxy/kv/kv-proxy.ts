@@ -2,6 +2,9 @@
  * The proxy's KV service (etcd server/proxy/grpcproxy/kv.go). Serializable reads are served from the cache when
  * possible, and everything else goes to the layers below (see kv-layer.ts). If there are no layers, requests and
  * responses are forwarded as raw bytes.
+ *
+ * DIVERGES from etcd (ADR 0040): reads with an auth token bypass the cache, because only the cluster knows whether the
+ * token still has its permission. Other callers get a cached response only while the cluster serves anonymous reads.
  */
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -28,6 +31,7 @@ import { CallScope } from "../call-scope.ts";
 import { chargeRequest, UPSTREAM_CALL_BYTES } from "../held-bytes.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
+import { AnonymousAccess } from "./anonymous-access.ts";
 import type { KvLayer } from "./kv-layer.ts";
 import { RangeCache } from "./range-cache.ts";
 import { writesOf } from "./txn-writes.ts";
@@ -123,6 +127,7 @@ class KvProxy {
   readonly #keepsOrder: boolean;
   readonly #counters: ProxyCounters;
   readonly #cache: RangeCache;
+  readonly #anonymous: AnonymousAccess;
   /** The highest revision returned to any client. It stays 0 unless `keepsOrder` is set. */
   #highestRevision: number;
 
@@ -132,22 +137,26 @@ class KvProxy {
     this.#keepsOrder = keepsOrder;
     this.#counters = counters;
     this.#cache = new RangeCache(clock, undefined, cacheBytesMax);
+    this.#anonymous = new AnonymousAccess(clock, upstream);
     this.#highestRevision = 0;
   }
 
   async range(request: RangeRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {
-    const { token } = scope;
+    const forward = (): Promise<Uint8Array> =>
+      this.#forward(KVService.range, bytes, scope, (layers) => layers.range(request, scope));
+    if (scope.token !== "") return forward();
     if (request.serializable) {
-      const kept = this.#cache.get(request, token);
-      const cached = typeof kept === "object" && revisionOf(kept) < this.#highestRevision ? undefined : kept;
+      const kept = this.#cache.get(request);
+      const allowed = kept !== undefined && (await this.#anonymous.isOpen()) ? kept : undefined;
+      const cached = typeof allowed === "object" && revisionOf(allowed) < this.#highestRevision ? undefined : allowed;
       if (cached !== undefined) this.#counters.cacheHits++;
       else this.#counters.cacheMisses++;
       if (cached === "compacted") throw etcdError("Compacted");
       if (cached !== undefined) return cached;
     }
     return this.#cache.reading(request.key, request.rangeEnd, async (read) => {
-      const response = await this.#forward(KVService.range, bytes, scope, (layers) => layers.range(request, scope));
-      if (!read.isOld) this.#cache.add(request, token, response, revisionOf(response));
+      const response = await forward();
+      if (!read.isOld) this.#cache.add(request, response, revisionOf(response));
       this.#updateKeyCount();
       return response;
     });
@@ -192,13 +201,13 @@ class KvProxy {
         this.#drop(writesOf([...request.success, ...request.failure]), 0);
         throw error;
       }
-      const isCacheable = !read.isOld;
+      const isCacheable = !read.isOld && scope.token === "";
       const { header, succeeded, responses } = TxnResponse.decode(response);
       // Invalidate the compared keys, because the result of a comparison may show the client that a cached key has
       // changed.
       for (const { key, rangeEnd } of request.compare) this.#cache.invalidate(key, rangeEnd);
       const done = succeeded ? request.success : request.failure;
-      this.#applyTxnResults(done, responses, isCacheable ? scope.token : undefined, header?.revision ?? 0);
+      this.#applyTxnResults(done, responses, isCacheable, header?.revision ?? 0);
       this.#updateKeyCount();
       return response;
     });
@@ -233,13 +242,13 @@ class KvProxy {
   }
 
   /**
-   * Applies a transaction's results to the cache. Writes invalidate what they overlap. Reads are cached for `token`,
-   * unless it is undefined.
+   * Applies a transaction's results to the cache. Writes invalidate what they overlap. Reads are cached if
+   * `isCacheable`.
    */
   #applyTxnResults(
     requests: readonly RequestOp[],
     responses: readonly ResponseOp[],
-    token: string | undefined,
+    isCacheable: boolean,
     revision: number,
   ): void {
     for (const [at, response] of responses.entries()) {
@@ -247,11 +256,11 @@ class KvProxy {
       if (request === undefined) continue;
       const { requestRange, requestTxn } = request;
       this.#drop([request], revision);
-      if (token !== undefined && requestRange !== undefined && response.responseRange !== undefined)
-        this.#cache.add(requestRange, token, RangeResponse.encode(response.responseRange), revision);
+      if (isCacheable && requestRange !== undefined && response.responseRange !== undefined)
+        this.#cache.add(requestRange, RangeResponse.encode(response.responseRange), revision);
       if (requestTxn !== undefined && response.responseTxn !== undefined) {
         const { succeeded, responses: inner } = response.responseTxn;
-        this.#applyTxnResults(succeeded ? requestTxn.success : requestTxn.failure, inner, token, revision);
+        this.#applyTxnResults(succeeded ? requestTxn.success : requestTxn.failure, inner, isCacheable, revision);
       }
     }
   }

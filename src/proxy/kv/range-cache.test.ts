@@ -10,14 +10,14 @@ const NO_END = new Uint8Array(0);
 const read = (key: string, rangeEnd = "", revision = 0): RangeRequest =>
   RangeRequest.create({ key: utf8(key), rangeEnd: utf8(rangeEnd), revision, serializable: true });
 
-function answer(cache: RangeCache, request: RangeRequest, token = ""): string | undefined {
-  const found = cache.get(request, token);
+function answer(cache: RangeCache, request: RangeRequest): string | undefined {
+  const found = cache.get(request);
   return typeof found === "object" ? utf8Text(found) : found;
 }
 
 test("a linearizable read fills the cache for the serializable one", () => {
   const cache = new RangeCache(new HandClock());
-  cache.add(RangeRequest.create({ key: utf8("a") }), "", utf8("reply"));
+  cache.add(RangeRequest.create({ key: utf8("a") }), utf8("reply"));
   assert.equal(answer(cache, read("a")), "reply");
   assert.equal(answer(cache, read("b")), undefined);
   assert.equal(cache.size, 1);
@@ -26,7 +26,7 @@ test("a linearizable read fills the cache for the serializable one", () => {
 test("a cached response expires after a second", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  cache.add(read("a"), "", utf8("x"));
+  cache.add(read("a"), utf8("x"));
   clock.advance(999);
   assert.equal(answer(cache, read("a")), "x");
   clock.advance(1);
@@ -34,19 +34,11 @@ test("a cached response expires after a second", () => {
   assert.equal(cache.size, 0);
 });
 
-test("a cached response is not served to another token", () => {
-  const cache = new RangeCache(new HandClock());
-  cache.add(read("a"), "alice", utf8("secret"));
-  assert.equal(answer(cache, read("a"), "bob"), undefined);
-  assert.equal(answer(cache, read("a"), ""), undefined);
-  assert.equal(answer(cache, read("a"), "alice"), "secret");
-});
-
 test("a write invalidates cached keys and ranges that contain its key, but not reads at past revisions", () => {
   const cache = new RangeCache(new HandClock());
   const kept = [read("a"), read("c"), read("b", "", 5), read("b\0")];
   const dropped = [read("b"), read("a", "c"), read("a", "\0"), read("b", "b\0")];
-  for (const request of [...kept, ...dropped]) cache.add(request, "", utf8("x"));
+  for (const request of [...kept, ...dropped]) cache.add(request, utf8("x"));
   cache.invalidate(utf8("b"), NO_END);
   for (const request of kept) assert.equal(answer(cache, request), "x", utf8Text(request.key));
   for (const request of dropped) assert.equal(answer(cache, request), undefined, utf8Text(request.rangeEnd));
@@ -54,7 +46,7 @@ test("a write invalidates cached keys and ranges that contain its key, but not r
 
 test("a deleted range drops every read that overlaps it", () => {
   const cache = new RangeCache(new HandClock());
-  for (const request of [read("a"), read("m"), read("k", "n"), read("z")]) cache.add(request, "", utf8("x"));
+  for (const request of [read("a"), read("m"), read("k", "n"), read("z")]) cache.add(request, utf8("x"));
   cache.invalidate(utf8("l"), utf8("\0"));
   assert.equal(answer(cache, read("a")), "x");
   for (const request of [read("m"), read("k", "n"), read("z")]) assert.equal(answer(cache, request), undefined);
@@ -62,40 +54,40 @@ test("a deleted range drops every read that overlaps it", () => {
 
 test("after a compaction, older revisions are rejected and reads at the latest revision stay cached", () => {
   const cache = new RangeCache(new HandClock());
-  cache.add(read("a", "", 3), "", utf8("old"));
+  cache.add(read("a", "", 3), utf8("old"));
   cache.compact(5);
   assert.equal(answer(cache, read("a", "", 3)), "compacted");
   assert.equal(answer(cache, read("b", "", 4)), "compacted");
   assert.equal(answer(cache, read("a", "", 5)), undefined);
-  cache.add(read("a"), "", utf8("new"));
+  cache.add(read("a"), utf8("new"));
   assert.equal(answer(cache, read("a")), "new");
 });
 
 test("the least recently used entries are evicted first, by count and by bytes", () => {
   const byCount = new RangeCache(new HandClock(), 2);
-  byCount.add(read("a"), "", utf8("1"));
-  byCount.add(read("b"), "", utf8("2"));
+  byCount.add(read("a"), utf8("1"));
+  byCount.add(read("b"), utf8("2"));
   answer(byCount, read("a"));
-  byCount.add(read("c"), "", utf8("3"));
+  byCount.add(read("c"), utf8("3"));
   assert.deepEqual(
     ["a", "b", "c"].map((key) => answer(byCount, read(key))),
     ["1", undefined, "3"],
   );
   const byBytes = new RangeCache(new HandClock(), 100, 1000);
-  const isKept = (key: string): boolean => byBytes.get(read(key), "") !== undefined;
-  byBytes.add(read("a"), "", new Uint8Array(600));
-  byBytes.add(read("b"), "", new Uint8Array(600));
-  byBytes.add(read("c"), "", new Uint8Array(1001));
+  const isKept = (key: string): boolean => byBytes.get(read(key)) !== undefined;
+  byBytes.add(read("a"), new Uint8Array(600));
+  byBytes.add(read("b"), new Uint8Array(600));
+  byBytes.add(read("c"), new Uint8Array(1001));
   assert.deepEqual(["a", "b", "c"].map(isKept), [false, true, false]);
   const long = "d".repeat(200);
-  byBytes.add(read(long), "", new Uint8Array(1));
+  byBytes.add(read(long), new Uint8Array(1));
   assert.deepEqual(["b", long].map(isKept), [false, true], "what was asked takes memory too, three times");
 });
 
 test("a cached response does not retain the buffer that it came from", () => {
   const cache = new RangeCache(new HandClock());
-  cache.add(read("a"), "", new Uint8Array(65_536).subarray(0, 100));
-  assert.equal((cache.get(read("a"), "") as Uint8Array).buffer.byteLength, 100);
+  cache.add(read("a"), new Uint8Array(65_536).subarray(0, 100));
+  assert.equal((cache.get(read("a")) as Uint8Array).buffer.byteLength, 100);
 });
 
 test("random reads and writes match a naive list implementation", (t) => {
@@ -124,7 +116,7 @@ test("random reads and writes match a naive list implementation", (t) => {
     const request = read(key, rangeEnd);
     const id = `${key} ${rangeEnd}`;
     if (dice(3) > 0) {
-      cache.add(request, "", utf8(String(step)));
+      cache.add(request, utf8(String(step)));
       naive.set(id, { request, reply: String(step) });
     } else {
       const end = rangeEnd === "" ? `${key}\0` : rangeEnd === "\0" ? undefined : rangeEnd;
@@ -138,21 +130,19 @@ test("random reads and writes match a naive list implementation", (t) => {
   }
 });
 
-test("a read at a past revision also expires after a second, with or without a token", () => {
+test("a read at a past revision also expires after a second", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  for (const token of ["token", ""]) {
-    cache.add(read("a", "", 5), token, utf8("x"));
-    assert.equal(answer(cache, read("a", "", 5), token), "x");
-    clock.advance(1000);
-    assert.equal(answer(cache, read("a", "", 5), token), undefined);
-  }
+  cache.add(read("a", "", 5), utf8("x"));
+  assert.equal(answer(cache, read("a", "", 5)), "x");
+  clock.advance(1000);
+  assert.equal(answer(cache, read("a", "", 5)), undefined);
 });
 
 test("a compaction is remembered for only a second, since the cluster may be restored", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  cache.add(read("a", "", 3), "", utf8("old"));
+  cache.add(read("a", "", 3), utf8("old"));
   cache.compact(500);
   clock.advance(1000);
   assert.equal(answer(cache, read("a", "", 3)), undefined);
@@ -163,17 +153,17 @@ test("a compaction is remembered for only a second, since the cluster may be res
 test("a write invalidates an entry even after another entry of the same range was removed", () => {
   const clock = new HandClock();
   const cache = new RangeCache(clock);
-  cache.add(read("a"), "alice", utf8("x"));
+  cache.add(read("a"), utf8("x"));
   clock.advance(1000);
-  cache.add(read("a"), "bob", utf8("x"));
-  assert.equal(answer(cache, read("a"), "alice"), undefined);
+  cache.add({ ...read("a"), limit: 1 }, utf8("x"));
+  assert.equal(answer(cache, read("a")), undefined);
   cache.invalidate(utf8("a"), NO_END);
-  assert.equal(answer(cache, read("a"), "bob"), undefined);
+  assert.equal(answer(cache, { ...read("a"), limit: 1 }), undefined);
 });
 
 test("a response that replaces another counts once against the byte limit", () => {
   const cache = new RangeCache(new HandClock(), 10, 100);
-  for (let i = 0; i < 20; i++) cache.add(read("a"), "", utf8("reply"));
+  for (let i = 0; i < 20; i++) cache.add(read("a"), utf8("reply"));
   assert.equal(answer(cache, read("a")), "reply");
 });
 
@@ -182,7 +172,7 @@ test("a write blocks caching of older responses for at least half a minute, but 
     const clock = new HandClock();
     const cache = new RangeCache(clock);
     const isKept = (key: string): boolean => {
-      cache.add(read(key), "", utf8("reply"), 7);
+      cache.add(read(key), utf8("reply"), 7);
       return answer(cache, read(key)) !== undefined;
     };
     clock.advance(writtenMs);

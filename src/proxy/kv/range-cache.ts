@@ -3,9 +3,8 @@
  * limited by count and by bytes. A write through this proxy invalidates the entries that it overlaps. Other writes
  * become visible only when the entry expires.
  *
- * DIVERGES from etcd (ADR 0040): entries expire after a second instead of never. An entry is served only to the auth
- * token that read it. Entries for the latest revision survive a compaction. Writes also invalidate ranges with no upper
- * bound.
+ * DIVERGES from etcd (ADR 0040): entries expire after a second instead of never. Entries for the latest revision
+ * survive a compaction. Writes also invalidate ranges with no upper bound.
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { IntervalTree } from "../../core/watch/interval-tree.ts";
@@ -22,7 +21,7 @@ interface Entry {
   readonly reply: Uint8Array;
   /** When the entry expires, on the monotonic clock. */
   readonly endMs: number;
-  /** The size of the response plus the request, because clients control the lengths of keys and tokens. */
+  /** The size of the response plus the request, because clients control the lengths of keys. */
   readonly bytes: number;
 }
 
@@ -96,17 +95,17 @@ export class RangeCache {
    * Caches the encoded response to a read, serializable or not, unless it predates a known write. `storeRevision` is
    * the revision in the response's header. The bytes are copied, because they may be a view of a much larger buffer.
    */
-  add(request: RangeRequest, token: string, reply: Uint8Array, storeRevision: number = Number.POSITIVE_INFINITY): void {
+  add(request: RangeRequest, reply: Uint8Array, storeRevision: number = Number.POSITIVE_INFINITY): void {
     if (request.revision !== 0 && request.revision <= this.#compactRevision) return;
     const { start, end } = interval(request.key, request.rangeEnd);
     // An empty interval can never contain a key, so no write invalidates it.
     const isCurrent = request.revision === 0 && start < end;
     if (isCurrent && this.#writes.isBehind(start, end, storeRevision)) return;
-    const id = entryId(request, token);
+    const id = entryId(request);
     this.#drop(this.#entries.get(id));
     const bytes = reply.length + id.length + start.length + end.length;
     if (bytes > this.#bytesMax) return;
-    // Reads at a past revision expire too, because the client may lose its permission.
+    // Reads at a past revision expire too, because the cluster may be restored.
     const endMs = this.#clock.now() + AGE_MS_MAX;
     const entry: Entry = { id, isCurrent, start, end, reply: new Uint8Array(reply), endMs, bytes };
     this.#entries.set(id, entry);
@@ -126,8 +125,8 @@ export class RangeCache {
    * Returns the cached response, "compacted" if the requested revision is known to be compacted, or undefined on a
    * miss.
    */
-  get(request: RangeRequest, token: string): CacheResult {
-    const id = entryId(request, token);
+  get(request: RangeRequest): CacheResult {
+    const id = entryId(request);
     const entry = this.#entries.get(id);
     if (request.revision > 0 && request.revision < this.#compactRevision) {
       this.#drop(entry);
@@ -191,10 +190,8 @@ export class RangeCache {
   }
 }
 
-function entryId(request: RangeRequest, token: string): string {
-  const bytes = RangeRequest.encode(request.serializable ? request : { ...request, serializable: true });
-  // The separator must be a latin1 character, or V8 would store the whole string with two bytes per character.
-  return `${token.length} ${token}${latin1(bytes)}`;
+function entryId(request: RangeRequest): string {
+  return latin1(RangeRequest.encode(request.serializable ? request : { ...request, serializable: true }));
 }
 
 function interval(key: Uint8Array, rangeEnd: Uint8Array): { readonly start: string; readonly end: string } {

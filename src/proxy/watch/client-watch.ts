@@ -33,14 +33,11 @@ export interface ClientWatchOptions {
 /** A watch response from the cluster. It caches its encoded events, so that all receivers share the same bytes. */
 export class SharedResponse {
   readonly response: WatchResponse;
-  /** The auth token with which the cluster watch was created. */
-  readonly token: string;
   #all: Uint8Array | undefined;
   #withoutPrevious: Uint8Array | undefined;
 
-  constructor(response: WatchResponse, token: string) {
+  constructor(response: WatchResponse) {
     this.response = response;
-    this.token = token;
     this.#all = undefined;
     this.#withoutPrevious = undefined;
   }
@@ -95,29 +92,33 @@ export class ClientWatch {
 
   /**
    * True if this watch can continue although the shared cluster watch was canceled. That is so if the cause is a
-   * compaction at or below this watch's next revision, or the rejection of another client's token.
+   * compaction at or below this watch's next revision.
    */
-  survives({ response, token }: SharedResponse): boolean {
-    const { canceled, compactRevision } = response;
-    return compactRevision === 0 ? canceled && token !== this.token : this.nextRevision >= compactRevision;
+  survives({ response: { compactRevision, cancelReason } }: SharedResponse): boolean {
+    // A compaction has no reason. With one, the cluster's revision went back (upstream-watches.ts).
+    return compactRevision !== 0 && cancelReason === "" && this.nextRevision >= compactRevision;
   }
 
   /**
-   * True if the cluster rejected the token of an established watch. That happens after a member restarts, or if the
-   * token was signed before users or roles changed.
+   * True if the cluster rejected the token of an established watch. That happens after a member restarts, if the
+   * token was signed before users or roles changed, or if there is no token and authentication has been enabled.
    */
   needsNewToken({ response }: SharedResponse): boolean {
     const { canceled, cancelReason } = response;
     if (!canceled || !this.#isCreated) return false;
     const { kind } = errorOfText(cancelReason);
-    return kind === "InvalidAuthToken" || kind === "AuthOldRevision";
+    return kind === "InvalidAuthToken" || kind === "AuthOldRevision" || kind === "UserEmpty";
   }
 
-  /** Sends the create response for a watch that joined an already running cluster watch. */
-  announce(): void {
+  /**
+   * Sends the create response for a watch that joined an already running cluster watch. A watch that starts beyond the
+   * store's last known revision is told that revision, so that its client can notice a rollback.
+   */
+  announce(storeRevision: number): void {
     if (this.#isCreated) return;
     this.#isCreated = true;
-    const header = { clusterId: 0n, memberId: 0n, revision: this.nextRevision, raftTerm: 0 };
+    const revision = this.nextRevision > storeRevision + 1 ? storeRevision : this.nextRevision;
+    const header = { clusterId: 0n, memberId: 0n, revision, raftTerm: 0 };
     this.stream.send(WatchResponse.encode({ header, watchId: this.id, created: true }));
     this.stream.onCreated();
   }

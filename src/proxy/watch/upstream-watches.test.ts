@@ -42,7 +42,9 @@ class Server {
       this.#listener = listener;
       return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
     };
-    const upstream = { clock: this.#clock, endpoints: ["a"], open, hasOtherFor: () => false };
+    // The member lags, and the cluster is ahead of every watch.
+    const call = () => Promise.resolve({ header: { revision: 100 } });
+    const upstream = { clock: this.#clock, endpoints: ["a"], open, call, hasOtherFor: () => false };
     this.watches = new UpstreamWatches(upstream as unknown as Upstream);
   }
 

@@ -7,9 +7,10 @@
  * logs in again when a token expires: the proxy only forwards its callers' tokens, and must pass a rejection on.
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../client/watch/rollback-check.ts";
 import { WatchMultiplexer } from "../../client/watch/watch-multiplexer.ts";
-import { WatchRequest, WatchResponse, WatchService } from "../../proto/generated/rpc.ts";
-import type { CallScope } from "../call-scope.ts";
+import { KVService, WatchRequest, WatchResponse, WatchService } from "../../proto/generated/rpc.ts";
+import { CallScope } from "../call-scope.ts";
 import { SharedLinks } from "../shared-links.ts";
 import { SharedStream, type StreamOwner } from "../shared-stream.ts";
 import type { Upstream } from "../upstream.ts";
@@ -58,6 +59,8 @@ interface LinkedWatch {
   readonly listener: UpstreamListener;
   /** The revision to resume from if the stream breaks. 0 means after the current revision. */
   nextRevision: number;
+  /** The highest revision in the header of any response. */
+  knownRevision: number;
   wasCreated: boolean;
 }
 
@@ -68,6 +71,7 @@ class WatchLink implements StreamOwner {
   readonly #stream: SharedStream;
   readonly #onUnused: () => void;
   readonly #watches: WatchMultiplexer<LinkedWatch>;
+  readonly #rollbacks: RollbackCheck<LinkedWatch>;
 
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
     const { path } = WatchService.watch;
@@ -79,6 +83,14 @@ class WatchLink implements StreamOwner {
       this,
     );
     this.#onUnused = onUnused;
+    const { clock } = upstream;
+    const readScope = (): CallScope =>
+      new CallScope({ token: scope.token, requireLeader: true, deadlineMs: clock.now() + ROLLBACK_READ_MS });
+    this.#rollbacks = new RollbackCheck({
+      clock,
+      range: (request) => upstream.call(KVService.range, request, readScope()),
+      onRollback: (watch, rollback) => this.#rolledBack(watch, rollback),
+    });
     this.#watches = new WatchMultiplexer({
       sendCreate: (watch, watchId) => this.#sendCreate(watch, watchId),
       sendCancel: (watchId) => this.#stream.send(WatchRequest.encode({ cancelRequest: { watchId } })),
@@ -86,7 +98,7 @@ class WatchLink implements StreamOwner {
   }
 
   add(options: UpstreamWatchOptions, listener: UpstreamListener): UpstreamWatch {
-    const watch = { options, listener, nextRevision: options.startRevision, wasCreated: false };
+    const watch = { options, listener, nextRevision: options.startRevision, knownRevision: 0, wasCreated: false };
     this.#watches.add(watch);
     this.#watches.create(watch);
     return { cancel: () => this.#cancel(watch) };
@@ -99,8 +111,22 @@ class WatchLink implements StreamOwner {
 
   #cancel(watch: LinkedWatch): void {
     if (!this.#watches.all.has(watch)) return;
-    this.#watches.remove(watch);
+    this.#remove(watch);
     this.#closeWhenUnused();
+  }
+
+  #remove(watch: LinkedWatch): void {
+    this.#watches.remove(watch);
+    this.#rollbacks.forget(watch);
+  }
+
+  /** Reports the rollback as a compaction, on which every etcd client reads its keys again. */
+  #rolledBack(watch: LinkedWatch, rollback: Rollback): void {
+    const revision = rollback.createdRevision;
+    const header = { clusterId: 0n, memberId: 0n, revision, raftTerm: 0 };
+    const canceled = { canceled: true, compactRevision: revision + 1, cancelReason: rollbackText(rollback) };
+    this.#cancel(watch);
+    watch.listener.onResponse(WatchResponse.create({ header, ...canceled }));
   }
 
   #closeWhenUnused(): void {
@@ -126,7 +152,7 @@ class WatchLink implements StreamOwner {
     const revision = response.header?.revision ?? 0;
     if (response.canceled) {
       this.#watches.onCanceled(watch, response);
-      this.#watches.remove(watch);
+      this.#remove(watch);
       // Recreating a watch can fail, for example if its token has expired. The listener has already seen `created`, so
       // report only the cancellation.
       if (watch.wasCreated) response.created = false;
@@ -134,6 +160,8 @@ class WatchLink implements StreamOwner {
       this.#closeWhenUnused();
       return;
     }
+    if (response.created) this.#rollbacks.onCreated(watch, { ...watch, key: watch.options.key }, revision);
+    watch.knownRevision = Math.max(watch.knownRevision, revision);
     if (response.created) {
       if (watch.nextRevision === 0) watch.nextRevision = revision + 1;
       if (watch.wasCreated) {
@@ -151,7 +179,7 @@ class WatchLink implements StreamOwner {
   onRefused(status: { readonly code: GrpcCode; readonly message: string }): void {
     const refused = [...this.#watches.all];
     this.#watches.reset();
-    for (const watch of refused) this.#watches.remove(watch);
+    for (const watch of refused) this.#remove(watch);
     this.#closeWhenUnused();
     for (const { listener } of refused) listener.onRefused(status);
   }

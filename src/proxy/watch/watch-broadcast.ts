@@ -37,6 +37,8 @@ export class WatchBroadcast {
   nextRevision: number;
   /** False until the cluster has confirmed the watch. */
   hasStarted: boolean;
+  /** The store's revision in the last response. */
+  storeRevision: number;
   /** True if the store was ahead of the watch at the last response, so past events may still be coming. */
   #isCatchingUp: boolean;
   readonly #upstream: UpstreamWatch;
@@ -48,6 +50,7 @@ export class WatchBroadcast {
     this.receivers = new Set([first]);
     this.nextRevision = first.nextRevision;
     this.hasStarted = false;
+    this.storeRevision = 0;
     this.#isCatchingUp = false;
     this.#counters = counters;
     this.#events = events;
@@ -55,7 +58,7 @@ export class WatchBroadcast {
     this.#upstream = start(
       { key, rangeEnd, startRevision: nextRevision, token, requireLeader },
       {
-        onResponse: (response) => this.#onResponse(new SharedResponse(response, token)),
+        onResponse: (response) => this.#onResponse(new SharedResponse(response)),
         onRefused: (status) => this.#events.onRefused(this, status),
       },
     );
@@ -113,7 +116,8 @@ export class WatchBroadcast {
       this.nextRevision = Math.max(this.nextRevision, (response.header?.revision ?? 0) + 1);
     }
     this.hasStarted = true;
-    this.#isCatchingUp = this.nextRevision <= (response.header?.revision ?? 0);
+    this.storeRevision = response.header?.revision ?? 0;
+    this.#isCatchingUp = this.nextRevision <= this.storeRevision;
     if (response.events.length > 0) this.#counters.eventsCoalesced += Math.max(0, this.receivers.size - 1);
     for (const watch of this.receivers) watch.send(shared);
     if (response.canceled) this.#events.onCanceled(this, shared);

@@ -119,7 +119,7 @@ test("a duplicate ID, an empty range and a negative revision are rejected, and t
   assert.deepEqual([call.finished, upstream.length], [false, 1]);
 });
 
-test("a watch is authorized by reading its whole range with its own token, even if it joins another user's watch", async () => {
+test("a watch is authorized by reading its whole range with its own token", async () => {
   const reads: unknown[] = [];
   const [call, upstream] = await watching(
     { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(9) },

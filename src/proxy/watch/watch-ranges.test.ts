@@ -134,7 +134,7 @@ test("a client that starts at a future revision joins, gets a create response, a
   assert.equal(cluster.watches.length, 1);
   cluster.watches[0]!.listener.onResponse(events(put(7)));
   cluster.watches[0]!.listener.onResponse(events(put(8)));
-  assert.deepEqual(later.heard, ["@8 created", "@8 put 8"]);
+  assert.deepEqual(later.heard, ["@5 created", "@8 put 8"]);
 });
 
 test("a client that starts at a past revision gets its own cluster watch", () => {
@@ -339,41 +339,40 @@ test("a watch from the current revision does not join one that lags far behind, 
   }
 });
 
-test("a user who loses read permission does not end the shared watch for other users", () => {
+test("clients with different tokens share no watch, so each ends with its own permission", () => {
   const cluster = new Cluster();
-  const refused = cluster.client({}, false, "a");
-  const other = cluster.client({}, false, "b");
-  cluster.watches[0]!.listener.onResponse(created(5));
-  cluster.watches[0]!.listener.onResponse(progress(8));
-  const refusal = WatchResponse.create({ header: header(9), canceled: true, cancelReason: "denied" });
-  cluster.watches[0]!.listener.onResponse(refusal);
+  const other = cluster.client({}, false, "a");
+  const refused = cluster.client({}, false, "b");
+  for (const { listener } of cluster.watches) listener.onResponse(created(5));
+  assert.deepEqual(
+    cluster.open.map(({ options }) => options.token),
+    ["a", "b"],
+  );
+  cluster.watches[1]!.listener.onResponse(
+    WatchResponse.create({ header: header(9), canceled: true, cancelReason: "denied" }),
+  );
+  cluster.watches[0]!.listener.onResponse(events(put(10)));
   assert.deepEqual(cluster.ended, [refused.watch]);
-  const { token, startRevision } = cluster.watches[1]!.options;
-  assert.deepEqual([token, startRevision], ["b", 9]);
-  cluster.watches[1]!.listener.onResponse(created(9));
-  cluster.watches[1]!.listener.onResponse(events(put(10)));
   assert.deepEqual(refused.heard, ["@5 created", "@9 canceled denied"]);
   assert.deepEqual(other.heard, ["@5 created", "@10 put 10"]);
-  cluster.watches[1]!.listener.onResponse(refusal);
-  assert.deepEqual(cluster.ended, [refused.watch, other.watch]);
-  assert.equal(cluster.watches.length, 2);
 });
 
 test("a watch that is restarted and then rejected is cancelled, without a second create response", () => {
   const cluster = new Cluster();
-  cluster.client({}, false, "a");
-  const other = cluster.client({}, false, "b");
+  cluster.client({ startRevision: 2 });
+  const other = cluster.client({ startRevision: 6 });
   cluster.watches[0]!.listener.onResponse(created(5));
-  const refusal = { header: header(9), canceled: true, cancelReason: "denied" };
-  cluster.watches[0]!.listener.onResponse(WatchResponse.create(refusal));
-  cluster.watches[1]!.listener.onResponse(WatchResponse.create({ ...refusal, created: true }));
+  cluster.watches[0]!.listener.onResponse(WatchResponse.create({ canceled: true, compactRevision: 4 }));
+  const refusal = { header: header(9), created: true, canceled: true, cancelReason: "denied" };
+  cluster.watches[1]!.listener.onResponse(WatchResponse.create(refusal));
   assert.deepEqual(other.heard, ["@5 created", "@9 canceled denied"]);
 });
 
-test("a client whose token is forgotten or outdated loses its stream, so that it logs in again", () => {
+test("a client whose token is forgotten, outdated or missing loses its stream, so that it logs in again", () => {
   for (const cancelReason of [
     "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
     "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old",
+    "rpc error: code = InvalidArgument desc = etcdserver: user name is empty",
   ]) {
     const cluster = new Cluster();
     const client = cluster.client();
@@ -397,7 +396,7 @@ test("a client gets no progress older than its start revision or its last event"
   listener.onResponse(events(put(8)));
   listener.onResponse(progress(8));
   listener.onResponse(progress(21));
-  assert.deepEqual(future.heard, ["@20 created", "@21"]);
+  assert.deepEqual(future.heard, ["@5 created", "@21"]);
   assert.deepEqual(ahead.heard, ["@8 created", "@8 put 8", "@8", "@21"]);
 });
 

@@ -1,7 +1,8 @@
 /**
- * Groups the watches of all clients by key range (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go).
- * Client watches on one range share cluster watches (see watch-broadcast.ts), and cluster watches that have caught up
- * with each other are merged. A cluster watch with many client watches is not merged, because moving them gains little.
+ * Groups the watches of all clients by key range and token (etcd server/proxy/grpcproxy/watch_ranges.go,
+ * watch_broadcasts.go). Client watches in one group share cluster watches (see watch-broadcast.ts), and cluster watches
+ * that have caught up with each other are merged. A cluster watch with many client watches is not merged, because
+ * moving them gains little.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -50,7 +51,7 @@ export class WatchRanges {
       if (!broadcast.join(watch)) continue;
       this.#broadcastOf.set(watch, broadcast);
       // Send the create response last, because sending may close the client's stream, which removes the watch.
-      if (broadcast.hasStarted) watch.announce();
+      if (broadcast.hasStarted) watch.announce(broadcast.storeRevision);
       return;
     }
     const broadcast = new WatchBroadcast(watch, this.#start, this.#counters, this.#eventsOf(id));
@@ -114,6 +115,10 @@ export class WatchRanges {
   }
 }
 
-function rangeId({ key, rangeEnd, requireLeader }: ClientWatch): string {
-  return `${requireLeader ? "leader" : ""}\uffff${latin1(key)}\uffff${latin1(rangeEnd)}`;
+/**
+ * DIVERGES from etcd, which shares a watch among users (ADR 0040). The cluster ends a watch when the permission of its
+ * own token ends, so a client with another token would keep its events after losing the right to them.
+ */
+function rangeId({ key, rangeEnd, requireLeader, token }: ClientWatch): string {
+  return `${requireLeader ? "leader" : ""}\uffff${token}\uffff${latin1(key)}\uffff${latin1(rangeEnd)}`;
 }

@@ -36,7 +36,7 @@ const CASES = [
   [
     "each signature",
     'GET "https://s/c?sig=SECRET%3D" and https://s/c?sv=1&sig=SECRET&sp=r failed',
-    'GET "https://s/c?sig=REDACTED" and https://s/c?sv=1&sig=REDACTED&sp=r failed',
+    'GET "https://s/c?sig=REDACTED" and https://s/c?sv=REDACTED&sig=REDACTED&sp=REDACTED failed',
   ],
   [
     "the key and contents of a damaged entry",

@@ -6,12 +6,14 @@
  */
 import { readFileSync } from "node:fs";
 import { idHex, utf8Text } from "../../base/bytes.ts";
+import { withoutEntryNames } from "../../base/errors/damage-error.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import {
   ACTIVITY_ALPN,
   ACTIVITY_PATH,
   type Activity,
   type ActivityReport,
+  type ListedMember,
   parseActivityPage,
 } from "../../base/member-activity.ts";
 import { RELEASE } from "../../base/release.ts";
@@ -38,7 +40,6 @@ type ReportingMember = Pick<Member, "clusterId" | "memberId" | "config" | "state
 const PEER_TIMEOUT_MS = 1200;
 /** The delay before a second dial. A starting member closes its peer port briefly when it switches listeners. */
 const REDIAL_MS = 100;
-const NAMED_ENTRY = /entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g;
 const PAGE_BYTES_MAX = 64 * 1024;
 
 export interface Run {
@@ -73,10 +74,21 @@ export class ActivityPages {
   readonly forClients: HttpHandler = (exchange) => {
     if (!isMethod(exchange, "GET")) return;
     this.#pendingReports ??= this.#fetchPeerReports().finally(() => (this.#pendingReports = undefined));
-    void this.#pendingReports.then((peers) => this.#respond(exchange, peers));
+    void this.#pendingReports.then((peers) => this.#respond(exchange, peers, this.#listWithoutLeader()));
   };
 
-  #respond(exchange: HttpExchange, peers: readonly ActivityReport[]): void {
+  #listWithoutLeader(): ListedMember[] | undefined {
+    if (this.run?.member.leader !== 0n) return undefined;
+    return this.run.member.state.cluster.members().map(({ id, name, isLearner, peerURLs, clientURLs }) => ({
+      id: idHex(id),
+      name,
+      isLearner,
+      peerUrls: peerURLs,
+      clientUrls: clientURLs,
+    }));
+  }
+
+  #respond(exchange: HttpExchange, peers: readonly ActivityReport[], memberList?: readonly ListedMember[]): void {
     const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
     const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
     const { activity, servingSeconds } = this.#board.report();
@@ -95,6 +107,7 @@ export class ActivityPages {
       },
       activity: activity && this.#redacted(activity),
       servingSeconds,
+      memberList,
     };
     const headers = { "content-type": "application/json", "cache-control": "no-store" };
     exchange.respond(200, headers, JSON.stringify({ members: [own, ...peers] }));
@@ -109,7 +122,7 @@ export class ActivityPages {
     const listed = parseUrlsMap(this.#config.initialCluster);
     return {
       ...activity,
-      obstacle: activity.obstacle && redactUrls(activity.obstacle).replace(NAMED_ENTRY, "an entry cannot be read"),
+      obstacle: activity.obstacle && withoutEntryNames(redactUrls(activity.obstacle)),
       clusterId: member && idHex(member.clusterId),
       voters: member?.state.cluster.votingMembers().length ?? (listed.ok ? listed.members.size : undefined),
     };

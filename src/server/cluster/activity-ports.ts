@@ -96,16 +96,20 @@ export class ActivityPorts {
     const known = this.#transports.get(address);
     if (known !== undefined) return known.accept;
     const [config, { tls }] = [this.#config, this.#parts];
-    const forClients = new AccessControl(config, SILENT_LOGGER).guard(this.pages.forClients);
+    const access = new AccessControl(config, SILENT_LOGGER);
+    const [forClients, forPeers] = [access.guard(this.pages.forClients), access.guardPages(this.pages.forPeers)];
     const groups = [
-      { urls: config.listenPeerUrls, secured: tls.peer, page: this.pages.forPeers },
+      { urls: config.listenPeerUrls, secured: tls.peer, page: forPeers },
       { urls: [...config.listenClientUrls, ...config.listenClientHttpUrls], secured: tls.client, page: forClients },
-      { urls: config.listenMetricsUrls, secured: tls.metrics, page: this.pages.forPeers },
+      // The page quotes settings, and a metrics port may be open to strangers.
+      { urls: config.listenMetricsUrls, secured: tls.metrics, page: undefined },
     ];
     const { urls, secured, page } = groups.find((group) => group.urls.some(({ host }) => host === address))!;
     const sharing = urls.filter(({ host }) => host === address);
     const http: HttpHandler = (exchange) =>
-      exchange.path === ACTIVITY_PATH ? page(exchange) : httpError(exchange, 503, "this member does not serve yet");
+      page !== undefined && exchange.path === ACTIVITY_PATH
+        ? page(exchange)
+        : httpError(exchange, 503, "this member does not serve yet");
     const transport = new Transport({ clock: this.#platform.clock, logger: SILENT_LOGGER, http });
     const accept = transport.acceptor(sharing.some(isSecure) ? secured : undefined, !sharing.every(isSecure));
     this.#transports.set(address, { transport, accept });

@@ -53,7 +53,7 @@ function updateHint(member: RegisteredMember, peerUrls: string): string {
   return `correct the flag or, if this member has moved, run: ${command}`;
 }
 
-function recoveryHint({ config }: RegisteredMember, peerUrls: string): string {
+export function recoveryHint({ config }: Pick<RegisteredMember, "config">, peerUrls: string): string {
   const source = resolve(config.dataDir);
   const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
   const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered

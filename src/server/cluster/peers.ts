@@ -21,6 +21,7 @@ import type { ServingMember } from "../services/member-services.ts";
 import { peerServer } from "../services/peer-server.ts";
 import { discoverMembers } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
+import { hurriedStep } from "./hurried-step.ts";
 
 export interface Peers {
   /** The interface through which the member talks to its peers. */
@@ -60,7 +61,9 @@ export function createPeers(options: {
       connect: ({ memberId, clusterId }) => {
         const local = { memberId, clusterId, peerUrls: urlTexts(config.advertisePeerUrls) };
         const timeouts = { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs };
-        connections = new PeerNetwork({ local, server: peerServer(() => running), dialer, timeouts, clock, logger });
+        const server = peerServer(() => running);
+        const step = hurriedStep(clock, { step: server.step, isHurried: () => running.shedder.isHurried });
+        connections = new PeerNetwork({ local, server: { ...server, step }, dialer, timeouts, clock, logger });
         return connections;
       },
     },

@@ -6,7 +6,6 @@
  */
 
 import type { GoUrl } from "../../base/go/go-url.ts";
-import type { SettingsForm } from "../../base/text/settings-form.ts";
 import type { LogRotationConfig } from "../../io/logger.ts";
 import type { TlsConfig, TlsVersion } from "../../tls/tls-config.ts";
 import type { OwnSettings } from "./options/own-options.ts";
@@ -27,8 +26,8 @@ export type FeatureName =
 
 /** Everything that a member can be configured with: one field for each flag of `etcd`. */
 export interface ServerConfig extends Partial<OwnSettings> {
-  /** How the settings were given to the program: as flags (the default), environment variables or a file. */
-  readonly settingsForm?: SettingsForm;
+  /** The absolute path of the file that the settings came from, if any. */
+  readonly configFile?: string | undefined;
 
   // --- Member ---
   readonly name: string;

@@ -7,16 +7,14 @@
  */
 import type { MemoryLimits } from "../../io/node/memory-usage.ts";
 import type { ClientMemoryLimits } from "../../net/transport/socket/client-memory.ts";
-import { CACHE_BYTES_MAX } from "../../storage/bolt/backend-options.ts";
+import { LASTING_SHARE, TRANSIT_COST } from "../../net/transport/socket/measured-memory.ts";
+import { CACHE_BYTES_MAX, WRITE_OVERHEAD_BYTES } from "../../storage/bolt/backend-options.ts";
 
 /** The memory overhead of a log entry, excluding its data: its object, its typed-array view and its slots in arrays. */
 export const ENTRY_OVERHEAD_BYTES = 256;
 
 /** The heap memory used by the objects of a queued watch event, including its share of a response. */
 export const EVENT_OVERHEAD_BYTES = 512;
-
-/** The heap overhead of a buffered write's key and value, while they wait for a commit. */
-const WRITE_OVERHEAD_BYTES = 256;
 
 /** gRPC messages may be this much larger than requests: envelopes and headers. */
 export const MESSAGE_OVERHEAD_BYTES: number = 512 * 1024;
@@ -42,8 +40,8 @@ export interface MemoryBudget {
   /** The limit on queued watch events for all clients together. */
   readonly watchTotalBytes: number;
   /**
-   * The limit on a member's unapplied entries, and on the entries in flight to one follower. Half as much is allowed
-   * for buffered proposals from other members.
+   * The limit on a member's entries that are not both applied and durable, and on the entries in flight to one
+   * follower. Half as much is allowed for buffered proposals from other members.
    */
   readonly catchupBytes: number;
   /**
@@ -142,17 +140,10 @@ export function processBytes(memoryBytes: number): number {
 }
 
 /**
- * Each byte of a request or response in transit costs this many bytes of process memory, because V8 and `malloc` free
- * buffers late.
- */
-const TRANSIT_COST = 3;
-/**
  * Each byte of a request that is still being received costs this many bytes of process memory. Such a request has one
  * buffer outside V8's heap, and has left behind two small buffers as it grew.
  */
 const ARRIVING_COST = 1.5;
-/** The share of free memory for connections, streams and watches. The rest is left for requests and responses. */
-const LASTING_SHARE = 3 / 4;
 const PROGRAM_HEAP_BYTES = 32 << 20;
 /**
  * Of the heap that the program itself leaves free, only this share is usable. Above it, V8 spends most of its time
@@ -170,8 +161,8 @@ export interface AvailableMemory extends MemoryLimits {
 }
 
 /**
- * Returns the memory limits for all clients together (ADR 0053). A member whose data fills its memory still serves some
- * clients. The largest allowed request always fits, even when encoded as JSON.
+ * Returns the estimated memory limits for all clients together (ADR 0053), which `measured-memory.ts` may lower. They
+ * leave something for clients however large the data is, and for the largest allowed request encoded as JSON.
  */
 export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimits {
   const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = available;
@@ -183,6 +174,8 @@ export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimi
       const bytes = Math.min((freeBytes - lastingBytes) / TRANSIT_COST, (heapBytes - dataHeapBytes - lastingBytes) / 2);
       return Math.max(Math.floor(bytes), 8 * messageBytesMax);
     },
+    // A message is counted twice while it is passed to its handler.
+    transitBytesMin: 3 * messageBytesMax,
     arrivingBytesMax: (lastingBytes) => Math.floor((freeBytes - lastingBytes) / ARRIVING_COST),
     exemptResponseBytesMax: Math.floor(Math.max(memoryBytes / 4, freeBytes / 2)),
   };
@@ -194,11 +187,12 @@ export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimi
  */
 export function chosenClientLimits(
   bytesMax: number,
-  { exemptResponseBytesMax }: ClientMemoryLimits,
+  { exemptResponseBytesMax, transitBytesMin = 0 }: ClientMemoryLimits,
 ): ClientMemoryLimits {
   return {
     lastingBytesMax: Math.floor(0.75 * bytesMax),
     transitBytesMax: (lastingBytes) => bytesMax - lastingBytes,
+    transitBytesMin,
     exemptResponseBytesMax,
   };
 }

@@ -5,7 +5,9 @@
  *   interval. Once per interval, the store is compacted to the revision sampled one retention period ago.
  * - revision: every five minutes, all but the newest `retention` revisions are compacted.
  */
+
 import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -93,7 +95,7 @@ export class AutoCompaction {
         if (error instanceof EtcdError && error.kind === "Compacted") this.#done(revision);
         else {
           this.#running = false;
-          this.#logger.warn(`failed auto ${this.#policy.mode} compaction`, { revision, error: String(error) });
+          this.#logger.warn(`failed auto ${this.#policy.mode} compaction`, { revision, error: reasonOf(error) });
         }
       },
     );

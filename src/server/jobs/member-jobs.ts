@@ -4,11 +4,14 @@
 
 import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
+import { optimizerPauseJob } from "../member/health/optimizer-pause.ts";
+import { sickLeaderJob } from "../member/health/sick-leader.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberParts } from "../member/member-parts.ts";
 import { DATA_DIR_CHECK_MS } from "../member/upkeep/data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "../member/upkeep/job.ts";
 import { autoCompactionOf } from "./auto-compaction.ts";
+import { endedBackupJob } from "./backup/ended-backup.ts";
 import { catchUpWatch } from "./catch-up-watch.ts";
 import { failedReadJob } from "./failed-read-job.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
@@ -22,7 +25,12 @@ const SEGMENT_PURGE_MS = 1000;
 
 export function memberJobs(
   member: Member,
-  { dataDirWatch, dirs, fileSystem }: Pick<MemberParts, "dataDirWatch" | "dirs" | "fileSystem">,
+  {
+    dataDirWatch,
+    dirs,
+    fileSystem,
+    pauseOptimizer,
+  }: Pick<MemberParts, "dataDirWatch" | "dirs" | "fileSystem" | "pauseOptimizer">,
 ): (Job | undefined)[] {
   const { clock, config, versions } = member;
   const { wal } = member.stored;
@@ -30,8 +38,8 @@ export function memberJobs(
   const freeDiskBytes = async (): Promise<number | undefined> => await fileSystem.availableBytes?.(dirs.snap);
   const leases = new LeaseExpiry(member);
   // Purge immediately at startup, as etcd does. Old files may be what fills the disk.
-  const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge old files" };
-  const segmentPurging = { periodMs: SEGMENT_PURGE_MS, failureMessage: purging.failureMessage };
+  const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge snap file" };
+  const segmentPurging = { periodMs: SEGMENT_PURGE_MS, failureMessage: "failed to purge wal file" };
   return [
     timerJob(clock, { periodMs: LEASE_TICK_MS }, () => leases.tick()),
     timerJob(clock, { periodMs: DATA_DIR_CHECK_MS, runsAtStart: true }, () => void checkDataDir()),
@@ -45,8 +53,13 @@ export function memberJobs(
     new RootFinder(member),
     memoryWatch(member),
     catchUpWatch(member),
+    endedBackupJob(member, fileSystem),
     scrubberJob(member, wal),
     failedReadJob(member, wal),
+    member.health,
+    sickLeaderJob(member),
+    pauseOptimizer && optimizerPauseJob(member, pauseOptimizer),
+    member.sickMembers,
     member.voterDisks,
     member.slowness,
     walReserveJob(member, { wal, snapshots: { force: () => member.forceSnapshot() }, freeDiskBytes }),

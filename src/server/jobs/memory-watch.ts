@@ -17,6 +17,7 @@ export function memoryWatch(
     const { memory, store, lessor } = member.state;
     memory.step();
     clientMemory.resize(memory.clientLimits);
+    clientMemory.measure();
     hub.limitQueues(Math.min(config.watchTotalBytes, clientMemory.transitBytesMax));
     if (!memory.isLow || clock.now() < quietUntilMs) return;
     quietUntilMs = clock.now() + REPEAT_MS;

@@ -104,7 +104,7 @@ class Scrubber {
     const { backend } = member.state;
     const { file } = backend;
     const isReplaced = (): boolean => member.state.backend.file !== file;
-    for (let from: number | undefined = 0; from !== undefined; ) {
+    for (let from: number | undefined = 0; from !== undefined;) {
       if (isReplaced()) return false;
       const reader = backend.pinCommitted();
       const endMs = member.clock.now() + PIN_MS_MAX;

@@ -93,13 +93,14 @@ export class ActivityBoard {
   #activity(): Activity | undefined {
     const kind = this.#kind;
     if (kind === undefined) return undefined;
-    const leaderless = this.#leaderless;
+    // An obstacle that comes with advice says more than the lack of a leader.
+    const leaderless = this.#nextStep === undefined ? this.#leaderless : undefined;
     const lacksQuorum = leaderless !== undefined && this.#clock.now() - leaderless.sinceMs >= ELECTION_MS;
     const obstacle = lacksQuorum ? leaderless : this.#obstacle;
     const blocked = obstacle && {
       obstacle: obstacle.text,
       blockedSeconds: this.#seconds(obstacle.sinceMs),
-      ...(!lacksQuorum && this.#nextStep !== undefined && { nextStep: this.#nextStep }),
+      ...(this.#nextStep !== undefined && { nextStep: this.#nextStep }),
     };
     const details = { ...blocked, ...(this.#data !== undefined && { data: this.#data }) };
     if (lacksQuorum && kind !== "joining" && kind !== "repairing")

@@ -20,6 +20,8 @@ export interface Platform extends WithSecondOpinionPolicy {
    * Returns how long the process has waited for a CPU. Absent, or returns undefined, if the OS does not report that.
    */
   readonly cpuWait?: () => CpuWait | undefined;
+  /** Stops or resumes V8's optimizing compilers. Absent in an embedded server, whose process is not its own. */
+  readonly pauseOptimizer?: (isPaused: boolean) => void;
   /** Records the steps of a start or a repair, for `etcdctl doctor`. */
   readonly activity?: ActivityBoard | undefined;
 }

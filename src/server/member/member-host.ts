@@ -5,6 +5,8 @@
 
 import type { TransientSet } from "../../base/collections/transient-set.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
+import type { HealthReport } from "../../core/health/health-report.ts";
+import type { Cause, ClusterHealth, MemberHealth } from "../../core/health/sickness.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import type { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
@@ -116,12 +118,21 @@ export interface MemberHost {
   /** Called when a user may have lost a permission. Not called for changes that only grant permissions. */
   readonly onAuthChange: Set<() => void>;
 
-  // --- Disk health ---
+  // --- Health ---
 
+  /** The measured health of this member and its peers (`health/health-monitor.ts`). */
+  readonly health: {
+    readonly periodMs: number;
+    readonly onSample: Set<() => void>;
+    readonly cluster: ClusterHealth;
+    readonly own: MemberHealth;
+    readonly sickness: Cause | undefined;
+    reportOf(id: bigint): { readonly report: HealthReport; readonly ageMs: number } | undefined;
+  };
   /** Known damage of this member's database or WAL. */
   readonly damage: MemberDamage;
-  /** Whether the other voters' disks are intact, so that a damaged member can refer clients or leadership to them. */
-  readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
+  /** Whether the other voters' disks are intact, so that a damaged member can refer clients to them. */
+  readonly voterDisks: { readonly hasAlternative: boolean };
   /** True while the disk is too full for the WAL or the database. */
   readonly outOfSpace: boolean;
   /**

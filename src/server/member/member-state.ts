@@ -40,6 +40,7 @@ import { entryCheck } from "./entry-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
 import { IndexLoader } from "./saved-index/load-index.ts";
+import { StateSamples } from "./state-samples.ts";
 
 /**
  * An opened database with its key index and leases. The member ID and the cluster ID are not known yet at this stage.
@@ -145,7 +146,7 @@ async function loadDatabase(
   for (const { lease } of orphans.slice(0, 100))
     logger.error("failed to attach a lease", {
       "lease-id": lease.toString(16).padStart(16, "0"),
-      error: "requested lease not found",
+      error: "lease not found",
     });
   backend.endBatch();
   logger.info("kvstore restored", { "current-rev": store.revision });
@@ -166,6 +167,7 @@ export class MemberState {
   readonly header: ResponseHeaderEncoder;
   readonly memory: MemoryGauge;
   readonly applier: Applier;
+  readonly samples: StateSamples;
   readonly resumedCompaction: CompactionJob | undefined;
   readonly hasOrphans: boolean;
   readonly memberId: bigint;
@@ -225,6 +227,7 @@ export class MemberState {
       header: this.header,
       memory: this.memory,
     });
+    this.samples = new StateSamples();
     this.backend.endBatch();
   }
 

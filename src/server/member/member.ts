@@ -9,6 +9,7 @@
 import { TransientSet } from "../../base/collections/transient-set.ts";
 import { type Deferred, deferred } from "../../base/deferred.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
@@ -29,6 +30,8 @@ import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { VoterDisks } from "./damage/voter-disks.ts";
 import type { Following } from "./following.ts";
+import { HealthMonitor } from "./health/health-monitor.ts";
+import { SickMembers } from "./health/sick-members.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { MemberState, type OpenDatabase } from "./member-state.ts";
@@ -74,6 +77,8 @@ export class Member implements MemberHost {
   readonly defragmentation: Defragmentation;
   readonly damage: MemberDamage;
   readonly voterDisks: VoterDisks;
+  readonly health: HealthMonitor;
+  readonly sickMembers: SickMembers;
   readonly versions: VersionKeeper;
   readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
@@ -98,6 +103,13 @@ export class Member implements MemberHost {
    * member clears it.
    */
   follower: Following | undefined;
+  /**
+   * Runs between the publication and {@link ready}. Resolves to true once the member has shown that it holds the same
+   * state as its cluster, or to false if it stops first. `StateProof` sets this.
+   */
+  proveState: () => Promise<boolean>;
+  /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
+  recordCatchUp: () => Promise<void> | undefined;
   readonly #ready: Deferred<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
@@ -137,11 +149,15 @@ export class Member implements MemberHost {
     this.onAuthChange = new Set();
     this.onEntriesApplied = undefined;
     this.damage = new MemberDamage(this);
-    this.voterDisks = new VoterDisks(this, network.requests);
+    this.health = new HealthMonitor(this);
+    this.voterDisks = new VoterDisks(this);
+    this.sickMembers = new SickMembers(this);
     this.isRemoved = false;
     this.mayRestart = false;
     this.quotaAlarm = undefined;
     this.follower = undefined;
+    this.proveState = () => Promise.resolve(true);
+    this.recordCatchUp = () => undefined;
     this.#ready = deferred();
     this.#published = false;
     this.#stopping = false;
@@ -256,7 +272,10 @@ export class Member implements MemberHost {
     return this.#stopping;
   }
 
-  /** Resolves once the member has published its name and client URLs through Raft. It serves clients from then on. */
+  /**
+   * Resolves once the member has published its name and client URLs through Raft, and has proved its state. It serves
+   * clients from then on.
+   */
   get ready(): Promise<void> {
     return this.#ready.promise;
   }
@@ -287,7 +306,7 @@ export class Member implements MemberHost {
   }
 
   reportUnreachable(id: bigint): void {
-    this.raft.driver.reportUnreachable(id);
+    this.raft.reportUnreachable(id);
   }
 
   transferLeader(target: bigint): void {
@@ -315,10 +334,14 @@ export class Member implements MemberHost {
     this.raft.start();
     // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
     // the publication, and must not see the member without its data.
-    void (this.follower?.copied.then(() => publish(this)) ?? publish(this)).then((isPublished) => {
-      this.#published = isPublished;
-      if (isPublished) this.#ready.resolve();
-    });
+    void (this.follower?.copied.then(() => publish(this)) ?? publish(this))
+      .then((isPublished) => isPublished && this.proveState())
+      .then(async (isProven) => {
+        if (!isProven) return;
+        await this.recordCatchUp();
+        this.#published = true;
+        this.#ready.resolve();
+      });
   }
 
   /**
@@ -374,7 +397,7 @@ export class Member implements MemberHost {
     if (error instanceof SnapshotRestart) this.logger.warn(error.message);
     else
       this.logger.error("the member cannot go on", {
-        error: String(error),
+        error: reasonOf(error),
         cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
       });
     this.raft.driver.stop();

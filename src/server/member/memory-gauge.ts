@@ -1,8 +1,8 @@
 /**
  * Estimates how much of its memory limit a member needs for its data and its clients, and how much that leaves for a
  * single request (ADR 0063) and for more clients (ADR 0053). The estimates are computed from the sizes of the key
- * index, the leases and the clients' allocations. The process size would mislead, since `malloc` and V8 keep memory
- * that is not in use.
+ * index, the leases and the clients' allocations. Clients are also limited by the measured size of the process
+ * (`measured-memory.ts`).
  */
 import { FEW_VALUES } from "../../core/kv/response-estimate.ts";
 import { RANGE_METADATA_BYTES_MIN } from "../../core/kv/response-limit.ts";

@@ -2,11 +2,12 @@
  * The interfaces of a member's connections to its peers. The real implementation speaks etcd's peer protocol
  * (`net/peer`), the simulator's is a packet queue, and a member without peers uses stubs.
  */
+import type { SummaryRequest, SummaryResponse } from "../../core/corruption/state-summary.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
 import type { MemberVersions } from "../../core/version/version-monitor.ts";
-import type { DiskState, HashKv } from "../../net/peer/peer-server.ts";
+import type { HashKv } from "../../net/peer/peer-server.ts";
 
 export interface PeerTransport {
   /** Sends the messages on a best-effort basis, and never blocks. Messages to unknown members are dropped. */
@@ -32,8 +33,14 @@ export interface PeerTransport {
    * True if the connections to the peer have closed, as when its process was killed. Anything sent to it now is lost.
    */
   isCutOff(id: bigint): boolean;
+  /** True if the peer is cut off, and its port refused the last connection. A silent peer does not refuse. */
+  isRefusing(id: bigint): boolean;
   /** Returns the smoothed round-trip time to the slowest connected peer. */
   roundTripMsMax?(): number;
+  /** Sends a health report to all connected peers, on a best-effort basis. etcd ignores it. */
+  sendReport?(report: Uint8Array): void;
+  /** Sets the receiver of the peers' health reports. A report's bytes are valid only during its call. */
+  onReports?(receive: (from: bigint, report: Uint8Array) => void): void;
   stop(): void;
 }
 
@@ -47,6 +54,7 @@ export const NO_PEERS: PeerTransport = {
   removeAllPeers() {},
   activeSinceMs: () => undefined,
   isCutOff: () => false,
+  isRefusing: () => false,
   stop() {},
 };
 
@@ -71,18 +79,24 @@ export interface PeerRequests {
   /** Fetches a member's `/version`. Resolves to undefined if none of the URLs responds. */
   versions(peerUrls: readonly string[]): Promise<MemberVersions | undefined>;
   /**
-   * Fetches the state of a member's disk. Resolves to undefined unless the member with these IDs reports it. etcd and
-   * earlier etcd-ts releases do not.
+   * The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or
+   * any other error. `timeoutMs` replaces the usual request timeout.
    */
-  diskState(
+  hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number, timeoutMs?: number): Promise<HashKv>;
+  /**
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd and earlier etcd-ts releases. Rejects unless
+   * the member with these IDs responds.
+   */
+  stateSummary(
     peerUrls: readonly string[],
     target: { clusterId: bigint; memberId: bigint },
-  ): Promise<DiskState | undefined>;
+    request: SummaryRequest,
+  ): Promise<SummaryResponse | "unsupported">;
   /**
-   * The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or
-   * any other error.
+   * Whether a downgrade is in progress. The member responds after a linearizable read. Resolves to undefined if none of
+   * the URLs responds.
    */
-  hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv>;
+  downgradeEnabled(peerUrls: readonly string[]): Promise<boolean | undefined>;
 }
 
 export const NO_PEER_REQUESTS: PeerRequests = {
@@ -91,6 +105,7 @@ export const NO_PEER_REQUESTS: PeerRequests = {
   leaseTimeToLive: () => Promise.reject(new Error("no peers")),
   promoteMember: () => Promise.reject(new Error("no peers")),
   versions: () => Promise.resolve(undefined),
-  diskState: () => Promise.resolve(undefined),
   hashKv: () => Promise.reject(new Error("no peers")),
+  stateSummary: () => Promise.reject(new Error("no peers")),
+  downgradeEnabled: () => Promise.resolve(undefined),
 };

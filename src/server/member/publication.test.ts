@@ -15,7 +15,7 @@ const MEMBER = {
   clusterId: 2n,
   logger: SILENT_LOGGER,
   isStopping: false,
-  state: {},
+  state: { backend: {} },
 };
 
 test("a member publishes itself again at once if a received snapshot covers its publication", async () => {
@@ -31,7 +31,7 @@ test("a member publishes itself again at once if a received snapshot covers its 
   const published = publish(host as unknown as MemberHost);
   await applied();
   assert.equal(answers.length, 1, "entries of others were applied");
-  host.state = {};
+  host.state = { backend: {} };
   await applied();
   assert.equal(answers.length, 2, "the state is another one, and nobody answers what was applied elsewhere");
   answers[1]!();

@@ -63,7 +63,11 @@ export async function publish(
     const replaced = whenStateIsReplaced(member);
     try {
       const proposed = proposer.request(RequestField.ClusterMemberAttrSet, request).then(() => true);
-      if (await Promise.race([proposed, replaced.promise])) break;
+      if (await Promise.race([proposed, replaced.promise])) {
+        // The start's markers record that a published member has caught up, which must hold for its WAL too.
+        await member.state.backend.whenLogged;
+        break;
+      }
     } catch (error) {
       if (member.isStopping) return false;
       // Skip the warning while the member is catching up, because the catch-up reports already explain the wait.

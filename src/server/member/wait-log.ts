@@ -7,16 +7,16 @@ const REPEAT_MS = 10_000;
 
 /**
  * Returns a function to call with the reason for each failed attempt. Each warning lists the distinct reasons of the
- * recent attempts. `hint` tells the operator what to do.
+ * recent attempts. `hint` tells the operator what to do, unless the latest attempt gives its own.
  */
 export function waitLog(
   { clock, logger, activity }: Pick<Platform, "clock" | "logger" | "activity">,
   message: string,
-  hint?: string,
-): (reason: string) => void {
+  usualHint?: string,
+): (reason: string, hint?: string) => void {
   const reasons = new Set<string>();
   let dueMs = clock.now() + FIRST_WARNING_MS;
-  return (reason) => {
+  return (reason, hint = usualHint) => {
     activity?.block(reason, hint);
     // Collect only reasons from shortly before the next warning, since older ones may be resolved by then.
     if (clock.now() >= dueMs - FIRST_WARNING_MS / 2) reasons.add(reason);

@@ -12,6 +12,7 @@ import { recentRepairs } from "../../core/repair/repair-plan.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
+import { clientUrlsOf } from "../../tls/unused-protection.ts";
 import { followFamilies } from "../cluster/follow/follow-families.ts";
 import type { FeatureName } from "../config/config.ts";
 import type { MemberConfig } from "../config/member-config.ts";
@@ -53,11 +54,11 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   memoryFamilies(families, running.member);
   catchUpFamilies(families, running.member.metrics.catchUp);
   maintenanceFamilies(families, running.member.metrics.maintenance);
-  adviceFamilies(families, running.member.metrics.maintenance, running.member.config.settingsForm);
+  adviceFamilies(families, running.member.metrics.maintenance, running.member.config.configFile);
   damageFamilies(families, running.member);
-  resourceFamilies(families, running.member);
+  resourceFamilies(families, running.member, clientUrlsOf(running.member.config));
   auditFamilies(families, running.audit);
-  backupFamilies(families, running.backup);
+  backupFamilies(families, running.backup, running.member.metrics);
   followFamilies(families, running.member);
   v2Families(families);
   grpcFamilies(families, sources.transport);
@@ -66,7 +67,18 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   healthFamilies(families, sources.health);
   scrapeFamilies(families, sources.scrapes);
   running.member.slowness.families(families);
+  running.member.sickMembers.families(families);
   processFamilies(families);
+  return families;
+}
+
+/** The labels that quote settings or name a user. Only `etcdctl doctor` needs them, which reads the client port. */
+const SETTINGS_LABELS = ["url", "urls", "path", "exceptions", "new_user"];
+
+/** Derives the metrics of --listen-metrics-urls, whose readers may have none of the clients' credentials. */
+export function metricsPortFamilies(ofClientPort: MetricFamilies, { member }: MonitoredMember): MetricFamilies {
+  const families = ofClientPort.withoutLabels(SETTINGS_LABELS);
+  resourceFamilies(families, member, member.config.listenMetricsUrls);
   return families;
 }
 

@@ -5,7 +5,7 @@ import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { memoryUsage } from "../../io/node/memory-usage.ts";
 
 export function processFamilies(f: MetricFamilies): void {
-  const startSeconds = Math.floor(Date.now() / 1000 - process.uptime());
+  const startSeconds = Math.floor(Date.now() - 1000 * process.uptime()) / 1000;
   f.counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1e6;

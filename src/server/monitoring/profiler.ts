@@ -1,7 +1,6 @@
 /** Profiles this process through an in-process session of Node's inspector. No debugging port is opened. */
 import type { Session } from "node:inspector/promises";
 import { promisify } from "node:util";
-import { getHeapSnapshot } from "node:v8";
 import { gzip, gzipSync } from "node:zlib";
 import type { MemoryHolder, Profiler, Sampling } from "../../api/http/profiles.ts";
 import { whenCancelled } from "../../base/cancellation.ts";
@@ -58,10 +57,6 @@ export class NodeProfiler implements Profiler {
 
   holdersProfile(): Uint8Array {
     return gzipSync(holdersPprof(this.holders(), this.#clock.wallNow()));
-  }
-
-  heapSnapshot(): AsyncIterable<Uint8Array> {
-    return getHeapSnapshot();
   }
 
   async #sample({ ms, caller }: Sampling): Promise<void> {

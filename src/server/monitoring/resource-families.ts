@@ -9,13 +9,15 @@ import type { CallGate } from "../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../api/grpc/unary-method.ts";
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { type GoUrl, isLocal, isSecure } from "../../base/go/go-url.ts";
 import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
 import type { QuotaGuard } from "../../core/space/quota-guard.ts";
-import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
+import { resourcePrefixLength } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
 import { SnapshotResponse } from "../../proto/generated/rpc.ts";
 import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
+import { clientUrlsOf, requiresClientCertificates } from "../../tls/unused-protection.ts";
 import type { Member } from "../member/member.ts";
 import { guardOffReason, mayRescueByCompaction } from "../member/upkeep/guard-status.ts";
 import { countedUsage } from "../member/upkeep/space-usage.ts";
@@ -27,17 +29,34 @@ import { countedUsage } from "../member/upkeep/space-usage.ts";
 const LARGEST_NAMED = 20;
 const GROWING_NAMED = 5;
 const REFUSED_NAMED = 5;
+/** The default storage prefixes of Kubernetes and OpenShift. Any other may name a tenant. */
+const STANDARD_ROOT = /^\/(registry|kubernetes\.io|openshift\.io)\//;
 
-type ResourceMetricsHost = Pick<Member, "clock" | "config" | "state" | "follower"> & { readonly isForRoot?: boolean };
+type MeasuredMember = Pick<Member, "clock" | "config" | "state" | "follower">;
+/** Who reads the metrics: an administrator, or whoever is admitted at these URLs. */
+type Readers = "root" | readonly GoUrl[];
+type ResourceMetricsHost = MeasuredMember & { readonly readers: Readers };
 
-export function resourceFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
+export function resourceFamilies(f: MetricFamilies, measured: MeasuredMember, readers: Readers): void {
+  const member = {
+    clock: measured.clock,
+    config: measured.config,
+    readers,
+    // Both change while the member runs.
+    get state() {
+      return measured.state;
+    },
+    get follower() {
+      return measured.follower;
+    },
+  };
   usageFamilies(f, member);
   guardFamilies(f, member);
   prefixQuotaFamilies(f, member);
 }
 
 /** Returns the RPC through which an administrator reads these metrics with no resource names hidden. */
-export function resourceMetricsMethod(gate: CallGate, member: ResourceMetricsHost): [path: string, method: GrpcMethod] {
+export function resourceMetricsMethod(gate: CallGate, member: MeasuredMember): [path: string, method: GrpcMethod] {
   return unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
     gate.requireAdmin(identity);
     return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
@@ -45,9 +64,9 @@ export function resourceMetricsMethod(gate: CallGate, member: ResourceMetricsHos
 }
 
 /** Renders the resource metrics in Prometheus text format, with no resource names hidden. */
-function resourceMetricsForRoot({ clock, config, state, follower }: ResourceMetricsHost): string {
+function resourceMetricsForRoot(member: MeasuredMember): string {
   const families = new MetricFamilies();
-  resourceFamilies(families, { clock, config, state, follower, isForRoot: true });
+  resourceFamilies(families, member, "root");
   return families.text();
 }
 
@@ -80,8 +99,12 @@ function usageFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   );
   f.gauge(
     "etcd_ts_resource_names_hidden",
-    "1 if (other) includes resources that are not named because authentication is enabled.",
-    () => Number(member.state.store.usage.resources().some(({ prefix }) => prefix && !mayName(member, { prefix }))),
+    "1 if key prefixes are not named, because a reader of the metrics may lack the right to read keys.",
+    () =>
+      Number(
+        member.state.store.usage.resources().some(({ prefix }) => prefix && !mayName(member, { prefix })) ||
+          (member.state.admission?.prefixQuotas ?? []).some((quota) => !mayNameQuota(member, quota)),
+      ),
   );
   f.gauge(
     "etcd_ts_kubernetes_prefixes",
@@ -147,8 +170,8 @@ function guardFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
 
 function prefixQuotaFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   const each = (read: (quota: PrefixQuota) => number) => (): Sample[] =>
-    (member.state.admission?.prefixQuotas ?? []).map((quota) => ({
-      labels: { prefix: quota.name },
+    (member.state.admission?.prefixQuotas ?? []).map((quota, i) => ({
+      labels: { prefix: mayNameQuota(member, quota) ? quota.name : `(quota ${i + 1})` },
       value: read(quota),
     }));
   f.gauge(
@@ -204,9 +227,27 @@ function refusedResources(member: ResourceMetricsHost): Resource[] {
 }
 
 /**
- * Returns true if the resource's name may appear in a label. /metrics is unauthenticated, so with authentication on it
- * shows no key prefixes except those of Kubernetes resources.
+ * Returns true if the resource's name may appear in a label. /metrics needs no login. So unless its readers can read
+ * the keys too, it names only Kubernetes types, and those only to readers who are local or have a certificate.
  */
-function mayName({ state, isForRoot }: ResourceMetricsHost, { prefix }: Pick<Resource, "prefix">): boolean {
-  return prefix !== undefined && (isForRoot === true || !state.auth.enabled || isKubernetesPrefix(prefix));
+function mayName(member: ResourceMetricsHost, { prefix }: Pick<Resource, "prefix">): boolean {
+  if (prefix === undefined) return false;
+  if (member.readers === "root" || areKeysOpen(member)) return true;
+  const asksForCertificate = member.config.clientTls.trustedCaFile !== "";
+  if (!member.readers.every((url) => isLocal(url) || (asksForCertificate && isSecure(url)))) return false;
+  return member.state.store.usage.layout.roots.size > 0 && isResourceType(member, prefix);
+}
+
+function isResourceType({ state }: ResourceMetricsHost, prefix: string): boolean {
+  return STANDARD_ROOT.test(prefix) && !state.store.usage.layout.deepRoots.some((root) => prefix.startsWith(root));
+}
+
+/** A quota's prefix may be longer than a resource's, and name a namespace or an object. */
+function mayNameQuota(member: ResourceMetricsHost, { name }: PrefixQuota): boolean {
+  return mayName(member, { prefix: resourcePrefixLength(name) === name.length ? name : "" });
+}
+
+function areKeysOpen({ config, state, follower }: ResourceMetricsHost): boolean {
+  if (state.auth.enabled || follower?.exposure !== undefined || requiresClientCertificates(config)) return false;
+  return config.listenMetricsUrls.every(isLocal) || !clientUrlsOf(config).every(isLocal);
 }

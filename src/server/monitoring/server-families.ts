@@ -17,6 +17,7 @@ interface ServerMetricsSource {
     "appliedIndex" | "committedIndex" | "memberId" | "metrics" | "outOfSpace" | "proposer" | "reads" | "state"
   >;
   readonly gate: { readonly admission: CallAdmission };
+  readonly shedder: { readonly isOn: boolean; readonly refusedCalls: number };
 }
 
 /** The metrics of leadership, proposals, read indexes and learner promotions. */
@@ -89,8 +90,16 @@ export function raftFamilies(f: MetricFamilies, { member }: ServerMetricsSource)
 }
 
 /** The metrics of client request counts and latencies. */
-export function requestFamilies(f: MetricFamilies, { member, gate }: ServerMetricsSource): void {
+export function requestFamilies(f: MetricFamilies, { member, gate, shedder }: ServerMetricsSource): void {
   const { metrics } = member;
+  f.gauge("etcd_ts_shedding_clients", "1 while this member cannot keep up, and sends its clients to others.", () =>
+    Number(shedder.isOn),
+  );
+  f.counter(
+    "etcd_ts_shed_calls_total",
+    "Calls that were refused before they began, so that the client repeats them at another member.",
+    () => shedder.refusedCalls,
+  );
   f.counter("etcd_server_client_requests_total", "The total number of client requests per client version.", () =>
     [...gate.admission.clientVersions].map(({ version, type, calls }) => ({
       labels: { client_api_version: version, type },

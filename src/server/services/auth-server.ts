@@ -49,8 +49,11 @@ export class MemberAuthServer implements AuthServer {
 }
 
 /** Adapts a member to the `LoginServer` interface that `Authenticator` needs. */
-export function loginServer(member: Pick<Member, "linearizableRead" | "proposer">): LoginServer {
+export function loginServer(member: Pick<Member, "follower" | "linearizableRead" | "proposer">): LoginServer {
   return {
+    get authority() {
+      return member.follower?.passwords;
+    },
     linearizableRead: (caller) => member.linearizableRead(caller),
     async propose(field, body, span): Promise<AuthOutcome> {
       try {

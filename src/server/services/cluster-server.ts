@@ -34,6 +34,8 @@ import type { PeerRequests } from "../member/peer-transport.ts";
 import type { SuccessorHost } from "../member/raft/leadership-transfer.ts";
 import { successorOf, transferTo } from "../member/raft/leadership-transfer.ts";
 import type { RequestCall } from "../member/raft/pending-requests.ts";
+import { loggedRead } from "./logged-read.ts";
+import { isStalled } from "./stalled-members.ts";
 
 const POLL_MS = 10;
 
@@ -42,6 +44,7 @@ type ClusterHost = SuccessorHost &
     Member,
     | "clock"
     | "config"
+    | "health"
     | "isLeader"
     | "isRemoved"
     | "isStopping"
@@ -153,16 +156,13 @@ export class MemberClusterServer implements ClusterServer {
     await sleep(clock, 3 * config.heartbeatIntervalMs);
   }
 
-  /** Resolves to true if this member completes a linearizable read within three heartbeat intervals. */
+  /**
+   * Resolves to true if this member completes a linearizable read, and its WAL has the entries that the read saw,
+   * within three heartbeat intervals.
+   */
   #isUpToDate(): Promise<boolean> {
-    const { clock, config, reads } = this.#member;
-    return new Promise((resolve) => {
-      const timer = clock.setTimer(3 * config.heartbeatIntervalMs, () => resolve(false));
-      reads.add((error) => {
-        timer.cancel();
-        resolve(error === undefined);
-      });
-    });
+    const timeoutMs = 3 * this.#member.config.heartbeatIntervalMs;
+    return new Promise((resolve) => loggedRead(this.#member, timeoutMs, (error) => resolve(error === undefined)));
   }
 
   async updateMember(id: bigint, peerURLs: readonly string[], call?: RequestCall): Promise<readonly ClusterMember[]> {
@@ -236,7 +236,11 @@ export class MemberClusterServer implements ClusterServer {
 
   get #links(): Connectivity {
     const { memberId, peers } = this.#member;
-    return { localId: memberId, activeSinceMs: (id) => peers.activeSinceMs(id) };
+    return {
+      localId: memberId,
+      activeSinceMs: (id) => peers.activeSinceMs(id),
+      isStalled: (id) => isStalled(this.#member, id),
+    };
   }
 
   /** Logs a rejection by --strict-reconfig-check with etcd's message, and returns the error for the client. */

@@ -157,7 +157,7 @@ export class CorruptionChecker {
       (verdict) => verdict.corrupt !== WHOLE_CLUSTER,
     );
     for (const finding of findings) logger.warn(...findingLogEntry(finding, leader));
-    if (corrupt !== undefined) this.#raiseAlarm(corrupt);
+    if (corrupt !== undefined) this.raiseAlarm(corrupt);
     logger.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
   }
 
@@ -209,7 +209,7 @@ export class CorruptionChecker {
     }
     if (verdict.kind === "mismatch") {
       this.#reportMismatch(own, verdict);
-      for (const id of verdict.corrupt) this.#raiseAlarm(id);
+      for (const id of verdict.corrupt) this.raiseAlarm(id);
       return true;
     }
     const fields = {
@@ -253,7 +253,8 @@ export class CorruptionChecker {
     }
   }
 
-  #raiseAlarm(memberId: bigint): void {
+  /** Proposes the CORRUPT alarm for a member, or for the whole cluster with ID 0. */
+  raiseAlarm(memberId: bigint): void {
     const { logger, proposer } = this.#member;
     const request = AlarmRequest.encode({ action: AlarmAction.ACTIVATE, memberID: memberId, alarm: AlarmType.CORRUPT });
     proposer.propose(RequestField.Alarm, request, this.#member.state.auth.rootInfo(), {
@@ -308,11 +309,11 @@ export class CorruptionChecker {
   }
 }
 
-function hashOf({ hash, compactRevision, hashRevision, isAmbiguous = false }: HashKv): KeyValueHash {
+export function hashOf({ hash, compactRevision, hashRevision, isAmbiguous = false }: HashKv): KeyValueHash {
   return { hash, compactRevision, revision: hashRevision, isAmbiguous };
 }
 
-function refusalKind(error: unknown): Exclude<PeerHashResponse["kind"], "hash"> {
+export function refusalKind(error: unknown): Exclude<PeerHashResponse["kind"], "hash"> {
   if (!(error instanceof EtcdError)) return "no answer";
   if (error.kind === "FutureRev") return "future revision";
   if (error.kind === "Compacted") return "compacted";

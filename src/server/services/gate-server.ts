@@ -2,7 +2,14 @@
  * Implements `CallGate`, the checks that every client call passes, on a member: admits calls, identifies callers and
  * checks administrator rights.
  */
-import { CallAdmission, type CallGate, type UnaryTiming } from "../../api/grpc/call-gate.ts";
+import {
+  CallAdmission,
+  type CallGate,
+  identifyNow,
+  logInAgain,
+  type UnaryTiming,
+  wireError,
+} from "../../api/grpc/call-gate.ts";
 import { type EtcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { NONE } from "../../core/raft/types.ts";
@@ -33,6 +40,7 @@ type GateHost = StandbyHost &
     | "leader"
     | "node"
     | "outOfSpace"
+    | "raft"
     | "slowRequests"
     | "voterDisks"
   >;
@@ -96,7 +104,8 @@ export class GateServer implements CallGate {
   #isStuck(): boolean {
     const { outOfSpace, isLeader, appliedIndex, node } = this.#member;
     if (!outOfSpace || isLeader || appliedIndex !== this.#appliedIndex) return false;
-    return appliedIndex < node.basicStatus().hardState.commit;
+    // A follower whose backlog is full drops the leader's appends, and so learns no commit index.
+    return appliedIndex < node.basicStatus().hardState.commit || this.#member.raft.driver.isHeldByDisk;
   }
 
   stop(): void {
@@ -125,6 +134,31 @@ export class GateServer implements CallGate {
 
   holdToken(call: ServerCall): () => void {
     return this.#authenticator.holdToken(call);
+  }
+
+  trackLogin(call: ServerCall, identity: AuthInfo): () => boolean {
+    return this.#authenticator.trackLogin(call, identity);
+  }
+
+  whilePermitted(call: ServerCall, identity: AuthInfo | undefined, check: (identity: AuthInfo) => void): void {
+    const isLoggedIn = identity && this.trackLogin(call, identity);
+    this.admission.keepGrant(call, () => {
+      // A stream from before authentication was enabled may still have a certificate.
+      const username = (identity ?? identifyNow(this, call)?.identity)?.username;
+      if (username === undefined) return logInAgain();
+      try {
+        // The revision of the login is stale by now.
+        check({ username, revision: this.#member.state.auth.revision });
+      } catch (error) {
+        return wireError(error);
+      }
+      return isLoggedIn?.() === false ? logInAgain() : undefined;
+    });
+  }
+
+  /** Fails the streams of {@link whilePermitted} whose grant has ended. DIVERGES: in etcd they go on (ADR 0020). */
+  recheckGrants(): void {
+    if (this.#member.state.auth.enabled) this.admission.failUngrantedStreams();
   }
 
   requireAdmin(identity: AuthInfo | undefined): void {

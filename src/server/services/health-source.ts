@@ -7,6 +7,7 @@ import { AlarmType, RangeRequest } from "../../proto/generated/rpc.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
 import { reportedAlarms } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
+import { loggedRead } from "./logged-read.ts";
 import { type StandbyHost, standbyProblem } from "./standby-calls.ts";
 
 type ProbeHost = StandbyHost & Pick<Member, "clock" | "config" | "metrics" | "misplacement" | "reads" | "tracer">;
@@ -17,7 +18,7 @@ export function healthSource(member: HealthHost): HealthSource {
     hasLeader: () => member.leader !== NONE,
     isLearner: () => member.state.cluster.isLocalMemberLearner,
     alarms: () => reportedAlarms(member, AlarmType.NONE),
-    damage: () => member.damage.current?.message,
+    damage: () => member.damage.current,
     probeRead: (serializable) => probeRead(member, serializable),
   };
 }
@@ -35,10 +36,7 @@ export function probeRead(member: ProbeHost, serializable: boolean): Promise<str
     const { clock, metrics } = member;
     const startMs = clock.now();
     const span = member.tracer?.root("range", PROBE_ATTRIBUTES);
-    let isServed = false;
     const serve = (error: { message: string } | undefined): void => {
-      if (isServed) return;
-      isServed = true;
       const executedMs = clock.now();
       if (error === undefined) {
         executeRange(member.state.store, PROBE);
@@ -61,12 +59,7 @@ export function probeRead(member: ProbeHost, serializable: boolean): Promise<str
       serve({ message: problem });
       return;
     }
-    const timer = clock.setTimer(requestTimeoutMs(member.config), () =>
-      serve({ message: "context deadline exceeded" }),
-    );
-    member.reads.add((error) => {
-      timer.cancel();
-      serve(error);
-    });
+    // Rolling updates wait for this check, so it also waits for the member's own WAL, as every read does in etcd.
+    loggedRead(member, requestTimeoutMs(member.config), serve);
   });
 }

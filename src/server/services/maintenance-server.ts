@@ -1,12 +1,15 @@
 /** Implements `MaintenanceServer`, the backend of the Maintenance service, on a member. */
+
 import { createHash, type Hash } from "node:crypto";
 import type { HealthService } from "../../api/grpc/health.ts";
 import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../../api/grpc/snapshot-call.ts";
-import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
+import { EMPTY_BYTES, idHex, utf8Text } from "../../base/bytes.ts";
 import type { QueuedCaller } from "../../base/cancellation.ts";
 import { damageRefusal } from "../../base/errors/damage-refusal.ts";
-import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { etcdError, textError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { minorVersionText, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -39,6 +42,7 @@ import { entryCheck } from "../member/entry-check.ts";
 import type { Member } from "../member/member.ts";
 import { logTransfer } from "../member/raft/leadership-transfer.ts";
 import type { RequestCall } from "../member/raft/pending-requests.ts";
+import { isStalled } from "./stalled-members.ts";
 import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
@@ -60,6 +64,7 @@ type MaintenanceHost = Pick<
   | "defragmentation"
   | "follower"
   | "header"
+  | "health"
   | "isLeader"
   | "isPublished"
   | "isStopping"
@@ -123,7 +128,11 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
     // As in etcd, listing alarms goes through the Raft log.
     // DIVERGES: not on a full disk, where the entry may not be writable (docs/reference/compat/failures.md).
-    if (!member.outOfSpace) await propose();
+    if (!member.outOfSpace) {
+      await propose();
+      // `etcdctl endpoint health` lists the alarms, and must not pass on a member whose disk has stalled.
+      await member.state.backend.whenLogged;
+    }
     return AlarmResponse.create({ alarms: [...reportedAlarms(member, request.alarm)] });
   }
 
@@ -139,7 +148,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     try {
       await work();
     } catch (error) {
-      logger.warn("failed to defragment", { error: String(error) });
+      logger.warn("failed to defragment", { error: reasonOf(error) });
       throw error;
     } finally {
       if (announce) this.#health.setStatus(ServingStatus.SERVING);
@@ -224,6 +233,12 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     if (!member.isLeader) throw etcdError("NotLeader");
     const transferee = member.state.cluster.member(target);
     if (transferee === undefined || transferee.isLearner) throw etcdError("BadLeaderTransferee");
+    // DIVERGES: etcd tries, and accepts no write for an election timeout.
+    if (target !== member.memberId && isStalled(member, target))
+      throw textError(
+        GrpcCode.FailedPrecondition,
+        `member ${idHex(target)} cannot lead: the disk of its WAL has stalled`,
+      );
     const logEnd = logTransfer(member, target);
     member.transferLeader(target);
     const { clock, config } = member;

@@ -13,6 +13,7 @@ import { WatchService } from "../../api/grpc/watch.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
+import { ClientShedder, movedError } from "../../net/transport/server/client-shedder.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 import { Authenticator } from "./auth/authenticator.ts";
@@ -36,6 +37,7 @@ export interface MemberServices {
   readonly cluster: MemberClusterServer;
   readonly maintenance: MemberMaintenanceServer;
   readonly corruption: CorruptionChecker;
+  readonly shedder: ClientShedder;
   readonly methods: ReadonlyMap<string, GrpcMethod>;
   /** Fails the long-lived streams that normally only the client closes. Other calls continue. */
   endStreams(): void;
@@ -86,7 +88,10 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
       return refusal === undefined ? undefined : etcdError(refusal);
     },
   });
-  member.onAuthChange.add(() => watches.recheckPermissions(member.state.auth.revision));
+  member.onAuthChange.add(() => {
+    gate.recheckGrants();
+    watches.recheckPermissions(member.state.auth.revision);
+  });
   member.onApplied.add(() => watches.flushFew());
   const keepAlives = new OpenStreams();
   const endStreams = (): void => {
@@ -114,6 +119,10 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
     cluster,
     maintenance,
     corruption,
+    shedder: new ClientShedder(clock, {
+      moveWatches: (connections) => watches.interrupt(connections, movedError()),
+      shortestTtlSeconds: () => member.state.lessor.shortestTtlSeconds,
+    }),
     methods,
     endStreams,
   };

@@ -7,6 +7,7 @@ import type { PeerServer } from "../../net/peer/peer-server.ts";
 import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import { openDatabaseCopy } from "../member/snapshot/database-copy.ts";
 import type { ServingMember } from "./member-services.ts";
+import { stateSummary } from "./state-summaries.ts";
 
 /** `running` is called lazily. The member exists by the time that the first peer request arrives. */
 export function peerServer(running: () => ServingMember): PeerServer {
@@ -20,17 +21,13 @@ export function peerServer(running: () => ServingMember): PeerServer {
     saveDatabase: (index, chunks, totalBytes) =>
       running().member.snapshotFiles.databases.receive(index, chunks, undefined, totalBytes),
     openDatabase: () => openDatabaseCopy(running().member),
-    diskState: () => {
-      const { damage, misplacement } = running().member;
-      if (misplacement !== undefined) return "misplaced";
-      return damage.isOutvoted ? "outvoted" : damage.current === undefined ? "intact" : "damaged";
-    },
     versions: () => running().member.state.versions(),
     // DIVERGES: with authentication on, etcd requires an administrator's token here. An administrator who is identified
     // by a certificate has no token, so a follower could not forward the request. The token would add no protection
     // either: any client that can use the peer port can propose anything.
     promoteMember: (id) => running().cluster.promoteMember(id, undefined),
     hashKv: (revision) => running().maintenance.hashKv(revision),
+    stateSummary: (request) => stateSummary(running().member, request),
     downgradeEnabled: async () => {
       const { member } = running();
       // DIVERGES: respond immediately if there is no leader. The requesting member is joining, and may be the one that
@@ -40,13 +37,17 @@ export function peerServer(running: () => ServingMember): PeerServer {
     },
     renewLease: async (id) => {
       const { member, leases } = running();
-      if (!member.isLeader) throw etcdError("NotPrimaryLessor");
+      if (!member.isLeader || member.damage.isOutvoted) throw etcdError("NotPrimaryLessor");
       return leases.renewForPeer(id);
     },
-    renewLeases: (ids) => running().leases.renewBatch(ids),
+    renewLeases: async (ids) => {
+      const { member, leases } = running();
+      if (member.damage.isOutvoted) throw etcdError("NotPrimaryLessor");
+      return leases.renewBatch(ids);
+    },
     leaseTimeToLive: (id, keys) => {
       const { member, leases } = running();
-      if (!member.isLeader) throw etcdError("NotPrimaryLessor");
+      if (!member.isLeader || member.damage.isOutvoted) throw etcdError("NotPrimaryLessor");
       return leases.timeToLive(LeaseTimeToLiveRequest.create({ id, keys }));
     },
   };

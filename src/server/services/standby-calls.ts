@@ -1,6 +1,6 @@
 /**
  * Decides which reads a standby (a member with --follow) rejects: almost all of them until its initial copy is
- * complete, and health checks once it has stopped following.
+ * complete or while it is less protected than its source, and health checks once it has stopped following.
  */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -28,10 +28,15 @@ export type StandbyHost = Pick<Member, "follower" | "isPublished" | "state">;
 
 /**
  * Rejects calls until the initial copy is complete, so that no client mistakes the empty store for the source cluster's
- * data, or promotes it.
+ * data, or promotes it. Also rejects them while the copy would be open to callers whom the source refuses.
  */
 export function refuseWithoutCopy(member: StandbyHost, method: string): EtcdError | undefined {
-  return lacksCopy(member) && !SERVED_WITHOUT_COPY.has(method) ? textError(GrpcCode.Unavailable, NO_COPY) : undefined;
+  const reason = closedReason(member);
+  return reason === undefined || SERVED_WITHOUT_COPY.has(method) ? undefined : textError(GrpcCode.Unavailable, reason);
+}
+
+function closedReason(member: StandbyHost): string | undefined {
+  return lacksCopy(member) ? NO_COPY : member.follower?.exposure;
 }
 
 /**
@@ -39,8 +44,7 @@ export function refuseWithoutCopy(member: StandbyHost, method: string): EtcdErro
  * because that is exactly when its copy is needed.
  */
 export function standbyProblem(member: StandbyHost): string | undefined {
-  if (lacksCopy(member)) return NO_COPY;
-  return member.follower?.status().state === "stopped" ? STOPPED : undefined;
+  return closedReason(member) ?? (member.follower?.status().state === "stopped" ? STOPPED : undefined);
 }
 
 /**

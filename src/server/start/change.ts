@@ -9,10 +9,11 @@ import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { RepairMethod } from "../../core/repair/repair-plan.ts";
 import type { Change } from "../../core/start/start-table.ts";
-import { removeMarker, writeMarker } from "../../storage/marker-file.ts";
-import { restoreFirstState, sourceOf } from "../cluster/join/first-state.ts";
+import { writeMarker } from "../../storage/marker-file.ts";
+import { restoreFirstState } from "../cluster/join/first-state.ts";
 import { otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { rememberCluster } from "../cluster/join/lone-founder.ts";
+import { discardRestored } from "../cluster/join/own-restore.ts";
 import { readmit } from "../cluster/join/readmission.ts";
 import { finishSettingAside, setDataAside } from "../cluster/join/set-aside.ts";
 import { installStaged, setDatabaseAside } from "../cluster/repair/database-files.ts";
@@ -27,25 +28,20 @@ export interface Repaired {
   readonly asidePath?: string | undefined;
 }
 
-export async function change(
-  action: Change,
-  reason: string,
-  inquiry: Inquiry,
-): Promise<{ readonly memory: StartMemory; readonly repaired?: Repaired }> {
+interface Changed {
+  readonly memory: StartMemory;
+  readonly repaired?: Repaired;
+}
+
+export async function change(action: Change, reason: string, inquiry: Inquiry): Promise<Changed> {
   const { environment, survey, found, ports, memory } = inquiry.round;
-  const { config, logger } = environment;
   const { identity, cluster, search, replacement } = inquiry;
-  const repaired = (method: RepairMethod, asidePath?: string) => ({
-    memory: {},
-    repaired: { method, damage: (found.problem?.text ?? found.databaseProblem)!, asidePath },
-  });
   switch (action) {
-    case "resume":
-      await finishSettingAside(environment, survey.markers.rejoin.value!);
-      return { memory: {} };
+    case "set-aside":
+      return await setAside(reason, inquiry);
     case "discard":
-      if (found.pending === "none") return repaired("first-start", await setDatabaseAside(environment));
-      await sourceOf(environment, survey.markers.bootstrap.value!.proposal.restorePoint).discardRestore();
+      if (found.pending === "none") return repaired(inquiry, "first-start", await setDatabaseAside(environment));
+      await discardRestored(environment);
       return { memory: {} };
     case "remember":
       await rememberCluster(environment, cluster!);
@@ -68,36 +64,39 @@ export async function change(
       // Write the WAL mark before replacing the database, which may be the only evidence that the WAL lacks entries.
       const receivedIndex = replacement!.source === "peer" && found.log === "whole" ? replacement!.facts.index : 0;
       await writeMarker(environment, "walMark", { ...found.mark!, receivedIndex });
-      return repaired(replacement!.source, await installStaged(environment, survey.database.path));
-    }
-    case "rejoin": {
-      if (found.standing === "readmitted")
-        return readmit(environment, survey.markers.incarnation.value ?? identity).then(() => ({ memory: {} }));
-      const cause = found.standing === "removed" ? reason : found.logProblem;
-      const path = await setDataAside(environment, identity, otherPeerUrls(cluster!.members, config));
-      logger.warn("set this member's data aside", {
-        reason: cause,
-        path,
-        "previous-member-id": idHex(identity.memberId),
-      });
-      return found.standing === "removed" ? { memory: {} } : repaired("rejoin");
-    }
-    case "abandon": {
-      const path = await setDataAside(environment, identity, []);
-      // Setting the data aside wrote the rejoin marker file, which makes the next start wait for the old cluster.
-      // Remove it, because that cluster consisted only of this member.
-      await removeMarker(environment, "rejoin");
-      const message = "set this member's data aside to restore the backup, which may lack the last writes";
-      logger.warn(message, { reason: found.logProblem, path });
-      return repaired("restore");
-    }
-    case "reset": {
-      const path = await setDataAside(environment, identity, []);
-      await removeMarker(environment, "rejoin");
-      logger.warn("set this standby's copy aside", { path });
-      return { memory: {} };
+      return repaired(inquiry, replacement!.source, await installStaged(environment, survey.database.path));
     }
     default:
       return unreachable(action);
   }
+}
+
+function repaired({ round: { found } }: Inquiry, method: RepairMethod, asidePath?: string): Changed {
+  return { memory: {}, repaired: { method, damage: (found.problem?.text ?? found.databaseProblem)!, asidePath } };
+}
+
+async function setAside(reason: string, inquiry: Inquiry): Promise<Changed> {
+  const { environment, survey, found } = inquiry.round;
+  const { config, logger } = environment;
+  const { identity, cluster } = inquiry;
+  if (found.pending === "move") await finishSettingAside(environment, survey.markers.aside.value!);
+  else if (found.origin === "discarded")
+    logger.warn("set this standby's copy aside", { path: await setDataAside(environment, "reset") });
+  else if (found.standing === "readmitted") await readmit(environment, survey.markers.incarnation.value ?? identity);
+  else if (cluster === undefined) {
+    const message = "set this member's data aside to restore the backup, which may lack the last writes";
+    logger.warn(message, { reason: found.logProblem, path: await setDataAside(environment, "restore") });
+    return repaired(inquiry, "restore");
+  } else {
+    const isRemoved = found.standing === "removed";
+    const { clusterId, memberId } = identity;
+    const rejoiner = { clusterId, memberId, peerUrls: otherPeerUrls(cluster.members, config) };
+    logger.warn("set this member's data aside", {
+      reason: isRemoved ? reason : found.logProblem,
+      path: await setDataAside(environment, "rejoin", rejoiner),
+      "previous-member-id": idHex(memberId),
+    });
+    if (!isRemoved) return repaired(inquiry, "rejoin");
+  }
+  return { memory: {} };
 }

@@ -230,7 +230,7 @@ class ListeningMember implements MemberRun {
     const serves = this.#untilReady(
       rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
     );
-    await (member.follower === undefined ? serves : this.#awaitBriefly(serves));
+    await (member.follower === undefined ? this.#awaitUnlessDiffering(serves) : this.#awaitBriefly(serves));
     await activityPorts.stop();
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
@@ -242,6 +242,23 @@ class ListeningMember implements MemberRun {
     health.setStatus(ServingStatus.SERVING);
     logServing(logger, listening, httpListening.length > 0 ? "grpc" : "grpc+http");
     logServing(logger, httpListening, "http");
+  }
+
+  /**
+   * Waits for `serves`, or until the member finds that its data differs from a voter's. It then refuses all requests
+   * for data, and accepts clients so that `endpoint status` and `doctor` can report why. With
+   * --auth-root-password-file, authentication may not be enabled yet, so only the activity page reports it.
+   */
+  async #awaitUnlessDiffering(serves: Promise<void>): Promise<void> {
+    const { board, rootPassword } = this.#listenerParts;
+    const { member, proof } = this.running;
+    const differs = deferred();
+    proof.onObstacle = ({ reason, nextStep }) => {
+      board.begin(board.kind ?? "starting", "it is comparing its data with that of the other voters");
+      board.block(reason, nextStep);
+      if (member.damage.isOutvoted && rootPassword === undefined) differs.resolve();
+    };
+    await Promise.race([serves, differs.promise]);
   }
 
   /**

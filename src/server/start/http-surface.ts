@@ -20,11 +20,10 @@ import { serveVersion } from "../../net/peer/member-handler.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler } from "../../net/transport/http/upgrade.ts";
-import type { OriginHeaders } from "../../net/transport/server/connection-context.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
 import { redactArguments } from "../config/options/secrets.ts";
-import { memberMetricFamilies } from "../monitoring/member-families.ts";
+import { memberMetricFamilies, metricsPortFamilies } from "../monitoring/member-families.ts";
 import { memberHoldings } from "../monitoring/memory-holders.ts";
 import { descriptorLimit, memoryStatistics } from "../monitoring/process-metrics.ts";
 import { NodeProfiler } from "../monitoring/profiler.ts";
@@ -34,8 +33,8 @@ import type { RunningMember } from "./running-member.ts";
 export interface HttpSurface {
   /** The handler for the client addresses. */
   readonly client: HttpHandler;
-  /** The CORS headers for gRPC responses on client addresses with TLS. */
-  readonly originHeaders: OriginHeaders;
+  /** The rules for browsers, which also apply to gRPC responses and to the peer port. */
+  readonly access: AccessControl;
   /** Handles WebSocket upgrades on the client addresses. Undefined if the gRPC gateway is disabled. */
   readonly upgrade: UpgradeHandler | undefined;
   /** The handler for --listen-metrics-urls. */
@@ -68,17 +67,18 @@ export function httpSurface(
   const source = healthSource(member);
   const client = new HttpRouter();
   const metrics = new HttpRouter();
-  const scrape = metricsHandler(families, scrapes, clock);
   health.install(client, source);
   // The metrics port opens before the client port, so its health check must also consider whether clients are served
   // yet.
   health.install(metrics, { ...source, servesClients: platform.servesClients });
-  for (const router of [client, metrics]) router.on("/metrics", scrape);
+  client.on("/metrics", metricsHandler(families, scrapes, clock));
+  metrics.on("/metrics", metricsHandler(metricsPortFamilies(families, running), scrapes, clock));
   client.on(ACTIVITY_PATH, platform.activity);
   client.on("/version", (exchange) => serveVersion(exchange, member.state.versions()));
   refuseV2Api(client, logger);
   refuseV3Alpha(client, logger);
-  const commandLine = redactArguments(process.argv);
+  // These pages need no login, and a prefix quota names keys.
+  const commandLine = redactArguments(process.argv, ["prefix-quota"]);
   installDebugVars(client, {
     client_memory: () => {
       const { transitBytes, transitBytesMax, lasting, lastingBytes, lastingBytesMax, evictions, refusals } =
@@ -117,5 +117,5 @@ export function httpSurface(
     client.on("/v3/", gateway);
     upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: platform.messageBytesMax * 2 });
   } else refuseGateway(client, logger);
-  return { client: access.guard(client.handle), originHeaders: access.originHeaders, upgrade, metrics: metrics.handle };
+  return { client: access.guard(client.handle), access, upgrade, metrics: access.guardPages(metrics.handle) };
 }

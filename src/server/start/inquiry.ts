@@ -4,26 +4,24 @@
  * it without changing it), decides and acts.
  */
 
-import { resolve } from "node:path";
-import { parseOrigin } from "../../backup/lineage/origin.ts";
-import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
-import { callWorker } from "../../backup/writer/worker-writer.ts";
-import { reasonOf } from "../../base/errors/failure-reason.ts";
+import type { BackupLead } from "../../backup/repair/backup-lead.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
+import type { ClusterSighting } from "../../core/membership/cluster-recognition.ts";
+import { newcomerVerdict } from "../../core/membership/newcomer.ts";
 import { findOwnEntry } from "../../core/membership/rejoin-safety.ts";
 import { classifyFounders } from "../../core/membership/rival-cluster.ts";
 import type { Assessment, Observed } from "../../core/start/findings.ts";
+import type { Mode } from "../../core/start/mode.ts";
+import { newlyListed } from "../../core/start/site.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
-import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { Survey } from "../../storage/survey/survey.ts";
 import { searchCluster } from "../cluster/join/cluster-search.ts";
-import { type JoinEnvironment, otherPeerUrls } from "../cluster/join/join-environment.ts";
+import { otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { findOldCluster } from "../cluster/join/lone-founder.ts";
 import { awaitMembershipVerdict, placeOf } from "../cluster/join/rejoin.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
-import { warnOfMissingDirectory } from "../cluster/join/worker-archive.ts";
 import { findReplacement, type Replacement } from "../cluster/repair/database-repair.ts";
 import {
   memberLists,
@@ -33,10 +31,19 @@ import {
   whileListening,
 } from "../cluster/repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../cluster/repair/repair-environment.ts";
-import { firstStartTimeoutMs, type MemberConfig } from "../config/member-config.ts";
+import { firstStartTimeoutMs } from "../config/member-config.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
+import { emptyStartRefusal, findBackupLead, leadText } from "./backup-evidence.ts";
+import { awaitOwnAddress } from "./own-address.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
-import { hasQuorumWithout, isDialedBy, isDialedByQuorum, isRunningElsewhere } from "./running-quorum.ts";
+import {
+  forcedRivalText,
+  hasQuorumWithout,
+  isDialedBy,
+  isDialedByQuorum,
+  isRunningElsewhere,
+  OLD_ADDRESS_TIMEOUT_MS,
+} from "./running-quorum.ts";
 
 /**
  * Members dial a missing peer every 100 ms. So peers that this member's files do not list will have dialed it within
@@ -80,6 +87,7 @@ export interface Round {
   readonly environment: RepairEnvironment;
   readonly ports: StartPorts;
   readonly survey: Survey;
+  readonly mode: Mode;
   readonly found: Assessment;
   readonly memory: StartMemory;
 }
@@ -93,6 +101,9 @@ export class Inquiry {
   cluster: FetchedCluster | undefined;
   search: Awaited<ReturnType<typeof searchCluster>> | undefined;
   replacement: Replacement | undefined;
+  backupLead: BackupLead | undefined;
+  /** True if the other initial members have confirmed that this one has never run. */
+  isNew: boolean;
   readonly round: Round;
 
   constructor(round: Round) {
@@ -104,7 +115,8 @@ export class Inquiry {
     const clusterId = survey.markers.rejoin.value?.clusterId ?? 0n;
     this.answers = {};
     this.identity = memory.ran ?? { clusterId, memberId, ...survey.log.owner, members };
-    this.obstacle = this.cluster = this.search = this.replacement = undefined;
+    this.obstacle = this.cluster = this.search = this.replacement = this.backupLead = undefined;
+    this.isNew = false;
     this.round = round;
   }
 
@@ -119,8 +131,10 @@ export class Inquiry {
       archived: async () => this.#recordObstacle(await emptyStartRefusal(this.round.environment)),
       founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
+      split: async () => this.#recordObstacle(await forcedRivalText(this.round.environment, this.identity)),
       cloned: () => this.#isCloned(),
-      outgrown: () => this.#isOutgrown(),
+      reached: () => this.#isReached(),
+      outgrown: () => this.#outgrown(),
       place: () => this.#place(),
       outrun: () => this.#isOutrun(),
       covered: () => this.#isCovered(),
@@ -163,6 +177,8 @@ export class Inquiry {
     this.identity = { ...planned, memberId: own.id };
     const urls = planned.members.flatMap((member) => (member === own ? [] : member.peerURLs));
     const responses = await probeAll(environment, urls, firstStartTimeoutMs(config));
+    const others = planned.members.flatMap((member) => (member === own ? [] : responses.get(member.peerURLs[0]!)!));
+    this.isNew = newcomerVerdict(this.identity, others) === "new";
     return classifyFounders({ clusterId: planned.clusterId, own, token: config.initialClusterToken }, responses);
   }
 
@@ -183,17 +199,29 @@ export class Inquiry {
     return whileListening(environment, () => isRunningElsewhere(environment, this.identity));
   }
 
-  async #isOutgrown(): Promise<boolean> {
+  #isReached(): Promise<boolean> {
     const { environment, ports, survey } = this.round;
-    if (!(await ports.isDialed())) return false;
     ports.release();
-    const { clusterId, memberId } = this.identity;
-    const isOutgrown = await isDialedBy(environment, UNLISTED_PEERS_WAIT_MS, (peer) => {
-      const hasOtherVoter = peer.members.some(({ id, isLearner }) => id !== memberId && !isLearner);
-      return peer.clusterId === clusterId && hasOtherVoter;
-    });
-    const text = `wal: ${survey.dirs.wal}: this copy is from before the cluster grew, and the members that joined it are running`;
-    return this.#recordObstacle(isOutgrown ? text : undefined);
+    return awaitOwnAddress(environment, { ...this.identity, isAuthEnabled: survey.database.isAuthEnabled });
+  }
+
+  async #outgrown(): Promise<Answers["outgrown"]> {
+    const { environment, ports, survey, mode } = this.round;
+    const { log, database, dirs } = survey;
+    const isKnown = (id: bigint): boolean => log.roles.get(id) === false || database.removedIds.has(id);
+    const hasNewVoter = ({ clusterId, members }: ClusterSighting): boolean =>
+      clusterId === this.identity.clusterId &&
+      members.some(({ id, isLearner }) => id !== this.identity.memberId && !isLearner && !isKnown(id));
+    const listed = newlyListed(survey, mode.self!);
+    const states = await probeAll(environment, listed, OLD_ADDRESS_TIMEOUT_MS);
+    let isRunning = [...states.values()].some((state) => state.kind === "member" && hasNewVoter(state));
+    if (!isRunning && (await ports.isDialed())) {
+      ports.release();
+      isRunning = await isDialedBy(environment, UNLISTED_PEERS_WAIT_MS, hasNewVoter);
+    }
+    if (!isRunning) return listed.length > 0 ? "listed" : "no";
+    this.obstacle = `wal: ${dirs.wal}: this copy is from before the cluster grew, and the members that joined it are running`;
+    return "running";
   }
 
   async #siblings(): Promise<Answers["siblings"]> {
@@ -237,22 +265,10 @@ export class Inquiry {
     });
   }
 
-  /**
-   * Checks whether the backup has later entries than the WAL. A member that continues alone has no leader that could
-   * reveal missing entries.
-   */
   async #isOutrun(): Promise<boolean> {
     const { environment, survey } = this.round;
-    const { log, dirs, markers } = survey;
-    const origin = parseOrigin(markers.origin.value);
-    // A learner uploads entries to the backup too, and may legitimately be ahead of this member.
-    if (origin?.kind !== "history" || (log.roles.size > 1 && !environment.config.forceNewCluster)) return false;
-    const end = await environment.backup?.endOf(origin.history).catch((error: unknown) => {
-      environment.logger.warn("cannot compare the WAL with the backup", { error: String(error) });
-      return undefined;
-    });
-    const text = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but its backup has entry ${end}`;
-    return this.#recordObstacle(end !== undefined && log.lastIndex < end ? text : undefined);
+    this.backupLead = await findBackupLead(environment, survey);
+    return this.#recordObstacle(this.backupLead && leadText(survey, this.backupLead));
   }
 
   async #isCovered(): Promise<boolean> {
@@ -279,39 +295,4 @@ export class Inquiry {
       return !this.#recordObstacle(error.message);
     }
   }
-}
-
-/**
- * Implements --backup-refuse-empty-start: a member without data must not found a new cluster if a backup exists.
- * Returns the error text, or undefined if the cluster may be founded. Creates no files, so that the suggested restore
- * command finds the data directory empty.
- */
-async function emptyStartRefusal(environment: JoinEnvironment): Promise<string | undefined> {
-  const { config } = environment;
-  const advice = await restoreAdvice(config);
-  if (advice === undefined) {
-    await warnOfMissingDirectory(config, environment);
-    return undefined;
-  }
-  return (
-    `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
-    "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +
-    "If its cluster has other members, restoring this one alone splits it: while they have a quorum, start it with " +
-    "--join=THEIR_CLIENT_URLS and --join-replace instead. " +
-    advice
-  );
-}
-
-async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
-  const { name, walDir, backupUrl, backupIdentityFile } = config;
-  const flags = [
-    `--member=${name}`,
-    `--data-dir=${resolve(config.dataDir)}`,
-    ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
-  ];
-  const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
-  return await callWorker<string | undefined>(backupUrl, "firstStart", request).catch((cause: unknown) => {
-    const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;
-    throw new BootstrapError(`--backup-refuse-empty-start is set, and ${reason}`, { cause });
-  });
 }

@@ -5,7 +5,8 @@ import { unreachable } from "../../base/assert.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { changing, inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
-import { assess, DEFAULT_SETTINGS, knownVoters } from "../../core/start/findings.ts";
+import { assess, knownVoters } from "../../core/start/findings.ts";
+import { DEFAULT_MODE } from "../../core/start/mode.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import { isUnreadable } from "../../io/uncached.ts";
 import { dataDir } from "../../storage/data-dir.ts";
@@ -62,7 +63,7 @@ export async function nextStep(
   const { fileSystem } = machine;
   const dirs = dataDir(config.dataDir, config.walDir);
   const survey = await surveyDataDir({ ...machine, dirs }, { isThorough: false }).catch(unlessFileError);
-  const found = survey && assess(survey, DEFAULT_SETTINGS);
+  const found = survey && assess(survey, DEFAULT_MODE);
   // Suggest rebuilding the database from the WAL only if the WAL is complete. The database may be the only evidence
   // that the WAL has lost entries.
   if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
@@ -149,9 +150,21 @@ export async function foreignDatabaseStep(
   );
 }
 
-/** Returns the advice for a member whose files are usable, but whose backup has later writes. */
-export function recoveryStep(config: Settings): string {
-  return `run ${inlineCommand(rebuildCommand("recover", config, "alone"))}, and start the member again`;
+/**
+ * Returns the advice for a member that runs alone, but is older than its backup. `archivedIndex` is the backup's last
+ * index, or Infinity if the backup has a different Raft log.
+ */
+export function recoveryStep(config: Settings, archivedIndex: number): string {
+  const command = rebuildCommand(Number.isFinite(archivedIndex) ? "recover" : "restore", config, "alone");
+  return `run ${inlineCommand(command)}, and start the member again`;
+}
+
+/** Returns the advice for a member that has usable files, but no evidence on which it could vote. */
+export function noQuorumStep(config: Settings, archivedIndex: number): string {
+  const rebuild = Number.isFinite(archivedIndex)
+    ? `run ${inlineCommand(rebuildCommand("recover", config, "no-quorum"))} (add copies of the other members' directories as further arguments)`
+    : `run ${inlineCommand(rebuildCommand("restore", config, "no-quorum"))}`;
+  return `start the other members. If one is lost for good, or all run and elect no leader, stop all members, ${rebuild}, and follow what that prints`;
 }
 
 type RebuildMethod = "recover" | "restore";

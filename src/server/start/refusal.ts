@@ -7,20 +7,22 @@ import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
 import { findSwappedMembers, knownVoters } from "../../core/start/findings.ts";
+import { newlyListed } from "../../core/start/site.ts";
 import type { RefusingRow, Situation } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
+import { asidePath } from "../../storage/set-aside.ts";
 import { mayReplace, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../cluster/join/readmission.ts";
 import { ListenError } from "../cluster/listeners.ts";
 import { memberLists, whileListening } from "../cluster/repair/peer-search.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
-import type { Inquiry } from "./inquiry.ts";
+import type { Inquiry, Round } from "./inquiry.ts";
 import { type ClusterCase, recoveryStep } from "./next-step.ts";
 import { hasQuorumWithout, isRunningElsewhere } from "./running-quorum.ts";
-import { searchesForCluster, startSettings } from "./start-flags.ts";
+import { searchesForCluster } from "./start-mode.ts";
 
 /** How long to collect the URLs of the peers that dial this member. Members dial a missing peer every 100 ms. */
 const DIALER_URLS_WAIT_MS = 300;
@@ -52,12 +54,15 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
   // DIVERGES: etcd would start an empty cluster, and its clients would conclude that all their keys were deleted.
   unfinishedRestore: ({ round }) =>
     new BootstrapError(
-      `${round.survey.dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
+      `${round.survey.dirs.root}${round.survey.isRestoring ? `/${RESTORE_MARK}` : ""}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
     ),
-  standbyWithoutFollow: ({ round }) =>
+  standbyWithoutFollow: ({ round: { survey } }) =>
     new BootstrapError(
-      `${round.survey.dirs.root} is a standby's copy of another cluster, and takes no writes: start it with --follow again. ` +
-        "To make it writable, then run `etcdctl follow promote`, which also works if the source is gone",
+      `${survey.dirs.root} is a standby's copy of another cluster, and takes no writes: start it with --follow again. ` +
+        "To make it writable, then run `etcdctl follow promote`, which also works if the source is gone" +
+        (isFaulty(survey.markers.follow)
+          ? `. Its record is damaged, so if it is no standby, run: ${shellCommand(changing`rm -f ${resolve(survey.faultyMarkerPaths[0]!)}`)}`
+          : ""),
     ),
   followWithoutStandby: ({ round }) =>
     new BootstrapError(
@@ -65,46 +70,62 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
         "or give the standby an empty --data-dir",
     ),
   // DIVERGES: etcd runs as the member that owns the data, so two processes may vote under one ID.
-  swappedData: ({ round }) => new BootstrapError(swapText(round.survey, round.environment.config)),
+  swappedData: ({ round }) => new BootstrapError(swapText(round)),
   misplacedWal: ({ round }) => new BootstrapError(round.found.logProblem),
   unsupportedDatabase: ({ round }) => new BootstrapError(round.found.databaseProblem),
 
   damagedWithoutWal: missingWalError,
   restoredPeersDial: rivalClusterError,
-  erasedData: missingWalError,
+  erasedData: (inquiry) =>
+    inquiry.round.survey.nearbyData === undefined
+      ? missingWalError(inquiry)
+      : new BootstrapError(inquiry.round.found.logProblem),
+  backupGone: ({ round: { survey } }) =>
+    new BootstrapError(
+      `this member has moved its data to ${asidePath(survey.dirs.root, survey.markers.aside.value!.folder)} to restore its backup, ` +
+        "but finds none to restore. Check --backup-url, its volume and --initial-cluster-from-backup. To begin an empty " +
+        `cluster, run: ${shellCommand(changing`rm -f ${resolve(markerPath(survey, "aside"))}`)}`,
+    ),
   emptyBesideBackup: ({ obstacle }) => new BootstrapError(obstacle),
-  alreadyBootstrapped: ({ identity }) => new BootstrapError(`${nameOf(identity)} has already been bootstrapped`),
-  rivalCluster: rivalClusterError,
+  foundedAlready: (inquiry) =>
+    inquiry.answers.founders === "known"
+      ? new BootstrapError(`${nameOf(inquiry.identity)} has already been bootstrapped`)
+      : rivalClusterError(inquiry),
 
-  forcedOutgrownCopy: (inquiry) =>
+  forcedOutgrown: (inquiry) =>
     new BootstrapError(
       `--force-new-cluster would split the cluster: ${inquiry.obstacle}. Start without that flag to go on with them, ` +
         "or stop them first to give up their data",
+    ),
+  // DIVERGES: etcd serves the old data as a cluster of one.
+  earlyCopy: ({ round: { survey, mode } }) =>
+    new BootstrapError(
+      `${survey.dirs.root} is a copy from when this member was the only voter, but --initial-cluster now also lists ` +
+        `${newlyListed(survey, mode.self!).join(", ")}. Those members may have later writes: start them, and then this ` +
+        "member again. To give up their data and go on alone, start once with --force-new-cluster",
     ),
 
   // DIVERGES: etcd forces the new cluster, and the other members exit as removed when they next reach this member.
   forceAgainstQuorum: ({ round, identity }) =>
     new BootstrapError(
       `--force-new-cluster: the other members of the cluster of ${nameOf(identity)} are running and have a quorum. ` +
-        (round.survey.isCopy
+        (round.found.origin === "copied"
           ? "If this copy is to be a separate cluster, give it other --initial-advertise-peer-urls. "
           : "") +
         "Start without that flag to go on with them, or stop them first to give up their data",
     ),
-  forceBehindBackup: forceBehindBackupError,
+  // DIVERGES: in etcd each forced member becomes a cluster of its own, with the same cluster ID.
+  forcedElsewhere: ({ obstacle }) => new BootstrapError(obstacle),
+  forceBehindBackup: behindBackupError,
   forceOnDamage: unusableFilesError,
 
   foreignDatabase: foreignDatabaseError,
   removed: removedError,
   runningClone: runningCloneError,
 
-  lostWalRepairsOff: unusableFilesError,
-  lostWalRepairsSpent: unusableFilesError,
-  lostWalMayNotReplace: unusableFilesError,
-  lostWalNotListed: unusableFilesError,
-  lostWalPeersSilent: unusableFilesError,
-  lostWalMayNotRestore: unusableFilesError,
-  lostWalBackupIncomplete: unusableFilesError,
+  // DIVERGES: etcd has no backup to compare with, and serves the old data.
+  olderThanBackup: behindBackupError,
+  lostWal: unusableFilesError,
 
   outdatedDatabase: unusableFilesError,
   restoredWithoutPeers: ({ round, identity }) =>
@@ -120,9 +141,8 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
         "To give up their data, stop them first. To keep it, give this member " +
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
     ),
-  damagedRepairsOff: unusableFilesError,
-  damagedRepairsSpent: unusableFilesError,
-  damagedNoReplacement: unusableFilesError,
+  damagedDatabase: unusableFilesError,
+  standIn: runningCloneError,
 };
 
 export async function refusalOf(row: RefusingRow, inquiry: Inquiry): Promise<Error> {
@@ -168,7 +188,7 @@ function rivalClusterError({ round }: Inquiry): Error {
   );
 }
 
-function forceBehindBackupError(inquiry: Inquiry): Error {
+function behindBackupError(inquiry: Inquiry): Error {
   const { environment, survey } = inquiry.round;
   const { dirs } = survey;
   const { answers, identity } = inquiry;
@@ -176,9 +196,11 @@ function forceBehindBackupError(inquiry: Inquiry): Error {
     return new BootstrapError(
       `${dirs.root} is a copy of ${nameOf(identity)}, which still runs and writes to this --backup-url: give the copy another one, or none`,
     );
+  const step = recoveryStep(environment.config, inquiry.backupLead!.index);
+  const [cause, flag] = inquiry.round.mode.force ? ["--force-new-cluster", " without that flag"] : ["this start", ""];
   return new BootstrapError(
-    `--force-new-cluster would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
-      `To keep them, ${recoveryStep(environment.config)} and without that flag. To give them up, use another --backup-url`,
+    `${cause} would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
+      `To keep them, ${step}${flag}. To give them up, use another --backup-url`,
   );
 }
 
@@ -209,8 +231,8 @@ function nameOf({ memberId }: Owner): string {
   return `member ${idHex(memberId)}`;
 }
 
-function swapText(facts: Facts, config: RepairEnvironment["config"]): string {
-  const { owner, described } = findSwappedMembers(facts, startSettings(config))!;
+function swapText({ survey: facts, mode, environment: { config } }: Round): string {
+  const { owner, described } = findSwappedMembers(facts, mode)!;
   const [ownerName, name] = [owner.name || idHex(owner.id), described.name].map((text) => JSON.stringify(text));
   const folders = config.walDir === "" ? facts.dirs.member : `${facts.dirs.member} and the files in ${facts.dirs.wal}`;
   return (

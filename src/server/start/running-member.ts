@@ -13,6 +13,7 @@ import type { MemberConfig } from "../config/member-config.ts";
 import { maintenanceJobs } from "../jobs/auto-maintenance.ts";
 import type { ContinuousBackup } from "../jobs/backup/continuous-backup.ts";
 import { type PreparedBackup, prepareBackup } from "../jobs/backup/prepare-backup.ts";
+import { clientSheddingJob } from "../jobs/client-shedding.ts";
 import { memberJobs } from "../jobs/member-jobs.ts";
 import { BlameFile } from "../jobs/space/blame-file.ts";
 import { QuotaAlarm } from "../jobs/space/quota-alarm.ts";
@@ -39,12 +40,14 @@ import {
   type ServiceParts,
   type ServingMember,
 } from "../services/member-services.ts";
+import { StateProof } from "../services/state-proof.ts";
 import { WalMarkKeeper } from "./wal-mark-keeper.ts";
 
 export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
   /** True if the member started from an existing WAL, so that its data can be compared with its peers' data. */
   readonly isRestarted: boolean;
   readonly walMark: WalMarkKeeper;
+  readonly proof: StateProof;
   readonly passwords: PasswordHasher;
   readonly audit: AuditLog | undefined;
   readonly backup: ContinuousBackup | undefined;
@@ -94,8 +97,15 @@ export async function runMember(
     appliedIndex: appliedIndexOf(() => member),
     readFile,
   });
-  const { database, raft } = await openDataDir(environment, network, options.stored);
   const isRestarted = options.stored !== undefined;
+  // The member must never write into a directory that has replaced its own. A first start has yet to create its own.
+  const pin = (): (() => void) | undefined => machine.fileSystem.pin?.([dirs.root, dirs.member, dirs.snap, dirs.wal]);
+  const earlyUnpin = isRestarted ? pin() : undefined;
+  const { database, raft } = await openDataDir(environment, network, options.stored).catch((error: unknown) => {
+    earlyUnpin?.();
+    throw error;
+  });
+  const unpin = earlyUnpin ?? pin();
   let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;
   try {
@@ -114,13 +124,15 @@ export async function runMember(
     await backup?.close();
     await closeAfterFailure(raft.wal);
     await closeAfterFailure(database.backend);
+    unpin?.();
     throw error;
   }
   const services = servicesOf(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
-  member.upkeep.add(corruption, walMark);
+  const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
+  member.upkeep.add(corruption, walMark, proof, clientSheddingJob(member, services.shedder));
   if (config.autoMaintenance) {
     const alarm = new QuotaAlarm(member, environment);
     await alarm.load();
@@ -137,6 +149,7 @@ export async function runMember(
     member,
     isRestarted,
     walMark,
+    proof,
     passwords,
     secondOpinions: machine.secondOpinions,
     stop: async () => {
@@ -145,6 +158,7 @@ export async function runMember(
       try {
         await member.stop();
       } finally {
+        unpin?.();
         if (audit !== undefined) await audit.close();
       }
     },

@@ -3,11 +3,13 @@
  * process runs as this member. In both cases, starting could split the cluster.
  */
 import { urlTexts } from "../../base/go/go-url.ts";
+import type { PeerState } from "../../core/membership/bootstrap-step.ts";
 import type { ClusterSighting } from "../../core/membership/cluster-recognition.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
+import { findForcedRival } from "../../core/membership/rival-cluster.ts";
 import { sleep } from "../../io/clock.ts";
-import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
+import { type JoinEnvironment, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
 import { probeAll, probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 
@@ -16,9 +18,9 @@ const RETRY_MS = 100;
  * How long to wait for a response from this member's old address. If a member has moved and its old address drops
  * packets, its start takes this much longer.
  */
-const OLD_ADDRESS_TIMEOUT_MS = 1500;
+export const OLD_ADDRESS_TIMEOUT_MS = 1500;
 
-export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
+function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
   return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
 }
 
@@ -45,17 +47,37 @@ export async function hasQuorumWithout(
 /**
  * Returns true if another process is running as this member, at the peer URLs that the cluster has on record for it.
  */
-export async function isRunningElsewhere(
-  environment: JoinEnvironment,
-  { clusterId, memberId, members }: FormerIdentity,
-): Promise<boolean> {
-  const stored = members.find(({ id }) => id === memberId)?.peerURLs ?? [];
+export async function isRunningElsewhere(environment: JoinEnvironment, own: FormerIdentity): Promise<boolean> {
+  const stored = own.members.find(({ id }) => id === own.memberId)?.peerURLs ?? [];
   const urls = new Set([...stored, ...urlTexts(environment.config.advertisePeerUrls)]);
-  return [...(await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS))].some(
-    ([url, state]) =>
-      state.kind === "member" &&
-      (clusterId === 0n || state.clusterId === clusterId) &&
-      state.members.some(({ id, peerURLs }) => id === memberId && peerURLs.includes(url)),
+  const states = await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS);
+  return [...states].some(([url, state]) => isMemberAt(url, state, own));
+}
+
+/** True if the response from `url` shows that this member runs there. */
+export function isMemberAt(url: string, state: PeerState, { clusterId, memberId }: FormerIdentity): boolean {
+  return (
+    state.kind === "member" &&
+    (clusterId === 0n || state.clusterId === clusterId) &&
+    state.members.some(({ id, peerURLs }) => id === memberId && peerURLs.includes(url))
+  );
+}
+
+/**
+ * For a start with --force-new-cluster, describes a cluster that another member of the same cluster has become. Returns
+ * undefined if none runs, or if this is a copy at other peer URLs, which is meant to be a second cluster.
+ */
+export async function forcedRivalText(environment: JoinEnvironment, own: FormerIdentity): Promise<string | undefined> {
+  const { config } = environment;
+  if (!own.members.some((member) => member.id === own.memberId && hasOwnUrl(environment, member))) return undefined;
+  const listed = [...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls));
+  const urls = new Set([...otherPeerUrls(own.members, config), ...listed]);
+  const rival = findForcedRival(own, await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS));
+  if (rival === undefined) return undefined;
+  return (
+    `--force-new-cluster would split the cluster: ${rival.members.map(({ name }) => name).join(", ")} already runs it ` +
+    "without this member. The flag is for one member only. To go on with that cluster, replace this member (runbook: " +
+    "One member is lost). If this member may have later writes, stop all, and run `etcdutl recover` on their directories"
   );
 }
 

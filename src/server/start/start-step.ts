@@ -2,15 +2,13 @@
  * One round of a start: surveys the data directory (reads it without changing it), looks up the action in
  * `core/start/start-table.ts`, and carries it out.
  */
-import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { assess } from "../../core/start/findings.ts";
-import { leftoverForce } from "../../core/start/leftover-force.ts";
 import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
+import { ignoreFileError } from "../../io/discard.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
-import { markerPath } from "../../storage/marker-file.ts";
-import { type Survey, surveyDataDir } from "../../storage/survey/survey.ts";
+import { removeMarker } from "../../storage/marker-file.ts";
+import { surveyDataDir } from "../../storage/survey/survey.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { entryCheck } from "../member/entry-check.ts";
 import { change, type Repaired } from "./change.ts";
@@ -18,10 +16,10 @@ import { Inquiry, type StartMemory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";
 import { refusalOf, repairHint, unusableFilesError } from "./refusal.ts";
 import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
-import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
+import { startMode } from "./start-mode.ts";
 
 /** Questions that may wait for peers indefinitely. An operator may restore the data directory in the meantime. */
-const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings"];
+const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings", "reached"];
 const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored", "earlier"];
 
 export type Step =
@@ -32,15 +30,22 @@ export type Step =
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: StartMemory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
-  const watch = new RestoreWatch(withEffectiveConfig(withoutLeftoverForce(given, survey), survey, memory));
+  const { mode, config } = startMode(given, survey, memory);
+  const watch = new RestoreWatch({ ...given, config });
   const { environment } = watch;
-  const { config, clock, logger } = environment;
-  const found = assess(survey, startSettings(config), memory);
-  const inquiry = new Inquiry({ environment, ports, survey, found, memory });
-  const known = { ...found, ...startFlags(config, survey, clock.wallNow()) };
+  const { logger } = environment;
+  const found = assess(survey, mode, memory);
+  const inquiry = new Inquiry({ environment, ports, survey, mode, found, memory });
+  const known = { ...mode, ...found };
+  // Any start without the flag lets --force-new-cluster take effect again, even one that is refused below.
+  if (!given.config.forceNewCluster && survey.markers.forced.state === "intact") {
+    await requireUnlocked(environment);
+    await removeMarker(environment, "forced").catch(ignoreFileError);
+  }
   const isRepair = needsRepair(known);
   // The files of a running member can look damaged, so first rule out that another process is using them.
-  if (found.problem !== undefined || found.pending !== "none") await requireUnlocked(environment);
+  if (found.problem !== undefined || (found.pending !== "none" && found.pending !== "backup"))
+    await requireUnlocked(environment);
   if (isRepair) logger.warn("repairing this member", { damage: found.problem?.text });
   if (isRepair) environment.activity?.begin("repairing", "it has found damaged files");
   let refusal: string;
@@ -70,38 +75,6 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   throw await (last.action === "refuse" ? refusalOf(last.row, inquiry) : unusableFilesError(inquiry));
 }
 
-/** Turns --force-new-cluster off, with a warning, if it was left in the configuration by mistake. */
-function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
-  const { config, logger } = environment;
-  const leftover = config.forceNewCluster ? leftoverForce(survey) : undefined;
-  if (leftover === undefined) return environment;
-  const forget = inlineCommand(changing`rm ${resolve(markerPath(survey, "forced"))}`);
-  const [reason, otherwise] = {
-    empty: ["this member has no data", ""],
-    restored: [
-      "this member was just restored as one of several",
-      ". For a cluster of one, restore again with only this member in --initial-cluster",
-    ],
-    spent: [
-      "the last start had this flag too, and other members have joined since",
-      `. To remove those members on purpose, run ${forget} and start again with it`,
-    ],
-  }[leftover];
-  logger.warn("ignoring --force-new-cluster", { reason, "next-step": `remove the flag${otherwise}` });
-  return { ...environment, config: { ...config, forceNewCluster: false } };
-}
-
-/**
- * A member whose --initial-cluster lists only itself must not found a second cluster once it is rejoining or was
- * removed. In that case it behaves as with --initial-cluster-state=auto.
- */
-function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: StartMemory): RepairEnvironment {
-  const { config } = environment;
-  const isRemoved = memory.isRemoved === true || survey.database.removedIds.has(survey.log.owner?.memberId ?? 0n);
-  const isRejoining = isLoneFounder(config) && (survey.markers.rejoin.state === "intact" || isRemoved);
-  return isRejoining ? { ...environment, config: { ...config, autoBootstrap: true } } : environment;
-}
-
 /** Returns true if this round attempts a repair, and should be logged as one. */
 function needsRepair({ log, database, origin, standing, pending, repairs, force }: Situation): boolean {
   const isDamaged = log === "short" || log === "lost" || database === "damaged" || database === "unfinished";
@@ -110,5 +83,5 @@ function needsRepair({ log, database, origin, standing, pending, repairs, force 
 }
 
 function isLaunch(action: string): action is Launch {
-  return (["found", "join", "restart", "catch-up", "force"] satisfies Launch[] as string[]).includes(action);
+  return (["found", "join", "restart", "force"] satisfies Launch[] as string[]).includes(action);
 }

@@ -1,12 +1,13 @@
 /** Creates the transport for each kind of listener: clients, metrics and peers. */
 import { ACTIVITY_PATH } from "../../base/member-activity.ts";
-import { collectDeadBuffers } from "../../io/node/dead-buffers.ts";
+import { nodeProcessMemory } from "../../io/node/node-process-memory.ts";
 import type { PeerNetwork } from "../../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../../net/peer/snapshot-body.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { DEFAULT_LIMITS, requestLimits } from "../../net/transport/socket/limits.ts";
 import type { ActivityPages } from "../cluster/activity-pages.ts";
+import { guardPeerRoutes } from "../cluster/peer-access.ts";
 import { MESSAGE_OVERHEAD_BYTES } from "../config/memory-budget.ts";
 import { httpSurface } from "./http-surface.ts";
 import type { RunningMember } from "./running-member.ts";
@@ -61,7 +62,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
-  clientMemory.onTurnover = collectDeadBuffers;
+  clientMemory.measureWith(nodeProcessMemory());
   const http = httpSurface(running, {
     metrics,
     clientMemory,
@@ -94,8 +95,9 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     client: new Transport({
       ...forClients,
       router: running.methods,
+      shedder: running.shedder,
       tracer,
-      ...(splitHttp ? {} : { ...withHttp, originHeaders: http.originHeaders }),
+      ...(splitHttp ? {} : { ...withHttp, originHeaders: http.access.originHeaders }),
     }),
     clientHttp: new Transport({ ...forClients, ...withHttp }),
     metricsHttp: new Transport({
@@ -117,7 +119,11 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
         http1HeaderTimeoutMs: PEER_HEADER_TIMEOUT_MS,
         http1RequestTimeoutMs: PEER_REQUEST_TIMEOUT_MS,
       },
-      http: (exchange) => (exchange.path === ACTIVITY_PATH ? activity.forPeers : peers.handler)(exchange),
+      http: http.access.guardPeers(
+        guardPeerRoutes(running.member, (exchange) =>
+          (exchange.path === ACTIVITY_PATH ? activity.forPeers : peers.handler)(exchange),
+        ),
+      ),
       uploadPath: SNAPSHOT_PATH,
     }),
   };

@@ -2,16 +2,16 @@
  * Keeps `member/wal-mark` up to date (ADR 0061). That file, the WAL mark, records how far the WAL has reached, so that
  * a later start can detect lost entries. A failed write leaves the previous mark, which is still valid.
  *
- * Once the member has caught up with a leader, this job also lifts the voting restrictions of a WAL that may have lost
- * entries. It then "claims" the data directory: it rewrites `member/identity`, so that later starts no longer treat the
- * directory as copied from elsewhere or put back from a file backup.
+ * Once the member has caught up with a leader, this job also "claims" the data directory: it records the files'
+ * identities and the member's address, so that a later start can tell whether the data was copied or moved.
  */
-import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
 import { ignoreFileError } from "../../io/discard.ts";
-import { claimDirectory, type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
+import { type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
+import { claimDirectory } from "../../storage/member-record.ts";
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
+import { siteOf } from "./start-mode.ts";
 
 /** The interval between writes of the mark. If the process is killed, the mark is at most this much out of date. */
 const WRITE_MS = 1000;
@@ -21,10 +21,13 @@ const WRITE_MS = 1000;
  */
 const SYNC_MS = 10_000;
 /**
- * The interval between rewrites of `member/identity`. They ensure that an older copy of the data directory is
+ * The interval between claims of the directory. They ensure that an older copy of the data directory is
  * recognized as such, even if it overwrites the files of a killed member in place.
  */
 const CLAIM_MS = 60_000;
+
+/** While a WAL write has waited this long, the mark is not written: it would only block another thread of the pool. */
+const STALL_MS = 100;
 
 type MarkedMember = Pick<
   Member,
@@ -37,7 +40,9 @@ type MarkedMember = Pick<
   | "logger"
   | "misplacement"
   | "node"
-  | "ready"
+  | "onApplied"
+  | "raft"
+  | "recordCatchUp"
   | "stored"
 >;
 
@@ -50,53 +55,58 @@ export class WalMarkKeeper implements Job {
    * `doubtIndex`, the note that the WAL may have lost entries.
    */
   readonly #isOff: boolean;
+  /**
+   * The consistent index that the database had when it was opened or installed, if that was ahead of the applied index.
+   * Later it follows the applied index, which may be ahead of the WAL, but only in memory.
+   */
+  #openedIndex: number;
   #mark: WalMark;
   /** The mark that was written last. Undefined until this process has written the file. */
   #written: WalMark | undefined;
   #synced: WalMark | undefined;
   #syncedMs: number;
-  /** When `member/identity` was last rewritten, and the mark at that time. Undefined until the member has caught up. */
+  /** When the directory was last claimed, and the mark at that time. Undefined until the member has caught up. */
   #claim: { readonly mark: WalMark | undefined; readonly timeMs: number } | undefined;
   /** The write in progress, or the most recent write. */
   #saving: Promise<void>;
   #isSaving: boolean;
 
-  /** Must be called before the member processes any message from its peers. */
-  constructor(
-    location: MarkerLocation,
-    member: MarkedMember,
-    { mark, doubt }: { mark: WalMark; doubt?: DoubtOptions | undefined },
-  ) {
+  constructor(location: MarkerLocation, member: MarkedMember, { mark }: { readonly mark: WalMark }) {
     this.#location = location;
     this.#member = member;
     this.#timer = timerJob(member.clock, { periodMs: WRITE_MS, runsAtStart: true }, () => {
-      if (!this.#isSaving) void this.#save(member.clock.now() - this.#syncedMs >= SYNC_MS);
+      if (this.#isSaving || member.raft.driver.writeStallMs() > STALL_MS) return;
+      void this.#save(member.clock.now() - this.#syncedMs >= SYNC_MS);
     });
     this.#isOff = member.config.unsafeNoFsync && mark.doubtIndex === 0;
+    this.#openedIndex = member.consistentIndex;
+    member.onApplied.add((index) => {
+      if (member.consistentIndex > index) this.#openedIndex = member.consistentIndex;
+    });
     this.#mark = mark;
     this.#written = this.#synced = undefined;
     this.#syncedMs = member.clock.now();
     this.#saving = Promise.resolve();
     this.#isSaving = false;
     this.#claim = undefined;
-    member.node.doubt(doubt);
   }
 
   start(): void {
     const member = this.#member;
     this.#timer.start();
-    // A ready member has applied an entry that it proposed in this run, so its Raft log has every earlier entry of the
-    // leader.
-    void member.ready.then(async () => {
-      if (member.isStopping) return;
-      member.node.doubt(undefined);
+    // By now the member has applied an entry that it proposed in this run, so its Raft log has every earlier entry of
+    // the leader.
+    member.recordCatchUp = () => {
+      if (member.isStopping) return undefined;
       if (this.#mark.doubtIndex > 0) {
         this.#mark = { ...this.#mark, doubtIndex: 0 };
         member.logger.info("this member has caught up with the leader, and votes again");
       }
       this.#claim = { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
-      await this.#save(true);
-    });
+      const saved = this.#save(true);
+      // A member that has served must not start in doubt again: it could not vote while another voter is down.
+      return member.node.isInDoubt ? saved : undefined;
+    };
   }
 
   async stop(): Promise<void> {
@@ -126,7 +136,7 @@ export class WalMarkKeeper implements Job {
     if (claim === undefined || misplacement !== undefined) return;
     if (claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS) return;
     this.#claim = { mark: this.#mark, timeMs: clock.now() };
-    await claimDirectory(this.#location);
+    await claimDirectory(this.#location, siteOf(this.#member.config));
   }
 
   #advance(): void {
@@ -140,7 +150,7 @@ export class WalMarkKeeper implements Job {
     if (this.#mark.doubtIndex > 0) return;
     // The database that comes with the leader's snapshot may be ahead of that snapshot's index, and so ahead of the
     // WAL.
-    const receivedIndex = this.#member.consistentIndex;
+    const receivedIndex = this.#openedIndex;
     if (receivedIndex > Math.max(lastIndex, this.#mark.receivedIndex)) this.#mark = { ...this.#mark, receivedIndex };
   }
 

@@ -14,6 +14,19 @@ export interface BackendObserver {
   snapshot?(seconds: number): void;
 }
 
+/** Makes commits wait for the WAL, so that the file is never ahead of it (ADR 0068). */
+export interface CommitGate {
+  /**
+   * Resolves when the WAL has the entries of all writes so far, and rejects if it has failed. Undefined if it has them
+   * already.
+   */
+  readonly pending: Promise<unknown> | undefined;
+  /** True while the WAL waits for free space. */
+  readonly isOutOfSpace: boolean;
+  /** The memory that buffered writes may use beyond their usual limits while the WAL is behind. */
+  readonly spareBytes: number;
+}
+
 export interface BackendOptions {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
@@ -62,3 +75,6 @@ export interface BackendOptions {
 }
 
 export const CACHE_BYTES_MAX: number = 256 << 20;
+
+/** The heap overhead of a buffered write's key and value, while they wait for a commit. */
+export const WRITE_OVERHEAD_BYTES = 256;

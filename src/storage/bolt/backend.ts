@@ -8,14 +8,16 @@
  *   put/delete -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *   get/scan   <-----+----------------------+-----------------------------------+
  */
+
 import { assert } from "../../base/assert.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
 import { type Backend, BUCKET_KEY_BYTES_MAX, Bucket, type SortedEntries } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
 import { closeAfterFailure, runAllSteps } from "../../io/closing.ts";
 import type { Logger } from "../../io/logger.ts";
 import { type HashIgnore, hashOf } from "./backend-hash.ts";
-import { type BackendOptions, CACHE_BYTES_MAX } from "./backend-options.ts";
+import { type BackendOptions, CACHE_BYTES_MAX, type CommitGate } from "./backend-options.ts";
 import { BoltFile } from "./bolt-file.ts";
 import type { EntryVisitor, PageMapSource } from "./bolt-open.ts";
 import { GroupCommit } from "./commit/group-commit.ts";
@@ -159,6 +161,24 @@ export class BoltBackend implements Backend {
     return this.#writes.isBehind || this.#defragmenter.isOutpaced;
   }
 
+  /** See {@link GroupCommit.borrowedBytes}. */
+  get borrowedBytes(): number {
+    return this.#writes.borrowedBytes;
+  }
+
+  /** Makes every later commit wait for `gate`. */
+  stayBehind(gate: CommitGate): void {
+    this.#writes.gate = gate;
+  }
+
+  /**
+   * Resolves when the WAL has the entries of all writes so far, and rejects if it has failed. Undefined if it has them
+   * already. Wait for this before recording anything about the applied state outside the database.
+   */
+  get whenLogged(): Promise<unknown> | undefined {
+    return this.#writes.gate?.pending;
+  }
+
   get defragmentsInFlight(): number {
     return this.#defragmenter.isCopying ? 1 : 0;
   }
@@ -267,13 +287,14 @@ export class BoltBackend implements Backend {
 
   /**
    * Like {@link pin}, but usually does not wait for the disk: the reader gets a shallow copy of the write buffers,
-   * unless they are very large.
+   * unless they are very large and the WAL keeps up.
    */
   pinWithBuffers(): Promise<BoltPinnedReader> {
     const { buffer, committing } = this.#writes;
     const writes = buffer.writes + (committing?.writes ?? 0);
     const bytes = buffer.bytes + (committing?.bytes ?? 0);
-    if (writes > KEPT_WRITES_MAX || bytes > KEPT_BYTES_MAX || this.#closing !== undefined) return this.pin();
+    const isLarge = writes > KEPT_WRITES_MAX || bytes > KEPT_BYTES_MAX;
+    if ((isLarge && !this.#writes.isWaitingForLog) || this.#closing !== undefined) return this.pin();
     const buffered = buffer.copy();
     if (committing !== undefined) buffered.mergeUnder(committing.copy());
     return Promise.resolve(this.pinCommitted(buffered));
@@ -301,7 +322,7 @@ export class BoltBackend implements Backend {
   #closeIfUnused(file: BoltFile): void {
     if ((file === this.#writes.file && !this.#isKeptOpenForReaders) || file.readerCount > 0) return;
     file.close().catch((error: unknown) => {
-      this.#log.warn("failed to close the replaced backend file", { path: this.path, error: String(error) });
+      this.#log.warn("failed to close database", { path: this.path, error: reasonOf(error) });
     });
   }
 

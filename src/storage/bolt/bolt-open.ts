@@ -215,7 +215,7 @@ async function walkTrees(
 
 function unusedPages(used: Uint8Array): FreePages {
   const free = new FreePages(used.length);
-  for (let first = used.indexOf(0); first >= 0; ) {
+  for (let first = used.indexOf(0); first >= 0;) {
     const next = used.indexOf(1, first);
     const end = next < 0 ? used.length : next;
     free.add(first, end - first);

@@ -244,7 +244,7 @@ class Checker {
   async #read(id: number, pages: number): Promise<Uint32Array> {
     const out = new Uint8Array(pages * this.#pageSize);
     const start = id * this.#pageSize;
-    for (let at = 0; at < out.length; ) {
+    for (let at = 0; at < out.length;) {
       const offset = start + at;
       const window = await this.#window(Math.floor(offset / WINDOW_BYTES));
       const from = offset % WINDOW_BYTES;

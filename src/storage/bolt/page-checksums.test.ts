@@ -40,7 +40,7 @@ function diskWith(image: Uint8Array): MemoryDisk {
 async function scrub(backend: BoltBackend): Promise<void> {
   const reader = backend.pinCommitted();
   try {
-    for (let from: number | undefined = 0; from !== undefined; )
+    for (let from: number | undefined = 0; from !== undefined;)
       from = await scrubDatabase(reader, { from, isOver: () => true, pause: async () => undefined });
   } finally {
     reader.release();

@@ -34,7 +34,7 @@ export async function scrubDatabase(reader: BoltPinnedReader, step: ScrubStep): 
   return await withClosing(disk, async () => {
     const memory = new Uint8Array(CHUNK_BYTES);
     if (step.from === 0) await requireMetaPage(pager, disk);
-    for (let at = step.from; at < reader.sizeBytes; ) {
+    for (let at = step.from; at < reader.sizeBytes;) {
       const chunk = memory.subarray(0, reader.sizeBytes - at);
       await readOrZero(disk, chunk, at);
       for (const id of check.add(chunk, at)) reread(pager, disk, id);

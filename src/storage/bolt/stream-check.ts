@@ -35,7 +35,7 @@ export class StreamCheck {
     const starts = new Uint8Array(meta.pageCount);
     const roots = [meta.root, ...[...buckets.values()].map(({ root }) => root).filter((root) => root !== 0)];
     for (const root of roots) {
-      for (let level = [root]; level.length > 0; ) {
+      for (let level = [root]; level.length > 0;) {
         const below: number[] = [];
         for (const id of level) starts[id] = 1;
         for (const id of level) {
@@ -64,7 +64,7 @@ export class StreamCheck {
   add(chunk: Uint8Array, position: number): number[] {
     const { pageSize, verifier } = this.#pager;
     const suspects: number[] = [];
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const id = (position + at) / pageSize;
       if (this.#node === undefined && this.#starts[id] === 1) {
         const pages = this.#pagesOf(id, chunk.subarray(at));

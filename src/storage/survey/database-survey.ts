@@ -4,6 +4,7 @@
  */
 import { loadAlarms } from "../../core/alarm/alarm-store.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { loadAuthEnabled } from "../../core/auth/auth-records.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import type { DatabaseContents, DatabaseFacts } from "../../core/start/facts.ts";
@@ -27,7 +28,7 @@ export interface SurveyOptions {
   readonly entryCheck?: EntryCheck | undefined;
 }
 
-const SMALL_BUCKETS = [Bucket.Meta, Bucket.Members, Bucket.MembersRemoved, Bucket.Cluster, Bucket.Alarm];
+const SMALL_BUCKETS = [Bucket.Meta, Bucket.Members, Bucket.MembersRemoved, Bucket.Cluster, Bucket.Alarm, Bucket.Auth];
 /** Both etcd and etcd-ts create a database with at most this many pages, and with the transaction IDs 0 and 1. */
 const NEW_FILE_PAGES = 4;
 const NO_CONTENTS: DatabaseContents = { index: 0, term: 0, members: [], removedIds: new Set() };
@@ -38,8 +39,10 @@ export async function surveyDatabase(
   { isThorough, entryCheck }: SurveyOptions,
 ): Promise<DatabaseFacts> {
   const unknown = { problem: undefined, unsupported: undefined, metaProblem: undefined, corruptIds: [] };
-  const absent = { ...NO_CONTENTS, ...unknown, state: "absent", path, isSealed: false, isUnfinished: false } as const;
-  if ((await fileSystem.stat(path)) === undefined) return absent;
+  const stat = await fileSystem.stat(path);
+  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false, identity: stat?.identity ?? "" };
+  const absent = { ...NO_CONTENTS, ...unknown, ...unset, state: "absent", path } as const;
+  if (stat === undefined) return absent;
   const file = await fileSystem.open(path, "read");
   return await withClosing(file, async () => {
     const fileBytes = await file.size();
@@ -53,6 +56,7 @@ export async function surveyDatabase(
         state: "intact",
         corruptIds: loadAlarms(reader).flatMap(({ alarm, memberID }) => (alarm === AlarmType.CORRUPT ? memberID : [])),
         isSealed: database.hasChecksums,
+        isAuthEnabled: loadAuthEnabled(reader),
         unsupported: version.ok ? undefined : version.reason,
         metaProblem: damage && `its meta page at offset ${damage.offset} is damaged (${damage.reason})`,
       };

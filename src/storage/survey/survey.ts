@@ -5,14 +5,16 @@
  */
 import { databaseFileName, parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { type DatabaseFacts, type Facts, type FileState, isFaulty, type Markers } from "../../core/start/facts.ts";
-import { MARKERS, type MarkerValues } from "../../core/start/markers.ts";
+import { RECORD_FIELDS, type RecordValues } from "../../core/start/markers.ts";
 import type { Clock } from "../../io/clock.ts";
 import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
 import { type DataDir, dataDir, RESTORE_MARK } from "../data-dir.ts";
-import { presentIdentity, readMarker } from "../marker-file.ts";
+import { markerPath, readMarker } from "../marker-file.ts";
+import { markerOf, readRecord } from "../member-record.ts";
 import type { IntactLog } from "../wal/wal-check.ts";
 import { type SurveyOptions, surveyDatabase } from "./database-survey.ts";
 import { surveyLog } from "./log-survey.ts";
+import { nearbyData } from "./nearby-data.ts";
 
 export interface Location {
   readonly fileSystem: FileSystem;
@@ -46,27 +48,35 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
     if (database.index < log.snapshot.index || (received.state !== "absent" && database.index <= reach))
       database = received;
   }
-  const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
-  for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
-    markers[name] = await rereadIfFaulty(() => readMarker(location, name));
   const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
   const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
   const hiddenLog = await surveyHiddenLog(location);
-  const isNested = log.state === "absent" && (await fileSystem.stat(dataDir(dirs.member, "").db)) !== undefined;
-  const recorded = (markers as Markers).identity.value;
-  const isCopy = recorded !== undefined && recorded !== ((await presentIdentity(location)) ?? recorded);
+  const isEmpty = log.state === "absent" && database.index === 0;
   return {
     dirs,
     log,
     readLog,
     database,
-    markers: markers as Markers,
-    isCopy,
-    isNested,
+    ...(await surveyMarkers(location)),
+    nearbyData: isEmpty ? await nearbyData(fileSystem, dirs.root) : undefined,
     snapNames,
     ...restore,
     hiddenLog,
   };
+}
+
+async function surveyMarkers(location: Location): Promise<Pick<Facts, "markers" | "faultyMarkerPaths">> {
+  const first = await readRecord(location);
+  const record = first.faultyPaths.length > 0 ? await readRecord(location) : first;
+  const fields = (Object.keys(RECORD_FIELDS) as (keyof RecordValues)[]).map((name) => [name, markerOf(record, name)]);
+  const markers = {
+    ...Object.fromEntries(fields),
+    walMark: await rereadIfFaulty(() => readMarker(location, "walMark")),
+    repairs: await rereadIfFaulty(() => readMarker(location, "repairs")),
+  } as Markers;
+  const faultyFiles = (["walMark", "repairs"] as const).filter((name) => isFaulty(markers[name]));
+  const faultyMarkerPaths = [...record.faultyPaths, ...faultyFiles.map((name) => markerPath(location, name))];
+  return { markers, faultyMarkerPaths };
 }
 
 async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {

@@ -58,7 +58,7 @@ export async function repairWal(
     await file.truncate(problem.offset);
     await file.datasync();
     await fileSystem.syncDirectory(directory);
-    log.info("repaired", { path, "truncated-at": problem.offset, reason: problem.reason });
+    log.info("repaired", { path, "truncated-at": problem.offset, reason: problem.reason, error: "unexpected EOF" });
     return { ok: true, path, truncatedAt: problem.offset };
   });
 }

@@ -6,11 +6,12 @@
  * A sync mark is a record that says that all earlier bytes of the segment were durable (`sync-mark.ts`).
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
-import { RecordType } from "../../codec/wal/record.ts";
+import { RecordType, SECTOR_BYTES } from "../../codec/wal/record.ts";
 import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";
 import type { File } from "../../io/file-system.ts";
 import { scanAfterHole } from "./after-hole.ts";
 import type { RecordPlace } from "./log-index.ts";
+import { isOldHeader } from "./old-header.ts";
 import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
 const CHUNK_BYTES = 256 * 1024;
@@ -78,7 +79,7 @@ export async function readSegments(
     const isLast = endsLog && i === segments.length - 1;
     const fileBytes = await segment.file.size();
     decoder.beginFile(fileBytes, isLast);
-    problem = await readSegment(segment, decoder, visitor);
+    problem = await readSegment(segment, decoder, visitor, isLast);
     if (!isLast || !mayBeTail(problem)) continue;
     const hole = { offset: decoder.offset, fileBytes, key: decoder.markKey };
     const { syncedTo, intactRecords } = await scanAfterHole(segment.file, hole, crc32c);
@@ -102,7 +103,7 @@ async function readSynced(
   visitor: RecordVisitor,
   syncedTo: number,
 ): Promise<WalProblem | undefined> {
-  const problem = await readSegment(segment, decoder, visitor);
+  const problem = await readSegment(segment, decoder, visitor, false);
   if (decoder.offset >= syncedTo || !mayBeTail(problem)) return problem;
   const reason = `zeros in place of records that were synced: a later write begins at byte ${syncedTo}`;
   return { kind: "damaged", path: segment.path, offset: decoder.offset, reason, isHole: true };
@@ -112,6 +113,7 @@ async function readSegment(
   segment: ReadableSegment,
   decoder: RecordDecoder,
   visitor: RecordVisitor,
+  mayHoldOldHeader: boolean,
 ): Promise<WalProblem | undefined> {
   const { fileBytes } = decoder;
   let chunk: Uint8Array = new Uint8Array(Math.min(CHUNK_BYTES, fileBytes - decoder.offset));
@@ -119,6 +121,7 @@ async function readSegment(
   let at = 0;
   // A nonzero offset is always past the segment's two header records (CRC and metadata).
   let records = decoder.offset === 0 ? 0 : 2;
+  let metadataEnd = 0;
   for (;;) {
     const { offset, crc } = decoder;
     const problem = (kind: WalProblemKind, reason: string): WalProblem => ({
@@ -133,7 +136,7 @@ async function readSegment(
         // A segment is renamed into place only after its header records are written, so they cannot be torn.
         if (records < 2 && decoder.type !== (records === 0 ? RecordType.Crc : RecordType.Metadata))
           return problem("damaged", "file does not begin with a crc and a metadata record");
-        records++;
+        if (++records === 2) metadataEnd = decoder.offset;
         const place = { path: segment.path, offset, crc, end: decoder.offset };
         const wrong = visitor.record(decoder.type, chunk, decoder.dataStart, decoder.dataEnd, place);
         if (wrong !== undefined) return problem(wrong.kind, wrong.reason);
@@ -162,6 +165,12 @@ async function readSegment(
           ? problem("damaged", `file ends within its head: ${decoder.reason}`)
           : problem("torn", `torn write: ${decoder.reason}`);
       case Decoded.Damaged:
+        if (mayHoldOldHeader && metadataEnd > 0 && offset < SECTOR_BYTES) {
+          const sector = new Uint8Array(Math.min(SECTOR_BYTES, fileBytes));
+          await segment.file.read(sector, 0);
+          if (isOldHeader(sector, { offset, metadataEnd }))
+            return problem("torn", "torn write: the remains of an earlier header");
+        }
         return problem("damaged", decoder.reason ?? "damaged");
     }
   }

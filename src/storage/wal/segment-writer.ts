@@ -127,6 +127,11 @@ export class SegmentWriter {
     return this.#bytesWritten;
   }
 
+  /** True while every write needs a second one before it, which zeroes its space. */
+  get zeroesFirst(): boolean {
+    return this.#mayHaveTornBytes;
+  }
+
   get isWaitingForSpace(): boolean {
     return this.#spaceWait.isWaiting;
   }

@@ -171,7 +171,7 @@ describe("a small WAL of two segments", () => {
     const decoder = new RecordDecoder(crc32c);
     const first = files[0]!;
     decoder.beginFile(first.length, false);
-    for (let at = 0; decoder.step(first, at, first.length) === Decoded.Record; ) at = decoder.next;
+    for (let at = 0; decoder.step(first, at, first.length) === Decoded.Record;) at = decoder.next;
     const encoder = new RecordEncoder(crc32c, decoder.crc);
     encoder.crcRecord();
     encoder.data(RecordType.Metadata, Buffer.from("another member"));
@@ -198,7 +198,7 @@ describe("a small WAL of two segments", () => {
 function frameHasZeroSector(bytes: Uint8Array, frame: number): boolean {
   const recordBytes = bytes[frame]! + bytes[frame + 1]! * 256;
   const end = frame + 8 + ((recordBytes + 7) & ~7);
-  for (let at = frame + 8; at < end; ) {
+  for (let at = frame + 8; at < end;) {
     const stop = Math.min(end, (Math.floor(at / SECTOR_BYTES) + 1) * SECTOR_BYTES);
     if (bytes.subarray(at, stop).every((byte) => byte === 0)) return true;
     at = stop;

@@ -46,8 +46,7 @@ export type WalReadResult<Contents = WalContents> =
   | { readonly ok: false; readonly problem: WalProblem };
 
 export type WalSnapshotsResult =
-  | { readonly ok: true; readonly snapshots: WalSnapshot[] }
-  | { readonly ok: false; readonly problem: WalProblem };
+  { readonly ok: true; readonly snapshots: WalSnapshot[] } | { readonly ok: false; readonly problem: WalProblem };
 
 /** True if the directory contains a WAL. As in etcd, any file named `*.wal` counts. */
 export async function walExists(fileSystem: FileSystem, directory: string): Promise<boolean> {
@@ -115,8 +114,7 @@ export async function reading<R>(
 }
 
 export type SelectedSegments =
-  | { readonly ok: true; readonly paths: string[] }
-  | { readonly ok: false; readonly problem: WalProblem };
+  { readonly ok: true; readonly paths: string[] } | { readonly ok: false; readonly problem: WalProblem };
 
 /**
  * Selects the segment that may contain the entry after `index`, and all later ones. Selects all segments if `index` is

@@ -61,6 +61,21 @@ function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: n
 }
 
 describe("Wal", () => {
+  simulated("does not write a catch-up twice after a restart, first as zeros", async (s) => {
+    const first = await Wal.create(optionsOf(s, 4 << 20), METADATA);
+    await first.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1)]);
+    await first.close();
+    const writes: { path: string; from: number; to: number }[] = [];
+    const { wal } = await opened(optionsOf(s, 4 << 20, withRecordedWrites(s.disk, writes)));
+    await sleep(s.clock, 100);
+    const batches = [2, 3, 4].map((index) => entry(index, 1, 600_000));
+    for (const batch of batches) await wal.save(undefined, [batch]);
+    await wal.close();
+    const bytes = writes.reduce((sum, { from, to }) => sum + to - from, 0);
+    assert.ok(bytes > 1_800_000 && bytes < 2_200_000, `${bytes}`);
+    assert.deepEqual(plain((await contentsOf(s.disk)).entries), plain([entry(1), ...batches]));
+  });
+
   simulated("keeps entries and the hard state across closing and reopening, over many segments", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let i = 1; i <= 200; i++) {

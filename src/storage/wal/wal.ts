@@ -20,6 +20,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { type Deferred, deferred } from "../../base/deferred.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { encodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
@@ -44,6 +45,11 @@ export type WalOpenResult =
   | { readonly ok: false; readonly problem: WalProblem };
 
 const DONE: Promise<void> = Promise.resolve();
+/**
+ * An append of this size ends a segment that was reopened after a restart. A member that catches up would otherwise
+ * write the rest of that segment twice, first as zeros (ADR 0036; bench/slow-disk-catch-up.ts).
+ */
+const CATCH_UP_BYTES = 512 * 1024;
 
 export class Wal {
   readonly history: WalHistory;
@@ -270,6 +276,7 @@ export class Wal {
     const markBytes = this.#marker.isDue(this.#offset) ? SYNC_MARK_BYTES_MAX : 0;
     const bytes = markBytes + entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
+    if (bytes >= CATCH_UP_BYTES && this.#writer.zeroesFirst && this.#target === this.#writer.tail) this.cutSoon();
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
     if (length + bytes <= this.#target.reservedBytes && !this.#isRotationDue) return;
     // Do not rotate while the previous rotation's segment still has its temporary name. Nor right after a segment
@@ -368,7 +375,7 @@ export class Wal {
   #fail(cause: unknown): WalWriteError {
     const failure = new WalWriteError(cause);
     this.#failure = failure;
-    this.#options.log.error("failed to write the WAL; the member must stop", { error: String(cause) });
+    this.#options.log.error("failed to save Raft hard state and entries", { error: reasonOf(cause) });
     this.#nextBatch?.reject(failure);
     this.#nextBatch = undefined;
     this.#queue = [];

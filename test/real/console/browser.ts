@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import axe from "axe-core";
-import { type Browser, chromium, type Locator, type Page } from "playwright-core";
+import { type Browser, chromium, type Locator, type Page, type Request } from "playwright-core";
 import { findProgram } from "../programs.ts";
 
 export const CHROMIUM = "chromium-headless-shell";
@@ -33,7 +33,7 @@ export class ConsolePage {
     this.page = page;
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => this.#faults.push(error.stack ?? error.message));
-    page.on("dialog", (dialog) => this.#faults.push(`dialog: ${dialog.message()}`));
+    page.on("dialog", (dialog) => dialog.type() === "beforeunload" || this.#faults.push(`dialog: ${dialog.message()}`));
     page.on("request", (request) => request.url().startsWith(origin) || this.#faults.push(request.url()));
     page.on(
       "console",
@@ -48,8 +48,24 @@ export class ConsolePage {
       reducedMotion: "reduce",
     });
     const opened = new ConsolePage(await context.newPage(), new URL(url).origin);
-    await opened.page.goto(url);
+    await opened.load(url);
     return opened;
+  }
+
+  /**
+   * Loads the page anew. Chromium drops its requests when a network interface changes, as in tests with namespaces. The
+   * page retries its API calls, but stays blank without its script.
+   */
+  async load(url: string = this.page.url()): Promise<void> {
+    let isInterrupted = false;
+    const onFailure = (request: Request): void => {
+      isInterrupted ||= request.failure()?.errorText === "net::ERR_NETWORK_CHANGED";
+    };
+    await this.page.goto("about:blank");
+    this.page.on("requestfailed", onFailure);
+    await this.page.goto(url).catch((error: Error) => (isInterrupted ? null : Promise.reject(error)));
+    this.page.off("requestfailed", onFailure);
+    if (isInterrupted) await this.load(url);
   }
 
   async view(name: string): Promise<void> {

@@ -8,10 +8,12 @@ import type { Browser } from "playwright-core";
 import { spawnConsole } from "../../support/console-process.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../../support/server-program.ts";
 import { absent, missing, reference, repository, temporaryFolder } from "../reference.ts";
+import { backupTimes } from "./backup-times.ts";
 import { CHROMIUM, ConsolePage, launchBrowser } from "./browser.ts";
 import { devCluster } from "./dev-cluster.ts";
 import { everyDay } from "./every-day.ts";
 import { kubernetesSnapshot } from "./kubernetes-snapshot.ts";
+import { readOnlyDev } from "./live-views.ts";
 import { oddData } from "./odd-data.ts";
 import { portForward } from "./port-forward.ts";
 import { restrictedUser } from "./restricted-user.ts";
@@ -60,6 +62,8 @@ describe("the installed console", { skip: SKIP_WITHOUT_PROGRAM || absent(CHROMIU
   }
 
   test("on three members while the leader dies", () => play(devCluster));
+  test("without --allow-writes, etcd dev wipes no member", () => play(readOnlyDev));
+  test("selects typed times in snapshots, and across a restore", () => play(backupTimes));
   test("with markup and binary bytes in keys, values and names", () => play(oddData));
   test("through a port-forward, with a forked archive", () => play(portForward));
   test("reverts, exports, imports and manages access", () => play(everyDay));

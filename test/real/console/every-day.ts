@@ -3,15 +3,19 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
+import { untilArchived } from "../../support/archived-revision.ts";
 import { startMember } from "../reference.ts";
 import type { ConsolePage } from "./browser.ts";
+import { ACCESS_MISTAKES, KEY_MISTAKES } from "./mistakes.ts";
 import type { Scenario } from "./scenario.ts";
+import { UNDELETES } from "./undeleting.ts";
 
-interface Steps {
+export interface Steps {
   readonly ui: ConsolePage;
   readonly root: EtcdClient;
   readonly signIn: (username: string) => EtcdClient;
   readonly audit: (name: string) => Promise<void>;
+  readonly untilBackedUp: (revision: number) => Promise<void>;
 }
 
 const PASSWORD = "pa ss:é";
@@ -21,8 +25,13 @@ const BINARY = Buffer.from([0, 0xff, 0x0d]);
 /** The page looks the same on stock etcd, so it is audited only on ours. */
 export async function everyDay({ folder, bin, open, defer }: Scenario, stockEtcd?: string): Promise<void> {
   const command = stockEtcd === undefined ? [process.execPath, bin("etcd")] : [stockEtcd];
-  const member = await startMember({ command, dataDir: join(folder, "data"), args: ["--bcrypt-cost=4"] });
+  const backupUrl = `file://${folder}/backup`;
+  const args = ["--bcrypt-cost=4", ...(stockEtcd === undefined ? [`--backup-url=${backupUrl}`] : [])];
+  const member = await startMember({ command, dataDir: join(folder, "data"), args });
   defer(() => member.stop("SIGKILL"));
+  const untilBackedUp = (revision: number): Promise<void> => untilArchived(backupUrl, revision);
+  // The backup must begin before the deletions that it is to undo.
+  if (stockEtcd === undefined) await untilBackedUp(1);
   const signIn = (username: string): EtcdClient => {
     const client = new EtcdClient({ endpoints: member.endpoint, auth: { username, password: PASSWORD } });
     defer(() => client.close());
@@ -38,8 +47,9 @@ export async function everyDay({ folder, bin, open, defer }: Scenario, stockEtcd
   const audit = async (name: string): Promise<void> => {
     if (stockEtcd === undefined) await ui.audit(name);
   };
-  for (const step of [grantAccess, editAndRevert, exportAndImport, rename, leases, revokeAccess])
-    await step({ ui, root, signIn, audit });
+  const mistakes = [...(stockEtcd === undefined ? [...KEY_MISTAKES, ...UNDELETES] : []), ...ACCESS_MISTAKES];
+  for (const step of [grantAccess, editAndRevert, exportAndImport, rename, leases, ...mistakes, revokeAccess])
+    await step({ ui, root, signIn, audit, untilBackedUp });
 }
 
 async function grantAccess({ ui, signIn, audit }: Steps): Promise<void> {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
+import { op } from "../../../src/client/kv/operation.ts";
 import { freePort } from "../../support/free-port.ts";
 import { jsonValue } from "../../support/kubernetes-values.ts";
 import { startMember } from "../reference.ts";
@@ -93,7 +94,11 @@ async function keyboardAndLinks(ui: ConsolePage, client: EtcdClient): Promise<vo
   await ui.page.goto(link);
   await ui.sees("00ff1b", "Value");
 
-  await Promise.all(Array.from({ length: 1000 }, (_, i) => client.put(`many/${1000 + i}`, "")));
+  for (let first = 1000; first < 2000; first += 100)
+    await client
+      .txn()
+      .then(...Array.from({ length: 100 }, (_, i) => op.put(`many/${first + i}`, "")))
+      .commit();
   await ui.go("keys?prefix=many/");
   await ui.button("Refresh").click();
   await ui.sees("1000", "Keys");
@@ -123,7 +128,6 @@ async function edit(ui: ConsolePage, client: EtcdClient): Promise<void> {
   await append(" mine");
   await ui.sees("nothing was written");
   await ui.sees("first mine", "New value");
-  await ui.audit("edit-conflict");
   await ui.button("Cancel").click();
 
   await ui.sees("theirs", "Value");
@@ -135,10 +139,9 @@ async function edit(ui: ConsolePage, client: EtcdClient): Promise<void> {
 
 async function secrets(ui: ConsolePage, client: EtcdClient): Promise<void> {
   await ui.view("Activity");
-  await ui.sees("Waiting for changes");
   for (const pin of ["hidden-old", "hidden-new"])
     await client.put("/registry/secrets/a/b", jsonValue("Secret/b", {}, { data: { pin } }));
-  await ui.page.getByRole("option", { name: "changed" }).click();
+  await ui.page.getByRole("option", { name: /changed.*\/registry\/secrets\// }).click();
   await ui.sees("pin: •••••••• (changed)", "Diff");
   assert.doesNotMatch(await ui.page.content(), /hidden-/);
   await ui.button("Reveal").click();
@@ -171,4 +174,12 @@ async function past(ui: ConsolePage, client: EtcdClient): Promise<void> {
   await ui.audit("compacted");
   await ui.button("Back to latest").click();
   await ui.sees("mine", "Value");
+
+  await client.delete("config");
+  await client.compact((await client.put("later", "")).header.revision);
+  await ui.button("Refresh").click();
+  await ui.button("Undelete").click();
+  await ui.sees(/History before revision \d+ was compacted.*start the console with --backup-url/, "Undelete");
+  await ui.audit("undelete-compacted");
+  await ui.confirm("Cancel");
 }

@@ -47,7 +47,7 @@ async function forkedArchive({ folder, bin, defer }: Scenario): Promise<string> 
     const member = await startMember({
       command: [process.execPath, bin("etcd")],
       dataDir: join(folder, `old${writes}`),
-      args: [`--backup-url=${url}`],
+      args: [`--backup-url=${url}`, "--backup-refuse-empty-start=false"],
     });
     defer(() => member.stop("SIGKILL"));
     const client = new EtcdClient({ endpoints: member.endpoint });

@@ -18,6 +18,7 @@ interface Site {
   readonly addresses: readonly MemberAddress[];
 }
 
+const PLAIN = { tls: { enabled: false } };
 const podName = (ordinal: number): string => `${RELEASE}-etcd-${ordinal}`;
 
 /** Secrets and claims are directories in the site's folder, and a hosts file stands in for the cluster's DNS. */
@@ -117,11 +118,11 @@ export async function chartScenario(t: TestContext, site: Site): Promise<void> {
   const values = securedValues(site.folder);
   let ids: string[] = [];
 
-  await t.test("with default values, one member is live but not ready, and three form a cluster", async () => {
-    const [alone] = set.create([0], {});
+  await t.test("without TLS, one member is live but not ready, and three form a cluster", async () => {
+    const [alone] = set.create([0], PLAIN);
     await alone!.untilProbesPass(["startup", "liveness"]);
     assert.equal(await alone!.passes("readiness"), false);
-    await set.start([1, 2], {});
+    await set.start([1, 2], PLAIN);
     await set.etcdctl(0, "put greeting hello");
     await set.voters(3);
     await set.wipe([0, 1, 2]);

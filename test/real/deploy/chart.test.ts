@@ -1,12 +1,13 @@
 /** The Helm chart with real helm and a real API server. image.test.ts runs its pods. */
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../support/until.ts";
 import { ControlPlane } from "../kubernetes/control-plane.ts";
-import { absent, OUR_ETCD, repository, startMember, temporaryFolder } from "../reference.ts";
-import { helm, mustHelm, RELEASE, renderedSpec } from "./chart.ts";
+import { absent, OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
+import { helm, mustHelm, OFFLINE, RELEASE, renderedSpec } from "./chart.ts";
 import { must } from "./sandbox.ts";
 
 const skip = absent("helm", "kube-apiserver", "kubectl", "promtool");
@@ -68,12 +69,14 @@ function customResource({ group, kind }: Record<"group" | "kind", string>): stri
 test("helm lint passes, and the default image has the package's version", { skip }, () => {
   for (const values of [{}, EVERYTHING, { tls: { existingSecret: "tls" } }]) mustHelm(["lint", "--strict"], values);
   const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { version: string };
-  assert.ok(mustHelm(["template"], {}).includes(`image: "localhost/etcd-ts:${version}"`));
+  assert.ok(mustHelm(["template"], OFFLINE).includes(`image: "localhost/etcd-ts:${version}"`));
 });
 
 test("values that cannot work are refused by name", { skip }, () => {
   for (const [values, reason] of [
     [{ replicaCount: 3 }, /replicaCount/],
+    [{}, /without access to the cluster.*tls.existingSecret, or tls.enabled=false/],
+    [{ tls: { enabled: false, existingSecret: "tls" } }, /contradicts/],
     [{ backup: { url: "s3://b", retention: null } }, /retention/],
     [{ auth: { enabled: true } }, /needs auth.rootPasswordSecret/],
     [{ image: { digest: "abc" } }, /digest/],
@@ -85,6 +88,8 @@ test("values that cannot work are refused by name", { skip }, () => {
     [{ replicas: 0 }, /replicas/],
     [{ fullnameOverride: "a.b" }, /fullnameOverride/],
     [{ tls: { ...EVERYTHING.tls, existingSecret: "tls" } }, /only one of/],
+    [{ tls: { existingSecret: "tls" }, networkPolicy: { clients: [{ podSelector: {} }] } }, /networkPolicy.enabled/],
+    [{ tls: { enabled: false }, networkPolicy: { metrics: [{ podSelector: {} }] } }, /networkPolicy.enabled/],
     [{ backup: { restore: true } }, /need backup.url/],
     [{ backup: { url: "file:///tmp/lost" } }, /backup.existingClaim/],
     [{ backup: { url: "s3://b", restore: true, recipients: ["age1a"] } }, /backup.identitySecret/],
@@ -105,6 +110,7 @@ test("numbers and texts reach the pods as they were given", { skip }, () => {
 
 test("a backup in Azure can use a workload identity", { skip }, () => {
   const text = mustHelm(["template"], {
+    ...OFFLINE,
     backup: { url: "azblob://backups/etcd?account=mystorage" },
     serviceAccount: { create: true, annotations: { "azure.workload.identity/client-id": "id" } },
     podLabels: { "azure.workload.identity/use": "true" },
@@ -136,7 +142,7 @@ test("values that an older release lacks may be absent, as after --reuse-values"
     ...Object.fromEntries(added.map((key) => [key, null])),
     image: { digest: null },
     auth: { enabled: null },
-    tls: { ...tls, clientCertAuth: null },
+    tls: { ...tls, clientCertAuth: null, extraDnsNames: null },
   };
   assert.equal(mustHelm(["template"], older), mustHelm(["template"], { tls }));
 });
@@ -147,6 +153,63 @@ test("the alert rules are valid, and select only this release", { skip }, () => 
   for (const { expr } of rules.groups.flatMap((group) => group.rules))
     assert.match(expr, /job="demo-etcd-members",namespace="store"/);
 });
+
+function checkDefaults(plane: ControlPlane): void {
+  const upgrade = ["upgrade", "--install", ...plane.helmFlags(), "closed"];
+  const get = (object: string, path: string): string =>
+    plane.must(["-n", "store", "get", object, `-o=jsonpath={${path}}`]);
+  const certificates = (): X509Certificate[] =>
+    ["ca", "member", "client"].map(
+      (holder) =>
+        new X509Certificate(Buffer.from(get(`secret/closed-etcd-${holder}-tls`, ".data.tls\\.crt"), "base64")),
+    );
+  const serials = (): string[] => certificates().map(({ serialNumber }) => serialNumber);
+
+  const example = /<<EOF\n(.*)\nEOF/s.exec(mustHelm(upgrade, {}))![1]!;
+  plane.must(["-n", "store", "create", "serviceaccount", "default"]);
+  plane.must(["-n", "store", "create", "--dry-run=server", "--warnings-as-errors", "-f", "-"], example);
+  assert.match(get("statefulset/closed-etcd", "..args"), /"--client-cert-auth".*"--peer-client-cert-auth"/);
+  assert.equal(get("networkpolicy/closed-etcd", ".spec.ingress[*].ports[*].port"), "2379");
+  const [ca, member, client] = certificates();
+  const peer = "closed-etcd-0.closed-etcd-members.store.svc.cluster.local";
+  assert.ok(member!.verify(ca!.publicKey) && client!.verify(ca!.publicKey));
+  assert.ok(member!.checkHost(peer) && member!.checkHost("closed-etcd.store.svc") && !client!.checkHost(peer));
+
+  const first = serials();
+  mustHelm(upgrade, {});
+  assert.equal(run(["helm", "uninstall", ...plane.helmFlags(), "--namespace=store", "closed"]).code, 0);
+  mustHelm(upgrade, {});
+  assert.deepEqual(serials(), first);
+  plane.must(["-n", "store", "delete", "secret/closed-etcd-client-tls"]);
+  mustHelm(upgrade, { tls: { extraDnsNames: ["etcd.example.com"] } });
+  assert.deepEqual(
+    serials().map((serial) => first.includes(serial)),
+    [true, false, false],
+  );
+  assert.ok(certificates()[1]!.checkHost("etcd.example.com"));
+  plane.must(["-n", "store", "delete", "secret/closed-etcd-ca-tls"]);
+  assert.match(helm([...upgrade, "--reset-values"], {}).stderr, /closed-etcd-ca-tls is gone/);
+
+  assert.match(helm(upgrade, { monitoring: { serviceMonitor: ON } }).stderr, /networkPolicy.metrics/);
+  assert.match(helm(upgrade, { service: { type: "NodePort" } }).stderr, /networkPolicy.clients/);
+}
+
+function checkOpenRelease(plane: ControlPlane): void {
+  const upgrade = ["upgrade", "--install", ...plane.helmFlags(), "open"];
+  const plain = { tls: { enabled: false } };
+  assert.match(mustHelm(upgrade, plain), /TLS is off/);
+  assert.match(helm([...upgrade, "--reset-values"], {}).stderr, /Set tls.enabled=false/);
+  assert.doesNotMatch(plane.must(["-n", "store", "get", "secrets,networkpolicies"]), /open-etcd/);
+  mustHelm(upgrade, plain);
+
+  // Its volumes outlast it.
+  assert.equal(run(["helm", "uninstall", ...plane.helmFlags(), "--namespace=store", "open"]).code, 0);
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "data-open-etcd-0" }, spec };
+  plane.must(["-n", "store", "create", "-f", "-"], JSON.stringify(claim));
+  assert.match(helm(upgrade, {}).stderr, /data-open-etcd-0.*tls.enabled=false.*is empty, set tls.enabled=true/);
+  mustHelm(upgrade, { tls: { enabled: true } });
+}
 
 test("an API server accepts the chart under the restricted policy; unsafe upgrades are refused", {
   skip,
@@ -173,14 +236,18 @@ test("an API server accepts the chart under the restricted policy; unsafe upgrad
   plane.must(["label", "namespace", "store", "pod-security.kubernetes.io/warn=restricted"]);
   await plane.until("the definitions are served", ["get", "certificates,servicemonitors,prometheusrules"], () => true);
   const strictly = ["create", "--dry-run=server", "--validate=strict", "--warnings-as-errors", "-f", "-"];
-  for (const values of [{}, EVERYTHING]) plane.must(strictly, mustHelm(["template"], values));
-  const asRoot = mustHelm(["template"], { podSecurityContext: { runAsUser: 0 } });
+  for (const values of [{ tls: { enabled: false } }, EVERYTHING]) plane.must(strictly, mustHelm(["template"], values));
+  const asRoot = mustHelm(["template"], { ...OFFLINE, podSecurityContext: { runAsUser: 0 } });
   assert.match(plane.kubectl(strictly, asRoot).stderr, /violate PodSecurity/);
+
+  await t.test("a default installation is closed to strangers", () => checkDefaults(plane));
+  await t.test("a release without TLS stays as it is until its values say so", () => checkOpenRelease(plane));
 
   const upgrade = ["upgrade", "--install", ...plane.helmFlags(), RELEASE];
   assert.match(mustHelm(upgrade, EVERYTHING), /https:\/\/demo-etcd.store.svc:2379/);
   assert.match(helm(upgrade, { ...EVERYTHING, replicas: 2, scaleDown: { hook: false } }).stderr, /one at a time/);
-  assert.match(helm(upgrade, { ...EVERYTHING, tls: {} }).stderr, /changes the peer URLs/);
+  assert.match(helm(upgrade, { ...EVERYTHING, tls: { enabled: false } }).stderr, /changes the peer URLs/);
+  assert.match(helm(upgrade, { ...EVERYTHING, tls: {} }).stderr, /does not use the chart's own certificates/);
   assert.match(helm(upgrade, { ...EVERYTHING, persistence: { storageClass: "fast" } }).stderr, /Enlarge the volumes/);
 
   // No pod runs here: a hook never succeeds, and an upgrade that does not shrink must need none.

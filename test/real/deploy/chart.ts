@@ -6,6 +6,9 @@ import { type RunResult, repository, run } from "../reference.ts";
 
 export const RELEASE = "demo";
 
+/** Values with which the chart renders without a cluster. */
+export const OFFLINE: object = { tls: { existingSecret: "tls" } };
+
 export function helm(args: readonly string[], values: object): RunResult {
   const command = ["helm", ...args, join(repository, "contrib/helm/etcd-ts"), "--namespace=store", "--values=-"];
   return run(command, { input: JSON.stringify(values), env: { KUBECONFIG: "/dev/null" } });

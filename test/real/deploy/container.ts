@@ -127,7 +127,11 @@ function runtimeSpec({ root, command, user, mounts, env, network }: ContainerOpt
 /** Copies the shared libraries of a program into a root file system, and returns their names. */
 function copyLibraries(program: string, root: string): string[] {
   const libraries = must(["ldd", program]).match(/\/\S+/g) ?? [];
-  for (const path of libraries) cpSync(path, join(root, path), { dereference: true });
+  for (const path of libraries) {
+    // The container has no ld.so.cache, so its loader searches only the standard directories.
+    const target = /^(\/usr)?\/lib/.test(path) ? path : join("usr/lib", basename(path));
+    cpSync(path, join(root, target), { dereference: true });
+  }
   return libraries.map((path) => basename(path));
 }
 

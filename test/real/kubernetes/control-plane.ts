@@ -1,5 +1,6 @@
 /**
- * An API server and a controller manager of Kubernetes as child processes on a given etcd, and kubectl to talk to them.
+ * An API server, a controller manager and optionally a scheduler of Kubernetes as child processes on a given etcd, and
+ * kubectl to talk to them.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
@@ -53,6 +54,8 @@ export interface ControlPlaneOptions {
   readonly withoutControllers?: boolean;
   /** Without a lease to renew, the controller manager outlives a long outage. */
   readonly withoutLeaderElection?: boolean;
+  /** Only in version 1.34. */
+  readonly withScheduler?: boolean;
 }
 
 export class ControlPlane {
@@ -128,6 +131,7 @@ export class ControlPlane {
       `--cert-dir=${join(folder, "controllers")}`,
       ...(options.controllerArgs ?? []),
     ]);
+    if (options.withScheduler === true) plane.#start("kube-scheduler", [`--kubeconfig=${config}`, "--secure-port=0"]);
     return plane;
   }
 
@@ -141,6 +145,11 @@ export class ControlPlane {
     const path = this.#version === "1.34" ? program : reference("kubernetes-1.38");
     if (path === undefined) throw new Error("Kubernetes 1.38 is not built: npm run setup:real -- kubernetes-1.38");
     this.#children.push(spawn(path, args, { argv0: program, stdio: ["ignore", log, log] }));
+  }
+
+  /** The programs that have exited. A controller manager or a scheduler does when it loses its leadership. */
+  get exited(): string[] {
+    return this.#children.filter((child) => child.exitCode !== null).map((child) => child.spawnargs[0]!);
   }
 
   /** Lines of a program's log that a pattern matches. */
@@ -175,7 +184,7 @@ export class ControlPlane {
 
   /** Asks again and again until the answer is as wanted, and gives it. */
   async until(what: string, args: readonly string[], isThere: (stdout: string) => boolean): Promise<string> {
-    for (const deadline = Date.now() + READY_MS; ; ) {
+    for (const deadline = Date.now() + READY_MS; ;) {
       const { code, stdout, stderr } = this.kubectl(args);
       if (code === 0 && isThere(stdout)) return stdout;
       const dead = this.#children.find((child) => child.exitCode !== null);

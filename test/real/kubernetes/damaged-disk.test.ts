@@ -16,6 +16,8 @@ import { test } from "node:test";
 import { listArchive } from "../../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../../src/backup/open-archive.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
+import { NodeFileSystem } from "../../../src/io/node/file-system.ts";
+import { claimDirectory } from "../../../src/storage/member-record.ts";
 import { poller } from "../../support/until.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../process-cluster.ts";
 import { absent, missing } from "../reference.ts";
@@ -112,9 +114,9 @@ class Victim {
     await eventually("the backup has the writes", isShipped).finally(() => archive.close());
   }
 
-  async whileStopped(damage: (member: ProcessMember) => void): Promise<void> {
+  async whileStopped(damage: (member: ProcessMember) => unknown): Promise<void> {
     await this.cluster.stop(this.member, "SIGTERM");
-    damage(this.member);
+    await damage(this.member);
     this.cluster.spawn(this.member, "new");
   }
 
@@ -155,7 +157,7 @@ class Victim {
       deleteFolder(member);
       renameSync(copy, member.dataDir);
       // A snapshot of a volume keeps its inodes. A copy of the files would simply catch up.
-      rmSync(join(member.dataDir, "member/identity"));
+      return claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: member.dataDir } });
     });
   }
 

@@ -18,7 +18,8 @@ test("after an empty restart the restore refuses, and its printed command brings
   const url = `file://${folder.path}/backup`;
   const dataDir = join(folder.path, "data");
   const ports = { clientPort: await freePort(), peerPort: await freePort() };
-  const start = () => startMember({ command: OUR_ETCD, dataDir, args: ["--backup-url", url], ...ports });
+  const start = (...flags: string[]) =>
+    startMember({ command: OUR_ETCD, dataDir, args: ["--backup-url", url, ...flags], ...ports });
   let member = await start();
   let plane: ControlPlane | undefined;
   t.after(async () => {
@@ -42,7 +43,8 @@ test("after an empty restart the restore refuses, and its printed command brings
 
   await member.stop("SIGKILL");
   rmSync(dataDir, { recursive: true });
-  member = await start();
+  await assert.rejects(start(), /holds a backup/);
+  member = await start("--backup-refuse-empty-start=false");
   const archive = await openArchive(url, { mayBeMissing: true });
   await until(
     async () => (await listArchive(archive)).lineage.heads.length === 2,

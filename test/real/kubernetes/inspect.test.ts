@@ -11,6 +11,7 @@ import { inServedVersion } from "../../../src/kubernetes/served-version.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
 import { OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
+import { selectLikeKubectl } from "./selection-steps.ts";
 
 const TEMPLATE = `{metadata: {labels: {app: web}}, spec: {volumes: [{name: v, configMap: {name: settings}}], containers: [
   {name: web, image: nginx, resources: {limits: {cpu: 500m}}, readinessProbe: {httpGet: {port: http}}}]}}`;
@@ -23,7 +24,7 @@ spec: {group: example.com, names: {kind: Cake, plural: cakes}, scope: Namespaced
   storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}`;
 const OBJECTS = [
   "v1, kind: Namespace, metadata: {name: shop}",
-  `v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {a: "on", b: "<é>&\\n"}, binaryData: {c: AP8=}`,
+  `v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {a: "on", d: "0X1F", e: "1e7_", b: "<é>&\\n"}, binaryData: {c: AP8=}`,
   "v1, kind: Secret, metadata: {name: token, namespace: shop}, stringData: {a: b}",
   "v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {type: NodePort, selector: {app: web}, ports: [{port: 80}]}",
   `apps/v1, kind: Deployment, metadata: {name: web, namespace: shop}, spec: {selector: {matchLabels: {app: web}}, template: ${TEMPLATE}}`,
@@ -87,6 +88,7 @@ testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }
   await t.test("every stored object equals kubectl's view", () => compareAll(setup));
   await t.test("a deleted and compacted namespace returns from the backup", () => undeleteNamespace(setup));
   await t.test("unsafe cases are refused, and kubectl takes the export", () => refuseAndExport(setup));
+  await t.test("kinds and labels select what kubectl does", () => selectLikeKubectl(setup));
 });
 
 function encryptionConfig(folder: string): string {
@@ -170,8 +172,7 @@ async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promis
   const { revision } = (await client.range("x")).header;
   await client.compact(revision, { physical: true });
   await untilArchived(url, revision);
-  etcdctl("undelete --namespace shop", 1);
-  const output = etcdctl(`undelete --namespace shop --from ${url} --yes`);
+  const output = etcdctl("undelete --namespace shop --yes");
   assert.match(output, /skip +\/registry\/events\/.*skip +\/registry\/pods\/.*in 1 transaction/s);
   await untilWebPod(plane);
   assert.equal(plane.must(read), before);
@@ -183,7 +184,16 @@ async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promis
 
 async function refuseAndExport({ plane, client, etcdctl }: Setup): Promise<void> {
   const { clusterIP, ports } = JSON.parse(plane.must(["get", "-n", "shop", "service/web", "-o", "json"])).spec;
-  const { revision } = (await client.range("x")).header;
+  const settings = [
+    "get",
+    "-n",
+    "shop",
+    "configmap/settings",
+    "cake/plum",
+    "-o",
+    "jsonpath={range .items[*]}{.spec}{.data}{end}",
+  ];
+  const before = plane.must(settings);
   await deleteShop(plane);
   const terminating = JSON.parse(etcdctl("history /registry/namespaces/shop --limit 1 -w json")).kv.mod_revision - 1;
   assert.match(etcdctl(`undelete --namespace shop --rev ${terminating} --yes`, 1), /refuse .*deletionTimestamp/);
@@ -197,11 +207,7 @@ async function refuseAndExport({ plane, client, etcdctl }: Setup): Promise<void>
   );
   assert.equal(await client.count("/registry/namespaces/shop"), 0);
   // The exit code reports the encrypted Secret.
-  plane.must(["create", "--validate=false", "-f", "-"], etcdctl("undelete --namespace shop -w yaml", 1));
+  plane.must(["apply", "-f", "-"], etcdctl("undelete --namespace shop -w yaml", 1));
   await untilWebPod(plane);
-  // The new Service has another UID.
-  assert.match(
-    etcdctl(`undelete --prefix /registry/endpointslices/shop/ --rev ${revision} --yes`, 1),
-    /owner Service web .* is missing/,
-  );
+  assert.equal(plane.must(settings), before);
 }

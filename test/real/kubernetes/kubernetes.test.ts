@@ -4,11 +4,13 @@
  * from).
  */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePort } from "../../support/free-port.ts";
+import { promisify } from "node:util";
 import { ProcessCluster } from "../process-cluster.ts";
-import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "../reference.ts";
+import { type Member, missing, mustRun, OUR_ETCD, reference, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
 
 const skip = missing("etcd", "etcdctl", "etcdutl");
@@ -47,6 +49,11 @@ const DEPLOYMENT = {
   },
 };
 
+const PODS = ["get", "pods", "-n", "shop", "-o", "name"];
+/** Version 0 is always served from the API server's cache. */
+const CACHED_PODS = ["get", "--raw", "/api/v1/namespaces/shop/pods?resourceVersion=0"];
+const SETTINGS = ["get", "configmaps", "-n", "shop", "-o", "name"];
+
 function settings(from: number, to: number): string {
   const items = Array.from({ length: to - from }, (_, i) => ({
     apiVersion: "v1",
@@ -69,8 +76,7 @@ function keysOf(member: Member): string[] {
 }
 
 async function hasPods(plane: ControlPlane, count: number): Promise<void> {
-  const names = ["get", "pods", "-n", "shop", "-o", "name"];
-  await plane.until(`${count} pods`, names, (text) => lines(text).length === count);
+  await plane.until(`${count} pods`, PODS, (text) => lines(text).length === count);
 }
 
 /** A shop is opened: a deployment with its pods, a kind of its own, three hundred settings. */
@@ -105,7 +111,7 @@ function readSettings(plane: ControlPlane): string[] {
 }
 
 testEachKubernetes(
-  "a control plane on one member lives through kill -9, defragmentation and a restored snapshot",
+  "a control plane on one member lives through kill -9, defragmentation and two restores, with no restart",
   {
     skip,
     timeout,
@@ -123,6 +129,8 @@ testEachKubernetes(
         folder: join(folder.path, "plane"),
         etcdServers: [`http://${member.endpoint}`],
         args,
+        // A controller manager exits if it cannot renew its lease for ten seconds.
+        withoutLeaderElection: true,
       });
       await openShop(plane);
       assert.equal(readSettings(plane).length, 300);
@@ -136,39 +144,36 @@ testEachKubernetes(
 
       plane.must(["create", "-f", "-"], settings(300, 400));
       mustRun("etcdctl", `--endpoints=${member.endpoint}`, "defrag");
-      const snapshot = join(folder.path, "backup.db");
-      mustRun("etcdctl", `--endpoints=${member.endpoint}`, "snapshot", "save", snapshot);
+      const etcdctl = (...words: string[]): Promise<unknown> =>
+        promisify(execFile)(process.execPath, [join(OUR_ETCD[1]!, "../etcdctl.js"), ...words], { cwd: folder.path });
+      await etcdctl(`--endpoints=${member.endpoint}`, "snapshot", "save", "backup.db");
+      const saved = plane.must(PODS);
       plane.must(["delete", "namespace", "shop", "--wait=false"]);
       await plane.until("no shop left", ["get", "namespaces", "-o", "name"], (text) => !text.includes("shop"));
       assert.equal(keysOf(member).filter((key) => key.includes("/shop/")).length, 0);
 
-      // As an operator goes back to a backup: everything stops, the data is replaced, everything starts.
-      await plane.close();
-      await member.stop();
-      const restored = join(folder.path, "restored");
-      const peerPort = await freePort();
-      const peer = `http://127.0.0.1:${peerPort}`;
-      const restore = run([
-        process.execPath,
-        join(OUR_ETCD[1]!, "../etcdutl.js"),
-        ...["snapshot", "restore", snapshot, "--data-dir", restored, "--bump-revision=1000000", "--mark-compacted"],
-        ...["--name=default", `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-      ]);
-      assert.equal(restore.code, 0, restore.stderr);
-      member = await startMember({ command: OUR_ETCD, dataDir: restored, clientPort, peerPort });
-      plane = await ControlPlane.start({
-        version,
-        folder: join(folder.path, "plane2"),
-        etcdServers: [`http://${member.endpoint}`],
-        args,
-      });
+      // As tutorials have it. The second restore finds no trace of the revisions after the first.
+      for (const [old, restored, flags] of [
+        [dataDir, "default.etcd", []],
+        [join(folder.path, "default.etcd"), "from-backup", ["--data-dir", "from-backup"]],
+      ] as const) {
+        await member.stop();
+        rmSync(old, { recursive: true });
+        await etcdctl("snapshot", "restore", "backup.db", ...flags);
+        member = await startMember({ command: OUR_ETCD, dataDir: join(folder.path, restored), clientPort });
+        await plane.until("exactly the snapshot's pods are listed", PODS, (text) => text === saved);
+        await plane.until("the cache has exactly those", CACHED_PODS, (text) => JSON.parse(text).items.length === 5);
+        await plane.until("the settings are back", SETTINGS, (text) => text.match(/settings-/g)?.length === 400);
+        const later = { ...DEPLOYMENT, metadata: { name: "later", namespace: "shop" } };
+        plane.must(["create", "-f", "-"], JSON.stringify(later).replaceAll('"app":"web"', '"app":"later"'));
+        await plane.until("it is listed", ["get", "deployments", "-n", "shop"], (text) => text.includes("later"));
+        await hasPods(plane, 8);
+      }
       assert.equal(readSettings(plane).length, 400);
       assert.equal(JSON.parse(plane.must(["get", "--raw", "/version"])).minor, version.slice(2));
       // 1.38 has filled its caches through RangeStream. It would silently read pages if that call were not implemented.
       const streams = await completedRangeStreams(member);
       assert.ok(version === "1.38" ? streams >= 20 : streams === 0, `${streams} RangeStream calls`);
-      plane.must(["create", "configmap", "after", "-n", "shop", "--from-literal=a=b"]);
-      await hasPods(plane, 5);
     } finally {
       await plane?.close();
       await member.stop("SIGKILL");

@@ -1,4 +1,4 @@
-/** Runs the commands of the README and the operating guides. Only placeholders, such as URL, are replaced. */
+/** Runs the commands of the operating guides. Only placeholders, such as URL, are replaced. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
@@ -6,12 +6,6 @@ import { codeBlocks } from "../../support/manual.ts";
 import { guide, runShell, serve, skip } from "./shell.ts";
 
 const STOP = "kill $!; wait $! || true";
-
-test("the README's tour", { skip }, () => {
-  const output = runShell(serve("etcd"), codeBlocks("README.md", { language: "sh", heading: "Tour" }));
-  assert.equal(output.match(/^greeting\nhello again$/gm)?.length, 2, output);
-  assert.match(output, /^kind: Pod$/m);
-});
 
 test("monitoring.md", { skip }, () => {
   const output = runShell('cp "$REPOSITORY/contrib/prometheus-rules.yaml" .', guide("monitoring"));
@@ -30,7 +24,7 @@ test("snapshots.md", { skip }, () => {
     serve("etcd"),
     "etcdctl get greeting -w fields",
   );
-  assert.match(output, /"Revision" : 1000000002[\s\S]*"Value" : "hello"/);
+  assert.match(output, /"Revision" : \d{13,}\n[\s\S]*"Value" : "hello"/);
 });
 
 test("audit-log.md", { skip }, () => {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
 import type { Report } from "../../../src/doctor/report.ts";
+import { findingsApartFromLoad } from "../../support/load-findings.ts";
 import { codeBlocks } from "../../support/manual.ts";
 import { Machine, machinesMissing } from "../deploy/machine.ts";
 import { enterSandbox, must } from "../deploy/sandbox.ts";
@@ -23,8 +24,6 @@ after(async () => {
   folder.remove();
 });
 
-/** These say that the test's machine is busy, and nothing about the configuration. */
-const LOAD_FINDING = /^(slow-disk|slow-peer|short-of-cpu)$/;
 const RESTORE_STEPS = guide("runbook", "Restoring a backup");
 const ARCHIVE = "/var/lib/etcd-backup";
 let workstation: Machine;
@@ -72,10 +71,7 @@ function checkCluster(): void {
   }
   assert.match(workstation.paste("ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl get greeting || true"), /denied/);
   const report = JSON.parse(workstation.paste("etcdctl doctor --dial-timeout 20s -w json || true")) as Report;
-  assert.deepEqual(
-    report.findings.filter(({ code }) => !LOAD_FINDING.test(code)),
-    [],
-  );
+  assert.deepEqual(findingsApartFromLoad(report), []);
   assert.equal(workstation.paste("etcdctl member list").match(/, started, .*, false$/gm)?.length, 3);
 }
 

@@ -64,7 +64,7 @@ export class Twin {
 }
 
 function launch(maker: Maker, dataDir: string, args: readonly string[]): Promise<Member> {
-  return startMember({ command: maker === "real" ? [reference("etcd")!] : OUR_ETCD, dataDir, args });
+  return startMember({ command: maker === "real" ? [reference("etcd")!] : [...OUR_ETCD, "--cors=*"], dataDir, args });
 }
 
 export class Twins {

@@ -125,10 +125,11 @@ test("a record of etcd-ts 0.4.0 has no budget and no members, and is continued w
   const world = await FollowWorld.start(1, { members: 3 });
   world.follower.kill();
   const { disk } = world.follower;
-  const path = "data/member/follow.json";
-  const { budget, members, checksum, ...old } = JSON.parse(utf8Text(disk.contents(path)));
-  assert.ok(budget && members && checksum && old.voters === 3);
-  await world.world.runUntil(writeSmallFile(disk, path, JSON.stringify(old)));
+  const [record] = utf8Text(disk.contents("data/member/record.json")).split("\n");
+  const { budget, members, ...old } = JSON.parse(record!).follow;
+  assert.ok(budget && members && old.voters === 3);
+  await world.world.runUntil(disk.remove("data/member/record.json"));
+  await world.world.runUntil(writeSmallFile(disk, "data/member/follow.json", JSON.stringify(old)));
   await world.put("later", "v");
   world.startFollower();
   await world.untilEqual();

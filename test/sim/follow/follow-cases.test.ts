@@ -80,7 +80,7 @@ test("a copy never starts without --follow, and a cluster's own data never with 
 test("a damaged record keeps the member read-only, and is rewritten once the source equals the copy", async () => {
   const world = await FollowWorld.start(1);
   const { disk } = world.follower;
-  const file = await world.world.runUntil(disk.open("data/member/follow.json", "truncate"));
+  const file = await world.world.runUntil(disk.open("data/member/record.json", "truncate"));
   await world.world.runUntil(file.datasync());
   await restart(world, { follow: [] });
   assert.match(String(world.follower.end), /is a standby's copy/);
@@ -232,13 +232,20 @@ test("after a reset the old copy is kept, and another source does not supersede 
   await world.world.runUntil(world.command("reset"));
   await world.untilEqual();
   await world.world.run(5000);
-  assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/1/member/snap/db")));
+  assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/reset-1/member/snap/db")));
   assert.equal((await listArchive(world.archive)).lineage.heads.length, 2);
 });
 
 test("wrong credentials stop a follower without a copy, and only pause one that has a copy", async () => {
   const world = await FollowWorld.start(1);
   for (const request of ENABLE_USERS) await world.request(...request);
+  const { password } = world;
+  world.password = "wrong";
+  await restart(world);
+  assert.match(String((await world.world.runUntil(world.command("promote"))).error), /until it has copied the users/);
+  world.password = password;
+  await restart(world);
+  await world.untilEqual();
   world.password = "wrong";
   await restart(world);
   assert.match(world.status!.problem, /authentication failed.*--join-user/);

@@ -46,7 +46,7 @@ const STEPS: Record<string, Step> = {
       await world.world.run(3000);
       if (world.status?.state === "stopped") await world.world.runUntil(world.command("reset"));
       await world.untilEqual();
-      assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/1/member/snap/db")));
+      assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/reset-1/member/snap/db")));
     },
   },
   "a promotion without the source": {

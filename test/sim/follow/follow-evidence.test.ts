@@ -1,9 +1,12 @@
 /** A source that only looks as if it had compacted, and one that only looks unreachable. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { utf8 } from "../../../src/base/bytes.ts";
+import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { Bucket } from "../../../src/core/mvcc/backend.ts";
+import { KeyValue } from "../../../src/proto/generated/kv.ts";
 import { CompactionRequest, DeleteRangeRequest, KVService } from "../../../src/proto/generated/rpc.ts";
+import { OfflineBolt } from "../../../src/storage/bolt/offline.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 
 async function putOften(world: FollowWorld, key: string, count: number): Promise<void> {
@@ -78,4 +81,37 @@ test("a promotion needs no force from the moment at which the source loses its q
   const { leader } = world;
   for (const node of world.sources) if (node.running!.member !== leader) node.kill();
   assert.match(String((await promote(world)).loss), /unreachable.*no leader/);
+});
+
+test("a standby keeps the keys that are gone after a gap through all later gaps, each of them once", async () => {
+  const world = await FollowWorld.start(1);
+  for (const key of ["deleted", "lost", "reused", "lost later"]) await world.put(key, "first");
+  await remove(world, "deleted");
+  await world.untilEqual();
+  for (const gone of [["lost", "reused"], ["lost later"], [], [], []]) {
+    world.follower.kill();
+    for (const key of gone) await remove(world, key);
+    await world.put("reused", "second");
+    await putOften(world, "a", 10);
+    await compact(world);
+    world.startFollower();
+    await world.untilEqual();
+  }
+  const { disk: fileSystem, process: clock } = world.follower;
+  const read = async (name: string): Promise<string[]> => {
+    const bolt = await OfflineBolt.open({ fileSystem, clock, path: `data/set-aside/${name}` });
+    const found: string[] = [];
+    bolt.reader.scan(Bucket.Key, new Uint8Array(0), undefined, (_position, bytes) => {
+      const { key, value } = KeyValue.decode(bytes);
+      return found.push(`${utf8Text(key)}=${utf8Text(value)}`) > 0;
+    });
+    await bolt.close();
+    return found;
+  };
+  const names = (await world.world.runUntil(fileSystem.list("data/set-aside"))).sort();
+  assert.equal(names.pop(), "previous-copy.db");
+  assert.deepEqual(await world.world.runUntil(Promise.all(names.map(read))), [
+    ["lost=first", "reused=first"],
+    ["lost later=first"],
+  ]);
 });

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { Archive } from "../../../src/backup/archive/archive.ts";
+import { restoreSnapshot } from "../../../src/backup/restore/snapshot-source.ts";
 import { StoreWriter } from "../../../src/backup/writer/archive-writer.ts";
 import { concatBytes, latin1, utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
@@ -14,7 +15,6 @@ import { executeRange } from "../../../src/core/kv/range.ts";
 import { createMember, memberId } from "../../../src/core/membership/member.ts";
 import type { Store } from "../../../src/core/mvcc/store.ts";
 import { sleep } from "../../../src/io/clock.ts";
-import { restoreSnapshot } from "../../../src/offline/snapshot/snapshot-restore.ts";
 import { FOLLOW_PROMOTE, FOLLOW_RESET, type FollowStatus } from "../../../src/proto/follow-methods.ts";
 import { PutRequest, RangeRequest, SnapshotResponse } from "../../../src/proto/generated/rpc.ts";
 import { PROMOTING } from "../../../src/server/cluster/follow/follower.ts";
@@ -212,7 +212,7 @@ export class FollowWorld implements LinkWorld {
           throw unavailable("connection refused");
         return new SimulatedLink(this, process, node);
       };
-      return { ...usual, sourceDialer: { dial, passwords: () => [this.password] as const } };
+      return { ...usual, sourceDialer: { dial, password: () => this.password } };
     };
     follower.start({ config, ports: { environment, isDialed: async () => false } }).catch((error: Error) => {
       follower.end = error;
@@ -287,8 +287,6 @@ export class FollowWorld implements LinkWorld {
             },
             initialCluster: this.sources.map((each) => `${each.name}=${each.peerUrls.join()}`).join(),
             initialClusterToken: token ?? config.initialClusterToken,
-            skipHashCheck: false,
-            initialMemoryMapBytes: 0n,
           },
         );
       };

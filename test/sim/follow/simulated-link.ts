@@ -162,7 +162,7 @@ export class SimulatedLink implements SourceLink {
     };
     served.send = (...parts) => {
       const message = enveloped(...(path === MaintenanceService.status.path ? [this.#status(parts)] : parts));
-      for (let at = 0; at < message.length; ) {
+      for (let at = 0; at < message.length;) {
         const bytes = at === 0 ? 1 + shared.random.integer(Math.min(message.length, CHUNK_BYTES_MAX)) : CHUNK_BYTES_MAX;
         outbox.push(message.subarray(at, (at += bytes)));
       }

@@ -188,14 +188,17 @@ test("a copy that lacks writes does not elect a lagging member while the third i
     await cluster.requireKeys(60);
   }));
 
-test("a member that was stopped and moved gives a quorum to another one, while the third is down", () =>
+test("a copy that looks complete gives no quorum while the third member is down, and names the way out", () =>
   simulate(3, async (cluster) => {
     cluster.crash(cluster.nodes[2]!, false);
     await cluster.putBack(1, { log: 4, database: 4, markers: 4 });
     await cluster.run(5000);
     cluster.start(cluster.nodes[1]!);
-    // Five election timeouts of patience, and one election.
-    await cluster.requireKeys(50, cluster.nodes.slice(0, 2), 16_000);
+    await cluster.run(120_000);
+    assert.equal(cluster.leader, undefined);
+    assert.match(cluster.said("does not vote until").at(-1)!, /is a copy.*start the other members.*etcdutl recover/);
+    cluster.start(cluster.nodes[2]!);
+    await cluster.requireKeys(50);
   }));
 
 for (const moments of [NAME_ORDER, { log: 1, database: 1, markers: 1 }])
@@ -224,12 +227,12 @@ for (const isAuto of [false, true])
       await cluster.put(50, 60);
       await cluster.putBack(0, NAME_ORDER);
       await cluster.run(8000);
-      const leaders = cluster.said("standing for election at once").length;
+      const leaders = cluster.said("started as single-node").length;
       cluster.flags.set(first, { autoBootstrap: isAuto });
       cluster.start(first);
       if (isAuto) await cluster.requireKeys(60);
       else await cluster.require("the start is refused", () => cluster.refusalAt(0) === "quorum");
-      assert.equal(cluster.said("standing for election at once").length, leaders);
+      assert.equal(cluster.said("started as single-node").length, leaders);
     }));
 
 test("a refusal knows whether the other members have a quorum", () =>
@@ -267,7 +270,7 @@ test("--force-new-cluster forces once, and again after a start without it", () =
       await restartAlone(true);
       assert.equal(voters(), undefined);
     }
-    assert.match(cluster.said("ignoring --force-new-cluster").at(-1)!, /rm \S+member\/forced/);
+    assert.match(cluster.said("ignoring --force-new-cluster").at(-1)!, /start once without the flag/);
     for (const node of others) cluster.start(node);
     await cluster.require("all members vote", () => cluster.isWhole);
     await restartAlone(false);

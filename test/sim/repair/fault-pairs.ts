@@ -8,11 +8,11 @@ import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { parentOf } from "../../../src/base/text/parent-path.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { LostEntriesError, StaleLeaderLogError } from "../../../src/core/raft/lost-entries-error.ts";
-import { MARKERS } from "../../../src/core/start/markers.ts";
+import { RECORD_PATH } from "../../../src/core/start/markers.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
 import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
-import { claimDirectory } from "../../../src/storage/marker-file.ts";
+import { claimDirectory } from "../../../src/storage/member-record.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import {
   expectationOf,
@@ -211,7 +211,7 @@ export async function runPlan(plan: Plan): Promise<void> {
       const member = prepare(made.get(kind)![at]!, plan.faults[at]!);
       await cluster.await(install(node.disk, member), 60_000, "a copy");
       // The faults have struck the member's own files.
-      if (member.files.has(MARKERS.identity.path))
+      if (member.files.has(RECORD_PATH))
         await cluster.await(claimDirectory({ fileSystem: node.disk, dirs: { root: "data" } }), 60_000, "a claim");
       cluster.flags.set(node, { forceNewCluster: member.isForced });
       cluster.unreadable.set(node, member.unreadable);

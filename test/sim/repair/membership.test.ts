@@ -4,11 +4,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JoinArchive } from "../../../src/server/cluster/join/join-environment.ts";
-import { restore, takeBackup } from "../backup.ts";
-import type { SimulatedNode } from "../node.ts";
+
+import { takeBackup } from "../backup.ts";
 import { supervise } from "../scenario.ts";
 import { RepairCluster } from "./repair-cluster.ts";
+import { archiveOf } from "./snapshot-archive.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
 const SEEDS = Number(process.env.SIM_SEEDS ?? 2);
@@ -16,27 +16,6 @@ const SEEDS = Number(process.env.SIM_SEEDS ?? 2);
 async function survive(cluster: RepairCluster): Promise<void> {
   await cluster.harm(40_000);
   await cluster.requireRepaired();
-}
-
-/** An archive that holds one snapshot. */
-function archiveOf(cluster: RepairCluster, node: SimulatedNode, backup: Uint8Array): JoinArchive {
-  const { disk } = node;
-  const discardRestore = async (): Promise<void> => {
-    if ((await disk.stat("data/member")) !== undefined)
-      await disk.rename("data/member", `discarded-${cluster.random.u32()}`);
-    for (const path of ["backup.db", "data/restore.db", "data/restore.unfinished"]) await disk.remove(path);
-    for (const path of [".", "data"]) await disk.syncDirectory(path);
-  };
-  return {
-    isEmpty: async () => false,
-    newestPoint: async () => "newest",
-    discardRestore,
-    async restore(_point, initialClusterToken) {
-      const options = { backup, initialClusterToken };
-      await discardRestore();
-      await restore(cluster, node, options);
-    },
-  };
 }
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {

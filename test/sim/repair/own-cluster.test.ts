@@ -7,6 +7,7 @@ import { createMember, type Member } from "../../../src/core/membership/member.t
 import { AlarmAction, AlarmType } from "../../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
 import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
+import { readMarker } from "../../../src/storage/marker-file.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
@@ -249,7 +250,8 @@ testRules([
       await compact(cluster, node, node.running!.member.state.store.revision);
       await cluster.requireWritable(90_000);
       await cluster.run(5000);
-      assert.ok(!(await has(cluster, node, "rejoin.json")));
+      const rejoin = readMarker({ fileSystem: node.disk, dirs: { root: "data" } }, "rejoin");
+      assert.equal((await cluster.await(rejoin, 5000, "a read")).state, "absent");
     },
     defeat: { change: ({ config }) => ({ config: { ...config, quotaBackendBytes: 1e9 } }) },
     violation: /cleared without room/,

@@ -207,7 +207,7 @@ export class RepairCluster extends SimulatedCluster {
     const { random, network, world } = this;
     const writer = world.setRepeating(400, () => this.write());
     const any = (): SimulatedNode => this.nodes[random.integer(this.nodes.length)]!;
-    for (const endMs = world.now() + durationMs; world.now() < endMs; ) {
+    for (const endMs = world.now() + durationMs; world.now() < endMs;) {
       const node = this.nodes.find(({ running }) => running === undefined && random.chance(0.5)) ?? any();
       network.weather.loss = random.chance(0.2) ? 0.05 : 0;
       const fault = random.integer(4);

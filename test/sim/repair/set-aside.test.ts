@@ -9,7 +9,7 @@ import { SimulatedClock } from "../clock.ts";
 import { SimulatedDisk } from "../disk.ts";
 import { SeededRandom } from "../random.ts";
 
-const FORMER = { clusterId: 1n, memberId: 2n, members: [] };
+const FORMER = { clusterId: 1n, memberId: 2n, peerUrls: [] };
 const config = { dataDir: "data", walDir: "log" };
 const dirs = dataDir(config.dataDir, config.walDir);
 const FILES = ["data/member/snap/db", "log/0.wal", "log/1.wal"];
@@ -43,10 +43,10 @@ test("after a crash at any step, the data is whole in its old place or in the ne
     before.dieAt(before.operations + operation, () => {
       isDead = true;
     });
-    await run(clock, setDataAside({ fileSystem: before, config, dirs }, FORMER, []), () => isDead);
+    await run(clock, setDataAside({ fileSystem: before, config, dirs }, "rejoin", FORMER), () => isDead);
     const disk = before.crash({ powerLoss: operation % 3 > 0 });
     const location = { fileSystem: disk, config, dirs };
-    const record = (await run(clock, readMarker(location, "rejoin")))!.value;
+    const record = (await run(clock, readMarker(location, "aside")))!.value;
     if (record?.isMoving === true) await run(clock, finishSettingAside(location, record));
     const found = await run(clock, Promise.all([...FILES, ...ASIDE].map((path) => readSmallFile(disk, path))));
     const none = FILES.map(() => undefined);
@@ -57,10 +57,10 @@ test("after a crash at any step, the data is whole in its old place or in the ne
   assert.equal(places.size, 2);
 });
 
-test("a fourth copy is refused, and so is data that a process has locked", async () => {
+test("a fourth copy is refused unless the operator has reset a standby, and so is data that a process has locked", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
-  const setAside = () => setDataAside({ fileSystem: disk, config, dirs }, FORMER, []);
+  const setAside = () => setDataAside({ fileSystem: disk, config, dirs }, "rejoin", FORMER);
   const story = async (): Promise<void> => {
     await fillDisk(disk);
     const file = await disk.open(FILES[0]!, "write");
@@ -73,6 +73,8 @@ test("a fourth copy is refused, and so is data that a process has locked", async
     }
     await assert.rejects(setAside(), /3 times.*rm -rf .*data.set-aside.1.*log.set-aside.1/);
     for (const path of [...FILES, ...ASIDE]) assert.ok(await disk.stat(path), path);
+    for (const number of [1, 2, 3, 4])
+      assert.equal(await setDataAside({ fileSystem: disk, config, dirs }, "reset"), `data/set-aside/reset-${number}`);
   };
   await run(clock, story());
 });

@@ -206,7 +206,7 @@ export class OrderedKeys {
     const blocks = this.#blocks;
     const firstKeys = this.#firstKeys;
     let seen = 0;
-    for (let at = this.#blockOf(from); at < blocks.length; ) {
+    for (let at = this.#blockOf(from); at < blocks.length;) {
       if (seen >= entriesMax) return firstKeys[at];
       const block = blocks[at]!;
       seen += block.size + ORDERING_ENTRIES * block.unordered;

@@ -7,6 +7,9 @@
 {{- if and .Values.tls.existingSecret .Values.tls.certManager.issuerRef }}
   {{- fail "set only one of tls.existingSecret and tls.certManager.issuerRef" }}
 {{- end }}
+{{- if and (eq (toString .Values.tls.enabled) "false") (include "etcd-ts.tlsSecret" .) }}
+  {{- fail "tls.enabled=false contradicts tls.existingSecret and tls.certManager.issuerRef" }}
+{{- end }}
 {{- if and .Values.auth.enabled (not .Values.auth.rootPasswordSecret) }}
   {{- fail "auth.enabled needs auth.rootPasswordSecret" }}
 {{- end }}
@@ -40,6 +43,22 @@
     {{- fail (printf "the claim data-%s-%d remains of a larger cluster: install with --set replicas=%d and then scale down, or delete the claims of members that were removed" $name (sub $size 1) $size) }}
   {{- end }}
 {{- end }}
+{{- if include "etcd-ts.hasOwnCertificates" . }}
+  {{- include "etcd-ts.ownCertificateChecks" . }}
+{{- end }}
+{{- with .Values.networkPolicy }}
+  {{- if and (or .clients .metrics) (kindIs "invalid" .enabled) (not (include "etcd-ts.networkPolicy" $)) }}
+    {{- fail "networkPolicy.clients and networkPolicy.metrics protect nothing without a policy: set networkPolicy.enabled=true" }}
+  {{- end }}
+{{- end }}
+{{- if eq (include "etcd-ts.networkPolicy" .) "default" }}
+  {{- if and ((.Values.monitoring).serviceMonitor).enabled (not (.Values.networkPolicy).metrics) }}
+    {{- fail "no pod may reach the metrics port: name Prometheus in networkPolicy.metrics" }}
+  {{- end }}
+  {{- if and (has (.Values.service).type (list "NodePort" "LoadBalancer")) (not (.Values.networkPolicy).clients) }}
+    {{- fail "only the pods of this namespace may reach the client port: name the other clients in networkPolicy.clients" }}
+  {{- end }}
+{{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
   {{- if and (eq (toString ($.Values.scaleDown).hook) "false") (lt (add1 $.Values.replicas) (int64 .spec.replicas)) }}
     {{- fail (printf "the cluster has %v replicas and scaleDown.hook is off: lower them by one at a time, each after `etcdctl member remove`" .spec.replicas) }}
@@ -53,6 +72,30 @@
   {{- $peerUrl := printf "--initial-advertise-peer-urls=%s:2380" (include "etcd-ts.memberUrl" $) }}
   {{- if not (has $peerUrl (first .spec.template.spec.containers).args) }}
     {{- fail "turning TLS on or off, or changing clusterDomain, changes the peer URLs: install a new release from a backup" }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* New certificates would cut a cluster off from its clients, so the chart creates them only where there is none. */}}
+{{- define "etcd-ts.ownCertificateChecks" }}
+{{- $name := include "etcd-ts.name" . }}
+{{- $secret := include "etcd-ts.tlsSecret" . }}
+{{- $keep := "Set tls.enabled=false if it has no TLS, which leaves it open to every pod, or else its tls.existingSecret or tls.certManager.issuerRef" }}
+{{- /* A cluster returns a list even if it is empty. */}}
+{{- if not (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
+  {{- fail "without access to the cluster, as in `helm template` and Argo CD, the chart would replace its certificates each time. Set tls.certManager.issuerRef or tls.existingSecret, or tls.enabled=false for a release that runs without TLS" }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $mounted := list }}
+  {{- range .spec.template.spec.volumes }}{{ $mounted = append $mounted (.secret).secretName }}{{ end }}
+  {{- if not (has $secret $mounted) }}
+    {{- fail (printf "this release does not use the chart's own certificates, which are the default. %s" $keep) }}
+  {{- end }}
+{{- else }}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+  {{- $isKept := and $claim (not $claim.metadata.deletionTimestamp) }}
+  {{- if and $isKept (not .Values.tls.enabled) (not (lookup "v1" "Secret" .Release.Namespace $secret)) }}
+    {{- fail (printf "the claim data-%s-0 may hold a cluster that does not use the chart's own certificates. %s. If the claim is empty, set tls.enabled=true" $name $keep) }}
   {{- end }}
 {{- end }}
 {{- end }}

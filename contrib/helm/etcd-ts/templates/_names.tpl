@@ -9,9 +9,39 @@
 {{ include "etcd-ts.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* Empty unless the chart creates the certificates. */}}
+{{- define "etcd-ts.hasOwnCertificates" -}}
+{{ if not (or .Values.tls.certManager.issuerRef .Values.tls.existingSecret (eq (toString .Values.tls.enabled) "false")) }}true{{ end }}
+{{- end }}
+
 {{/* Empty without TLS. */}}
 {{- define "etcd-ts.tlsSecret" -}}
-{{ if .Values.tls.certManager.issuerRef }}{{ include "etcd-ts.name" . }}-tls{{ else }}{{ .Values.tls.existingSecret }}{{ end }}
+{{- if include "etcd-ts.hasOwnCertificates" . }}{{ include "etcd-ts.name" . }}-member-tls
+{{- else if .Values.tls.certManager.issuerRef }}{{ include "etcd-ts.name" . }}-tls
+{{- else }}{{ .Values.tls.existingSecret }}
+{{- end }}
+{{- end }}
+
+{{/* The names in the members' certificate, as a YAML list. */}}
+{{- define "etcd-ts.dnsNames" -}}
+{{- $name := include "etcd-ts.name" . -}}
+- "*.{{ include "etcd-ts.domain" . }}"
+- {{ quote $name }}
+- {{ $name }}.{{ .Release.Namespace }}
+- {{ $name }}.{{ .Release.Namespace }}.svc
+- {{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- range concat (.Values.tls.extraDnsNames | default list) (.Values.tls.certManager.extraDnsNames | default list) }}
+- {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/*
+"default" if networkPolicy.enabled is unset and the chart creates the certificates, "true" if it is set, or else empty.
+A release with other certificates may be older than that default, and would lose its clients and Prometheus.
+*/}}
+{{- define "etcd-ts.networkPolicy" -}}
+{{- $enabled := (.Values.networkPolicy).enabled }}
+{{- if $enabled }}true{{ else if and (kindIs "invalid" $enabled) (include "etcd-ts.hasOwnCertificates" .) }}default{{ end }}
 {{- end }}
 
 {{- define "etcd-ts.scheme" -}}

@@ -1,4 +1,5 @@
-{{- if (.Values.networkPolicy).enabled }}
+{{- $policy := include "etcd-ts.networkPolicy" . }}
+{{- if $policy }}
 {{- $members := dict "matchLabels" (include "etcd-ts.selector" . | fromYaml) | toJson }}
 {{- $namespace := list (dict "podSelector" dict) }}
 apiVersion: networking.k8s.io/v1
@@ -13,9 +14,12 @@ spec:
     - ports: [{ port: 2379 }]
       from:
         - podSelector: { matchLabels: {{ include "etcd-ts.hookSelector" . | fromYaml | toJson }} }
-        {{- range .Values.networkPolicy.clients | default $namespace }}
+        {{- range (.Values.networkPolicy).clients | default $namespace }}
         - {{ toJson . }}
         {{- end }}
+    {{- /* The kubelet's probes come from the node, which a policy always admits. */}}
+    {{- with (.Values.networkPolicy).metrics | default (eq $policy "default" | ternary list $namespace) }}
     - ports: [{ port: 2381 }]
-      from: {{ .Values.networkPolicy.metrics | default $namespace | toJson }}
+      from: {{ toJson . }}
+    {{- end }}
 {{- end }}

@@ -11,6 +11,20 @@ describe("splitArguments()", () => {
     assert.equal(splitArguments('put "\\q"'), undefined);
   });
 
+  it("rejects a quote that is not closed, or that is closed within a word", () => {
+    for (const line of [
+      'put k "a',
+      "put k 'a b",
+      'put k a "',
+      'del "a"b',
+      "del 'a''b'",
+      'put k "{"a":1}"',
+      'put k "a\\"',
+    ])
+      assert.equal(splitArguments(line), undefined, line);
+    assert.deepEqual(splitArguments(`put\tit's {"a":1} ""\r`), ["put", "it's", '{"a":1}', ""]);
+  });
+
   it("rejects escapes for surrogate code points", () => {
     for (const half of ["\\ud83d", "\\ud83d\\ude00", "\\udc80", "\\U0000dfff"])
       assert.equal(splitArguments(`put k "${half}"`), undefined);

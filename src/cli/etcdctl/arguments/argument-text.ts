@@ -5,18 +5,30 @@
  */
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 
-const WORDS = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
+/** A quoted word, a plain word, or a quote that is never closed. */
+const WORDS = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g;
 
-/** Splits a line into words and removes their quotes. Returns undefined if a quoted word has an invalid escape. */
+export const QUOTING_HINT: string =
+  'a quoted word ends on its line, before a space. Inside double quotes, write \\" for a quote, \\\\ for a backslash ' +
+  "and \\n for a line break.";
+
+/**
+ * Splits a line into words and removes their quotes. Returns undefined if a quoted word has an invalid escape, is not
+ * closed, or is not followed by a space.
+ * DIVERGES: etcdctl drops an unclosed quote, and starts a new word after a closing one, so `del "a"b` deletes the range
+ * from `a` to `b` (ADR 0071).
+ */
 export function splitArguments(line: string): string[] | undefined {
   const words: string[] = [];
-  for (const [word] of line.matchAll(WORDS)) {
-    if (word.startsWith("'")) words.push(word.slice(1, -1));
-    else if (word.startsWith('"')) {
-      const text = unquote(word);
-      if (text === undefined) return undefined;
-      words.push(text);
-    } else words.push(word);
+  for (const { 0: word, index } of line.matchAll(WORDS)) {
+    if (!/^['"]/.test(word)) {
+      words.push(word);
+      continue;
+    }
+    if (word.length === 1 || /[^\t\n\f\r ]/.test(line.charAt(index + word.length))) return undefined;
+    const text = word.startsWith("'") ? word.slice(1, -1) : unquote(word);
+    if (text === undefined) return undefined;
+    words.push(text);
   }
   return words;
 }

@@ -113,13 +113,18 @@ function keyRange(
 
 const PUT_ARGUMENTS = "put command needs 1 argument and input from stdin or 2 arguments";
 
-export function putRequest(flags: FlagSet, args: readonly string[]): Init<PutRequest> {
+/** `readValue` is called if the arguments have no value. */
+export function putRequest(
+  flags: FlagSet,
+  args: readonly string[],
+  readValue: () => Uint8Array = readAllStdin,
+): Init<PutRequest> {
   if (args.length === 0) throw badArgs(PUT_ARGUMENTS);
   const ignoreValue = flags.bool("ignore-value");
   if (ignoreValue && args.length > 1) throw badArgs("put command needs only 1 argument when 'ignore-value' is set");
   let value: Uint8Array | undefined;
   if (!ignoreValue) {
-    value = args.length > 1 ? rawBytes(args[1]!) : readAllStdin();
+    value = args.length > 1 ? rawBytes(args[1]!) : readValue();
     if (args.length === 1 && value.length === 0) throw badArgs(PUT_ARGUMENTS);
   }
   const lease = parseInt64(flags.text("lease"), 16);
@@ -141,8 +146,6 @@ export interface Deletion {
 }
 
 export function deleteRequest(flags: FlagSet, args: readonly string[]): Deletion {
-  if (args.length === 0 || args.length > 2)
-    throw badArgs("del command needs one argument as key and an optional argument as range_end");
   const isPrefix = flags.bool("prefix");
   const isFromKey = flags.bool("from-key");
   if (isPrefix && isFromKey) throw badArgs("`--prefix` and `--from-key` cannot be set at the same time, choose one");
@@ -152,6 +155,12 @@ export function deleteRequest(flags: FlagSet, args: readonly string[]): Deletion
     request: { ...keyRange(args, isPrefix, isFromKey), prevKv: flags.bool("prev-kv") },
     needsWarning: args.length > 1 && !flags.bool("range"),
   };
+}
+
+/** For a key with a star, returns the sentence that says how to select several keys. */
+export function starNote(key: string): string | undefined {
+  if (!key.includes("*")) return undefined;
+  return "* is an ordinary character in a key, not a wildcard. For all keys that start alike, give that start and --prefix.";
 }
 
 /** The range of all keys with a prefix. The empty prefix selects every key. */

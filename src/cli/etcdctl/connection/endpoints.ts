@@ -187,6 +187,7 @@ export class Endpoints {
       authority,
       tls: this.#tlsFor(endpoint.address),
       userAgent: "etcdctl",
+      hasOtherEndpoints: this.count > 1,
       keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
       ...(receiveBytesMax > 0 ? { limits: { messageBytesMax: receiveBytesMax } } : {}),
       onClosed: () => {

@@ -2,8 +2,10 @@
  * Adds a likely cause and a next step to errors whose etcd message gives neither. A hint only adds a line of output, so
  * it is safe to choose it by matching the text of system, TLS and server errors.
  */
+
 import { inlineCommand, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { bareEndpoint } from "../../../base/text/url-list.ts";
 import {
   type ConnectionFailure,
   connectionAdvice,
@@ -84,7 +86,7 @@ export function errorHint(reason: string, limits: ClientLimits, etcdctl?: readon
 
 export function connectionHint(silence: Silence): string {
   const { endpoint, reason } = silence;
-  const shown = terminalText(endpoint.replace(/\/\/[^/]*@/, "//")) || '""';
+  const shown = terminalText(bareEndpoint(endpoint)) || '""';
   if (!reason.startsWith("connected")) return `${shown} ${connectionAdvice(silence)}`;
   return `${shown} accepted the connection but did not respond in time. ${NO_RESPONSE}${peerPortNote(endpoint)}`;
 }

@@ -24,7 +24,7 @@ export interface FlagClientOptions extends EtcdClientOptions {
  */
 export async function clientOptions(invocation: Invocation): Promise<FlagClientOptions> {
   const config = (await clientSettings(invocation)).config();
-  const { endpoints, tls, username, password, otherPasswords, token, proxyFor } = config;
+  const { endpoints, tls, username, password, token, proxyFor } = config;
   if (endpoints.length === 0) throw badArgs("--endpoints is empty");
   try {
     for (const endpoint of endpoints) parseEndpoint(endpoint, tls !== undefined);
@@ -40,7 +40,7 @@ export async function clientOptions(invocation: Invocation): Promise<FlagClientO
     keepaliveIntervalMs: clientIntervalMs(config.keepaliveTimeMs),
     keepaliveTimeoutMs: positive(config.keepaliveTimeoutMs),
     messageBytesMax: positive(config.receiveBytesMax),
-    machine: { schemeTls: tlsWithoutFlags, proxyFor, token, otherPasswords },
+    machine: { schemeTls: tlsWithoutFlags, proxyFor, token },
   };
 }
 

@@ -32,7 +32,7 @@ test("a lease is renewed every third of its TTL across broken connections, and g
     const expired = keepLease(connection, id, () => {
       if (answeredAtMs.push(clock.now()) === 2) proxy.cut();
     });
-    for (let i = 0; answeredAtMs.length < 4 && i < 500; i++) await delay(10);
+    await until(() => answeredAtMs.length >= 4);
     const gapsMs = answeredAtMs.slice(1).map((ms, i) => ms - answeredAtMs[i]!);
     assert.ok(gapsMs.length === 3 && gapsMs.every((ms) => ms > 6600), gapsMs.join(" "));
     proxy.freeze();

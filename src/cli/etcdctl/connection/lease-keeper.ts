@@ -22,23 +22,26 @@ const RETRY_MS = 500;
  */
 const FIRST_TTL_MS_MIN = 5000;
 
+/** "gone": the server does not know the lease. "unanswered": it could not be renewed in time. */
+export type LeaseEnd = "gone" | "unanswered";
+
 /** Keeps the lease alive, and resolves when it is gone or has had no response for a whole TTL. */
 export function keepLease(
   connection: Connection,
   id: bigint,
   onReply: (reply: LeaseKeepAliveResponse) => void,
-): Promise<void> {
+): Promise<LeaseEnd> {
   const keeper = new LeaseKeeper(connection, id, onReply);
   void keeper.open();
   return keeper.expired;
 }
 
 class LeaseKeeper {
-  readonly expired: Promise<void>;
+  readonly expired: Promise<LeaseEnd>;
   readonly #connection: Connection;
   readonly #id: bigint;
   readonly #onReply: (reply: LeaseKeepAliveResponse) => void;
-  readonly #expire: () => void;
+  readonly #expire: (end: LeaseEnd) => void;
   /** Fires when a whole TTL has passed without a response. */
   #expiry: Timer;
   #call: GrpcClientCall | undefined;
@@ -48,7 +51,7 @@ class LeaseKeeper {
   #over: boolean;
 
   constructor(connection: Connection, id: bigint, onReply: (reply: LeaseKeepAliveResponse) => void) {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = deferred<LeaseEnd>();
     this.expired = promise;
     this.#connection = connection;
     this.#id = id;
@@ -93,7 +96,7 @@ class LeaseKeeper {
   #onMessage(reply: LeaseKeepAliveResponse): void {
     if (this.#over) return;
     if (reply.ttl <= 0) {
-      this.#end();
+      this.#end("gone");
       return;
     }
     const { clock } = this.#connection;
@@ -120,12 +123,12 @@ class LeaseKeeper {
     if (!this.#over) await this.open();
   }
 
-  #end(): void {
+  #end(end: LeaseEnd = "unanswered"): void {
     if (this.#over) return;
     this.#over = true;
     this.#expiry.cancel();
     this.#timer?.cancel();
     this.#call?.cancel();
-    this.#expire();
+    this.#expire(end);
   }
 }

@@ -7,7 +7,6 @@ import { deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
-import { logInWithAny } from "../../../net/transport/client/password-login.ts";
 import { type ClientError, isKind } from "./client-error.ts";
 import type { Deadline } from "./deadline.ts";
 
@@ -15,8 +14,6 @@ export interface LoginConfig {
   readonly dialTimeoutMs: number;
   readonly username: string;
   readonly password: string;
-  /** Variants of the password, tried in order if the server rejects `password`. */
-  readonly otherPasswords?: readonly string[];
   readonly token: string;
 }
 
@@ -97,12 +94,8 @@ export class Login {
    */
   async #authenticate(deadline: Deadline): Promise<void> {
     try {
-      const { username: name, password, otherPasswords = [] } = this.#config;
-      const reply = await logInWithAny(
-        [password, ...otherPasswords],
-        (each) => this.#send({ name, password: each }, deadline),
-        (error) => isKind(error, "AuthFailed"),
-      );
+      const { username: name, password } = this.#config;
+      const reply = await this.#send({ name, password }, deadline);
       this.#token = reply.token;
     } catch (error) {
       if (!isKind(error, "AuthNotEnabled")) throw error;

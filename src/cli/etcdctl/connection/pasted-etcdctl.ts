@@ -5,7 +5,7 @@ import { environmentName } from "../../flags/flag-definition.ts";
 
 const CONNECTION_FLAGS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "user"];
 /** The flags that hold the user's own secrets. They are cleared when the command is for another user. */
-const SECRET_FLAGS = ["password", "auth-jwt-token"];
+export const SECRET_FLAGS: readonly string[] = ["password", "auth-jwt-token"];
 
 /**
  * Returns a function that builds the command prefix for an endpoint, without the password. A setting that is in the

@@ -4,8 +4,7 @@
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
-import { type Passwords, withoutByteOrderMark } from "../../../base/text/saved-password.ts";
-import { splitUrlList } from "../../../base/text/url-list.ts";
+import { bareEndpoint, splitUrlList } from "../../../base/text/url-list.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { withPortProbe, withProxy } from "../../../net/transport/client/failure-evidence.ts";
 import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
@@ -22,6 +21,7 @@ import type { Deadline } from "./deadline.ts";
 import { blamedSilence, connectionHint, errorHint, type Silence } from "./failure-hint.ts";
 import type { ClientLimits } from "./limit-hints.ts";
 import { pastedEtcdctl } from "./pasted-etcdctl.ts";
+import { shownValue } from "./shown-flags.ts";
 import type { SecureFlags } from "./tls-files.ts";
 
 export interface Session {
@@ -72,11 +72,17 @@ export interface ClientSettings {
 
 /** Reads flags and environment variables, and prompts for a password if needed. */
 export async function clientSettings(invocation: Invocation): Promise<ClientSettings> {
-  applyEnvironment(invocation);
   const { flags } = invocation;
+  const namesUser = flags.text("user") !== "";
+  applyEnvironment(invocation);
+  // DIVERGES: etcdctl drops the user, and acts as the token's (ADR 0071). A token does override ETCDCTL_USER.
+  if (namesUser && flags.text("auth-jwt-token") !== "")
+    throw badArgs("`--user` and `--auth-jwt-token` cannot be set at the same time, choose one");
+  if (flags.text("discovery-srv-name") !== "" && flags.text("discovery-srv") === "" && !flags.changed("endpoints"))
+    throw badArgs("--discovery-srv-name needs --discovery-srv");
   if (flags.bool("debug")) {
     for (const flag of invocation.command.inheritedFlags().sorted())
-      writeError(`${environmentName("ETCDCTL", flag.spec.name)}=${flag.valueText()}\n`);
+      writeError(`${environmentName("ETCDCTL", flag.spec.name)}=${shownValue(flag)}\n`);
   }
   const endpoints = await endpointsFromFlags(invocation);
   const secure = secureFlags(invocation);
@@ -88,7 +94,7 @@ export async function clientSettings(invocation: Invocation): Promise<ClientSett
     sendBytesMax: flags.number("max-request-bytes") > 0 ? flags.number("max-request-bytes") : SEND_BYTES_MAX,
     receiveBytesMax: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : 2 ** 31 - 1,
   };
-  etcdctl = pastedEtcdctl(invocation)(endpoints.map((url) => url.replace(/\/\/[^/]*@/, "//")).join(","));
+  etcdctl = pastedEtcdctl(invocation)(endpoints.join(","));
   const config = (others?: readonly string[]): ConnectionConfig => ({
     endpoints: others ?? endpoints,
     dialTimeoutMs: flags.durationMs("dial-timeout"),
@@ -153,6 +159,16 @@ export function commandDeadline(invocation: Invocation): Deadline {
   return clock.now() + invocation.flags.durationMs("command-timeout");
 }
 
+/**
+ * The deadline of a call that waits forever by default. It is set only by an explicit --command-timeout other than 0.
+ * DIVERGES: etcdctl ignores that flag for these calls (ADR 0071).
+ */
+export function givenDeadline(invocation: Invocation): Deadline {
+  const { flags } = invocation;
+  const isGiven = flags.changed("command-timeout") && flags.durationMs("command-timeout") !== 0;
+  return isGiven ? commandDeadline(invocation) : undefined;
+}
+
 /** The default time to keep trying to connect. It is long enough for a member to restart. */
 const CONNECT_WAIT_MS = 15_000;
 
@@ -181,16 +197,15 @@ export function badArgs(reason: string): CommandExit {
 }
 
 /**
- * Sets flags that were not given from ETCDCTL_<FLAG> variables. Invalid values are ignored, as in etcd, except that an
- * invalid boolean means false: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
+ * Sets flags that were not given from ETCDCTL_<FLAG> variables. Invalid values are reported and, as in etcd, ignored,
+ * except that an invalid boolean means false: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
+ * DIVERGES: invalid endpoints are refused, because the command and its password would go to the default endpoint.
  */
 function applyEnvironment(invocation: Invocation): void {
   const { flags, command } = invocation;
-  const known = new Set([...OTHER_VARIABLES, ROOT_PASSWORD_FILE]);
   for (const flag of command.inheritedFlags().sorted()) {
     const { name } = flag.spec;
     const variable = environmentName("ETCDCTL", name);
-    known.add(variable);
     const value = environmentVariable(variable);
     if (value === undefined || value === "") continue;
     if (flag.changed) {
@@ -199,9 +214,20 @@ function applyEnvironment(invocation: Invocation): void {
       logVariable("fatal", variable, SHADOWED);
       throw new CommandExit(ExitCode.Error, undefined);
     }
-    const isRefused = flags.set(name, value) !== undefined;
-    if (isRefused && flag.spec.kind === "bool") flags.set(name, "false");
+    const refusal = flags.set(name, value);
+    if (refusal !== undefined && name === "endpoints") throw badArgs(`${variable}: ${refusal}`);
+    if (refusal !== undefined && flag.spec.kind === "bool") flags.set(name, "false");
+    if (refusal !== undefined) writeError(`Hint: ${variable} is invalid, so --${name} is ${shownValue(flag)}.\n`);
   }
+  warnOfUnknownVariables(invocation);
+}
+
+/** Warns of each ETCDCTL_ variable that has no effect. Only the global flags have variables. */
+export function warnOfUnknownVariables({ command }: Invocation): void {
+  const known = new Set([...WATCH_VARIABLES, ROOT_PASSWORD_FILE]);
+  // Scripts still select the API, as older releases required. Only version 3 exists.
+  if (["3", ""].includes(process.env.ETCDCTL_API ?? "")) known.add("ETCDCTL_API");
+  for (const { spec } of command.inheritedFlags().sorted()) known.add(environmentName("ETCDCTL", spec.name));
   for (const variable of Object.keys(process.env))
     if (variable.startsWith("ETCDCTL_") && !known.has(variable))
       logVariable("warn", variable, "unrecognized environment variable");
@@ -212,11 +238,7 @@ function applyEnvironment(invocation: Invocation): void {
  * another user.
  */
 const ROOT_PASSWORD_FILE = "ETCDCTL_ROOT_PASSWORD_FILE";
-/**
- * Other recognized variables: those of `watch`, and ETCDCTL_API, which selected the API in older releases and which
- * scripts still set.
- */
-const OTHER_VARIABLES = ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END", "ETCDCTL_API"];
+const WATCH_VARIABLES = ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"];
 const SHADOWED =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";
 
@@ -244,6 +266,9 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
       found = found.filter((endpoint) => !endpoint.startsWith("http://"));
     }
     if (found.length > 0) return found;
+    // DIVERGES: etcdctl sends the command to the default endpoint, which may belong to another cluster (ADR 0071).
+    if (!flags.changed("endpoints"))
+      throw new CommandExit(ExitCode.Error, `the SRV records of ${domain} name no usable endpoint`);
   }
   return listedEndpoints(invocation);
 }
@@ -253,7 +278,7 @@ async function endpointsFromFlags(invocation: Invocation): Promise<readonly stri
  * with etcd's exit code.
  */
 export function listedEndpoints({ flags }: Invocation): readonly string[] {
-  const endpoints = splitUrlList(flags.list("endpoints"));
+  const endpoints = splitUrlList(flags.list("endpoints")).map(bareEndpoint);
   return endpoints.length > 0 ? endpoints : flags.list("endpoints");
 }
 
@@ -280,41 +305,31 @@ export function usesTls(flags: SecureFlags): boolean {
 interface AuthFlags {
   readonly username: string;
   readonly password: string;
-  readonly otherPasswords: readonly string[];
   readonly token: string;
 }
 
 async function authFromFlags(invocation: Invocation): Promise<AuthFlags> {
   const { flags } = invocation;
   const token = flags.text("auth-jwt-token");
-  if (token !== "") return { ...login("", [""]), token };
+  if (token !== "") return { ...login("", ""), token };
   const path = environmentVariable(ROOT_PASSWORD_FILE);
   if (path && flags.text("password") === "" && (!flags.changed("user") || flags.text("user") === "root")) {
     const { readPasswordFile } = await import("../../../io/node/password-file.ts");
-    const passwords = readPasswordFile(path, (reason) => badArgs(`${ROOT_PASSWORD_FILE}: ${reason}`));
-    return login("root", passwords);
+    const password = readPasswordFile(path, (reason) => badArgs(`${ROOT_PASSWORD_FILE}: ${reason}`));
+    return login("root", password);
   }
   return userAndPassword(flags.text("user"), flags.text("password"), "Password: ");
 }
 
 /** Returns the credentials. The password comes from its own flag, from `name:password`, or from a prompt. */
 export async function userAndPassword(user: string, password: string, prompt: string): Promise<AuthFlags> {
-  if (user === "") return login("", [""]);
-  if (password !== "") return login(user, givenPasswords(password));
+  if (user === "") return login("", "");
+  if (password !== "") return login(user, password);
   const colon = user.indexOf(":");
-  if (colon >= 0) return login(user.slice(0, colon), givenPasswords(user.slice(colon + 1)));
+  if (colon >= 0) return login(user.slice(0, colon), user.slice(colon + 1));
   return login(user, await askPassword(prompt));
 }
 
-/**
- * Returns the password, followed by variants without a byte order mark or trailing carriage return. `$(cat FILE)` keeps
- * both, but the stored password may lack them.
- */
-function givenPasswords(given: string): Passwords {
-  const line = given.replace(/\r$/, "");
-  return [given, ...new Set([line, withoutByteOrderMark(line)].filter((each) => each !== given && each !== ""))];
-}
-
-function login(username: string, [password, ...otherPasswords]: Passwords): AuthFlags {
-  return { username, password, otherPasswords, token: "" };
+function login(username: string, password: string): AuthFlags {
+  return { username, password, token: "" };
 }

@@ -9,10 +9,12 @@
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import {
+  KVService,
   type ResponseHeader,
   type WatchCreateRequest,
   WatchRequest,
@@ -41,6 +43,8 @@ interface Watch {
   readonly request: Init<WatchCreateRequest>;
   readonly listener: WatchListener;
   nextRevision: number;
+  /** The highest revision in the header of any response. */
+  knownRevision: number;
   id: number | undefined;
   over: boolean;
 }
@@ -54,6 +58,7 @@ export class WatchStream {
   readonly #watches: Set<Watch>;
   /** The created watches, by their ID on the current stream. */
   readonly #byId: Map<number, Watch>;
+  readonly #rollbacks: RollbackCheck<Watch>;
   /** The watches that await their create response, in the order of their requests. */
   #creating: Fifo<Watch>;
   #call: GrpcClientCall | undefined;
@@ -73,6 +78,11 @@ export class WatchStream {
     this.#endsWithoutLeader = options.endsWithoutLeader === true;
     this.#watches = new Set();
     this.#byId = new Map();
+    this.#rollbacks = new RollbackCheck({
+      clock: connection.clock,
+      range: (request) => connection.call(KVService.range, request, connection.clock.now() + ROLLBACK_READ_MS),
+      onRollback: (watch, rollback) => this.#rolledBack(watch, rollback),
+    });
     this.#creating = new Fifo();
     this.#call = undefined;
     this.#opening = false;
@@ -84,7 +94,8 @@ export class WatchStream {
 
   /** Starts a watch. Returns a function that cancels it without notifying the listener. */
   watch(request: Init<WatchCreateRequest>, listener: WatchListener): () => void {
-    const watch: Watch = { request, listener, nextRevision: request.startRevision ?? 0, id: undefined, over: false };
+    const nextRevision = request.startRevision ?? 0;
+    const watch: Watch = { request, listener, nextRevision, knownRevision: 0, id: undefined, over: false };
     this.#watches.add(watch);
     if (this.#call === undefined) void this.#open();
     else this.#create(watch);
@@ -112,6 +123,7 @@ export class WatchStream {
 
   close(): void {
     this.#closed = true;
+    for (const watch of this.#watches) this.#rollbacks.forget(watch);
     this.#call?.cancel();
   }
 
@@ -160,6 +172,8 @@ export class WatchStream {
       else {
         watch.id = reply.watchId;
         this.#byId.set(watch.id, watch);
+        if (!watch.over) this.#rollbacks.onCreated(watch, { ...watch, key: watch.request.key! }, header.revision);
+        watch.knownRevision = Math.max(watch.knownRevision, header.revision);
         if (watch.nextRevision === 0) watch.nextRevision = header.revision + 1;
         if (!watch.over) watch.listener.onCreated?.();
       }
@@ -174,6 +188,7 @@ export class WatchStream {
       }
       const last = reply.events.at(-1)?.kv?.modRevision;
       watch.nextRevision = Math.max(watch.nextRevision, (last ?? header.revision) + 1);
+      watch.knownRevision = Math.max(watch.knownRevision, header.revision);
       const { events } = reply;
       watch.listener.onResult({
         header,
@@ -209,6 +224,11 @@ export class WatchStream {
       cancelReason: reason,
     });
     watch.listener.onEnd(reasonText(reason, compactRevision));
+  }
+
+  #rolledBack(watch: Watch, rollback: Rollback): void {
+    this.#forget(watch);
+    watch.listener.onEnd(rollbackText(rollback));
   }
 
   #onStreamEnd(status: CallStatus): void {
@@ -247,6 +267,7 @@ export class WatchStream {
 
   #remove(watch: Watch): void {
     watch.over = true;
+    this.#rollbacks.forget(watch);
     this.#watches.delete(watch);
     if (watch.id !== undefined) this.#byId.delete(watch.id);
   }

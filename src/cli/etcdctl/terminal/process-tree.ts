@@ -23,12 +23,12 @@ export type Marks = Readonly<Record<string, string>>;
 export async function killProcessTree(rootPid: number, marks: Marks): Promise<void> {
   let tree = withDescendants([rootPid], marks);
   for (const pid of tree) send(pid, "SIGTERM");
-  for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {
+  for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs;) {
     await delay(POLL_MS);
     tree = withDescendants(tree, marks);
   }
   // Repeat, because a process may fork between the search and the signal.
-  for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs; ) {
+  for (const endMs = performance.now() + GRACE_MS; tree.length > 0 && performance.now() < endMs;) {
     const killed = tree.filter((pid) => send(pid, "SIGKILL"));
     if (killed.length === 0) return;
     await delay(POLL_MS);

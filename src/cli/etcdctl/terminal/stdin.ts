@@ -1,9 +1,11 @@
 /** Reads standard input: all at once, line by line, or as a password without echo. */
 
 import { readSync } from "node:fs";
+import { deferred } from "../../../base/deferred.ts";
 import { detectEncoding } from "../../../base/text/byte-order-mark.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
-import { type Passwords, possiblePasswords, trimmedLine } from "../../../base/text/saved-password.ts";
+import { passwordLine } from "../../../io/node/password-line.ts";
+import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 
 /** Blocks until stdin has data. Returns the number of bytes read, or 0 at end of input. */
@@ -32,11 +34,9 @@ export function readAllStdin(): Uint8Array {
   }
 }
 
-/**
- * The size of one read, as in Go's bufio. It must match, because a later read of stdin (a `put` without a value in
- * `txn`) sees only the bytes that were not buffered.
- */
 const BUFFER_BYTES = 4096;
+/** How long to wait for the end of a pipe whose writer keeps it open until the command has responded. */
+const END_WAIT_MS = 1000;
 
 /** Reads stdin line by line. */
 export class StdinLines {
@@ -66,6 +66,19 @@ export class StdinLines {
       if (this.#end === 0) return rawText(Buffer.concat(parts)) || undefined;
     }
   }
+
+  /** True if a file or a pipe has more than white space left. Consumes the rest of stdin. */
+  async hasMoreText(): Promise<boolean> {
+    const hasText = (bytes: Uint8Array): boolean => rawText(bytes).trim() !== "";
+    if (hasText(this.#buffer.subarray(this.#start, this.#end))) return true;
+    const { promise, resolve, reject } = deferred<boolean>();
+    const timer = setTimeout(resolve, END_WAIT_MS, false);
+    process.stdin
+      .on("data", (chunk: Uint8Array) => hasText(chunk) && resolve(true))
+      .once("end", () => resolve(false))
+      .once("error", reject);
+    return await promise.finally(() => clearTimeout(timer));
+  }
 }
 
 /**
@@ -85,17 +98,13 @@ export async function* streamLines(): AsyncGenerator<string> {
   }
 }
 
-/**
- * The possible decodings of one line. UTF-16 input has two: the correct one, then the UTF-8 reading that etcd's etcdctl
- * uses.
- */
-export type LineDecodings = readonly [string, ...string[]];
+const refusal = (reason: string): Error => new CommandExit(ExitCode.BadArgs, reason);
 
 /** The encoding of piped stdin, detected from the byte order mark of the first line that has two bytes. */
 let pipedEncoding: ReturnType<typeof detectEncoding> | undefined;
 
-/** Reads one line, byte by byte so that nothing after the newline is consumed. A UTF-8 byte order mark is kept. */
-export function readPipedLine(): LineDecodings {
+/** Reads a password, byte by byte so that nothing after its line is consumed. */
+export function readPipedPassword(): string {
   const bytes: number[] = [];
   const byte = new Uint8Array(1);
   while (readSome(byte) > 0) {
@@ -105,14 +114,7 @@ export function readPipedLine(): LineDecodings {
     const isWholeUnit = bytes.length % newline.length === 0;
     if (isWholeUnit && newline.every((each, at) => bytes.at(at - newline.length) === each)) break;
   }
-  const line = Uint8Array.from(bytes);
-  // As in Go's fmt.Scanf, each byte that is not UTF-8 becomes U+FFFD.
-  const raw = rawText(line)
-    .replace(/\p{Surrogate}/gu, "\ufffd")
-    .split("\n", 1)[0]!;
-  if (pipedEncoding === undefined || pipedEncoding === "utf-8") return [raw];
-  const text = new TextDecoder(pipedEncoding).decode(line).split("\n", 1)[0]!;
-  return [text, raw];
+  return passwordLine(Uint8Array.from(bytes), pipedEncoding ?? "utf-8", refusal);
 }
 
 const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as const;
@@ -128,7 +130,7 @@ async function readTerminalLine(): Promise<string> {
     chunks.push(chunk);
     if (chunk.includes(10)) break;
   }
-  return rawText(Buffer.concat(chunks)).split("\n", 1)[0]!;
+  return passwordLine(Buffer.concat(chunks), "utf-8", refusal);
 }
 
 const TERMINATING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
@@ -141,7 +143,7 @@ export function promptOnStderr(): void {
 }
 
 /** Turns the terminal's echo off, shows the prompt and reads one line. On a signal, restores the echo and exits. */
-export async function askPassword(prompt: string): Promise<Passwords> {
+export async function askPassword(prompt: string): Promise<string> {
   // Loaded lazily, because few commands prompt for a password.
   const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { isatty } = process.getBuiltinModule("node:tty");
@@ -157,9 +159,7 @@ export async function askPassword(prompt: string): Promise<Passwords> {
   setTerminal("-echo");
   writePrompt(prompt);
   try {
-    if (isTerminal) return [trimmedLine(await readTerminalLine())];
-    const lines = readPipedLine();
-    return possiblePasswords(trimmedLine(lines[0]), lines);
+    return isTerminal ? await readTerminalLine() : readPipedPassword();
   } finally {
     for (const signal of TERMINATING_SIGNALS) process.removeListener(signal, onSignal);
     setTerminal("echo");

@@ -4,7 +4,9 @@ import { useState } from "preact/hooks";
 import { prefixRangeEnd } from "../../../base/bytes.ts";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
-import type { ParamsOf } from "../../protocol.ts";
+import { coveredParts, type KeySpan, requestSpan } from "../../../inspect/source/key-span.ts";
+import { nameText } from "../../key-names.ts";
+import type { Access, ParamsOf } from "../../protocol.ts";
 import { Button, Choice, Dialog } from "../components/controls.tsx";
 import { Checkbox, Field } from "../components/fields.tsx";
 import { Notice, type Parent } from "../components/layout.tsx";
@@ -49,7 +51,7 @@ export function ChangeDialog({
     </Button>
   );
   return (
-    <Dialog title={terminalText(title)} problem={locksOut ? undefined : problem} action={confirm} onClose={onClose}>
+    <Dialog title={title} problem={locksOut ? undefined : problem} action={confirm} onClose={onClose}>
       {children}
       {locksOut && (
         <>
@@ -122,9 +124,8 @@ export function PasswordDialog({ user, onClose }: Closable<{ user: string }>): V
   const [password, fields] = usePassword();
   const change = password !== "" && { action: "changePassword", user, password };
   return (
-    <ChangeDialog title={`Password of ${user}`} verb="Change password" change={change} onClose={onClose}>
+    <ChangeDialog title={`Password of ${nameText(user)}`} verb="Change password" change={change} onClose={onClose}>
       {fields}
-      <p class="muted">etcd ignores this for a user who was added without a password.</p>
     </ChangeDialog>
   );
 }
@@ -133,12 +134,12 @@ export function GrantRoleDialog({ user, roles, onClose }: Closable<{ user: strin
   const [role, setRole] = useState("");
   const change = role !== "" && { action: "grantRole", user, role };
   return (
-    <ChangeDialog title={`New role for ${user}`} verb="Grant role" change={change} onClose={onClose}>
+    <ChangeDialog title={`New role for ${nameText(user)}`} verb="Grant role" change={change} onClose={onClose}>
       <select aria-label="Role" autofocus value={role} onChange={(event) => setRole(event.currentTarget.value)}>
         <option value="">Choose a role</option>
         {roles.map((name) => (
           <option key={name} value={name}>
-            {terminalText(name)}
+            {nameText(name)}
           </option>
         ))}
       </select>
@@ -161,10 +162,12 @@ export function NewRoleDialog({ onClose }: Closable): VNode {
   );
 }
 
+type Held = Access["roles"][number]["permissions"];
+
 const ACCESS = { read: "Read", write: "Write", readwrite: "Read and write" };
 const SCOPES = { prefix: "Prefix", key: "Key", range: "Range", all: "All keys" };
 
-export function PermissionDialog({ role, onClose }: Closable<{ role: string }>): VNode {
+export function PermissionDialog({ role, held, onClose }: Closable<{ role: string; held: Held }>): VNode {
   const [access, setAccess] = useState<keyof typeof ACCESS>("read");
   const [scope, setScope] = useState<keyof typeof SCOPES>("prefix");
   const [start, setStart] = useState("");
@@ -173,14 +176,46 @@ export function PermissionDialog({ role, onClose }: Closable<{ role: string }>):
   const to = { prefix: rawText(prefixRangeEnd(rawBytes(start))), key: "", range: end || "\0", all: "\0" }[scope];
   const change = from !== "" && { action: "grantPermission", role, access, from, to };
   return (
-    <ChangeDialog title={`New permission for ${role}`} verb="Grant permission" change={change} onClose={onClose}>
+    <ChangeDialog
+      title={`New permission for ${nameText(role)}`}
+      verb="Grant permission"
+      change={change}
+      onClose={onClose}
+    >
       <Choice label="Access" options={ACCESS} value={access} onChange={setAccess} />
       <Choice label="Scope" options={SCOPES} value={scope} onChange={setScope} />
       {scope !== "all" && (
         <Field label={scope === "range" ? "From" : SCOPES[scope]} autofocus value={start} onChange={setStart} />
       )}
       {scope === "range" && <Field label="Up to, not including" placeholder="no end" value={end} onChange={setEnd} />}
-      <p class="muted">It replaces any permission of this role for the same keys.</p>
+      <p class="muted">It replaces any permission of this role for exactly the same keys.</p>
+      {change && <Overlaps held={held} from={from} to={to} access={access} />}
     </ChangeDialog>
+  );
+}
+
+/**
+ * Warns of a role's other permissions that allow more than `access` on some keys of a range. Permissions add up, so
+ * neither a grant nor a revocation takes that away.
+ */
+export function Overlaps({
+  held,
+  access,
+  ...range
+}: Record<"from" | "to", string> & { held: Held; access?: string }): VNode | null {
+  const spanOf = ({ from, to }: typeof range): KeySpan => requestSpan({ key: rawBytes(from), rangeEnd: rawBytes(to) });
+  const others = held.filter(
+    (each) =>
+      (each.from !== range.from || each.to !== range.to) &&
+      access !== "readwrite" &&
+      access !== each.access &&
+      coveredParts(spanOf(range), [spanOf(each)]).length > 0,
+  );
+  if (others.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      The role keeps these permissions, which cover some of the same keys:{" "}
+      <span class="mono whole">{others.map((each) => `${each.access} on ${each.keys}`).join("; ")}</span>
+    </Notice>
   );
 }

@@ -1,7 +1,7 @@
 /** The Access view: users, roles, and leases with their keys. */
 import { KeyRound, Plus, ShieldCheck, Trash, Users, X } from "lucide-preact";
 import type { VNode } from "preact";
-import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { Access, ParamsOf } from "../../protocol.ts";
 import { DialogButton } from "../components/controls.tsx";
 import { Badge, Card, type Parent, Table } from "../components/layout.tsx";
@@ -14,12 +14,14 @@ import {
   GrantRoleDialog,
   NewRoleDialog,
   NewUserDialog,
+  Overlaps,
   PasswordDialog,
   PermissionDialog,
 } from "./access-dialogs.tsx";
 import { LeaseCard } from "./leases.tsx";
 
 type User = Access["users"][number];
+type Role = Access["roles"][number];
 
 export function AccessView(): VNode {
   const load = useRead("access", {});
@@ -53,7 +55,7 @@ function AuthCard({ isEnabled }: Access): VNode {
       )}
     </>
   );
-  const note = isEnabled ? user && `Signed in as ${terminalText(user)}` : "Every client has full access";
+  const note = isEnabled ? user && `Signed in as ${nameText(user)}` : "Every client has full access";
   return <Card title="Authentication" note={note} actions={actions} />;
 }
 
@@ -75,7 +77,7 @@ function UserCard({ users, roles }: Access): VNode {
           columns={[
             {
               title: "User",
-              cell: ({ name }) => <strong class="whole account">{terminalText(name)}</strong>,
+              cell: ({ name }) => <strong class="whole account">{nameText(name)}</strong>,
             },
             { title: "Roles", kind: "wide", cell: (user) => <UserRoles {...user} /> },
             allowWrites && { title: "Actions", cell: (user) => <UserActions {...user} allRoles={roles} /> },
@@ -92,8 +94,12 @@ function UserRoles({ name: user, roles }: User): VNode {
     <div class="chips">
       {roles.map((role) => (
         <div key={role} class="badge plain">
-          <span class="whole">{terminalText(role)}</span>
-          <RemoveButton verb="Revoke" subject={`${role} from ${user}`} change={{ action: "revokeRole", user, role }}>
+          <span class="whole">{nameText(role)}</span>
+          <RemoveButton
+            verb="Revoke"
+            subject={`${nameText(role)} from ${nameText(user)}`}
+            change={{ action: "revokeRole", user, role }}
+          >
             The user loses this role's permissions at once.
           </RemoveButton>
         </div>
@@ -109,7 +115,7 @@ function UserActions({ name: user, roles, allRoles }: User & { allRoles: Access[
     <div class="row actions">
       <DialogButton
         icon={Plus}
-        label={`Grant a role to ${user}`}
+        label={`Grant a role to ${nameText(user)}`}
         disabled={others.length === 0}
         dialog={(close) => <GrantRoleDialog user={user} roles={others} onClose={close} />}
       >
@@ -117,12 +123,12 @@ function UserActions({ name: user, roles, allRoles }: User & { allRoles: Access[
       </DialogButton>
       <DialogButton
         icon={KeyRound}
-        label={`Change the password of ${user}`}
+        label={`Change the password of ${nameText(user)}`}
         dialog={(close) => <PasswordDialog user={user} onClose={close} />}
       >
         Password
       </DialogButton>
-      <RemoveButton verb="Delete" subject={`user ${user}`} change={{ action: "deleteUser", user }}>
+      <RemoveButton verb="Delete" subject={`user ${nameText(user)}`} change={{ action: "deleteUser", user }}>
         Clients that sign in as this user lose their access at once.
       </RemoveButton>
     </div>
@@ -147,10 +153,10 @@ function RoleCard({ roles, users }: Access): VNode {
           columns={[
             {
               title: "Role",
-              cell: ({ name }) => <strong class="whole account">{terminalText(name)}</strong>,
+              cell: ({ name }) => <strong class="whole account">{nameText(name)}</strong>,
             },
             { title: "Permissions", kind: "wide", cell: (role) => <Permissions {...role} /> },
-            allowWrites && { title: "Actions", cell: ({ name }) => <RoleActions role={name} users={users} /> },
+            allowWrites && { title: "Actions", cell: (role) => <RoleActions {...role} users={users} /> },
           ]}
         />
       )}
@@ -158,19 +164,20 @@ function RoleCard({ roles, users }: Access): VNode {
   );
 }
 
-function Permissions({ name, permissions }: Access["roles"][number]): VNode {
+function Permissions({ name, permissions }: Role): VNode {
   if (name === "root") return <Badge tone="warn">full access</Badge>;
   if (permissions.length === 0) return <span class="muted">None</span>;
   return (
     <div class="lines">
       {permissions.map(({ access, keys, from, to }) => (
-        <div key={keys} class="row">
-          <span class="mono whole grow">{terminalText(keys)}</span>
+        <div key={`${access} ${keys}`} class="row">
+          <span class="mono whole grow">{keys}</span>
           <Badge tone={access === "read" ? "plain" : "info"}>{access}</Badge>
           <RemoveButton
             verb="Revoke"
-            subject={`${keys} from ${name}`}
+            subject={`${keys} from ${nameText(name)}`}
             change={{ action: "revokePermission", role: name, from, to }}
+            note={<Overlaps held={permissions} from={from} to={to} />}
           >
             Users with this role lose the permission at once.
           </RemoveButton>
@@ -180,18 +187,18 @@ function Permissions({ name, permissions }: Access["roles"][number]): VNode {
   );
 }
 
-function RoleActions({ role, users }: { role: string; users: Access["users"] }): VNode {
+function RoleActions({ name: role, permissions, users }: Role & Pick<Access, "users">): VNode {
   return (
     <div class="row actions">
       <DialogButton
         icon={Plus}
-        label={`Grant a permission to ${role}`}
+        label={`Grant a permission to ${nameText(role)}`}
         disabled={role === "root"}
-        dialog={(close) => <PermissionDialog role={role} onClose={close} />}
+        dialog={(close) => <PermissionDialog role={role} held={permissions} onClose={close} />}
       >
         Permission
       </DialogButton>
-      <RemoveButton verb="Delete" subject={`role ${role}`} change={{ action: "deleteRole", role }}>
+      <RemoveButton verb="Delete" subject={`role ${nameText(role)}`} change={{ action: "deleteRole", role }}>
         This takes the role from {counted(users.filter(({ roles }) => roles.includes(role)).length, "user")}.
       </RemoveButton>
     </div>
@@ -202,15 +209,20 @@ function RemoveButton({
   verb,
   subject,
   change,
+  note,
   children,
-}: Parent<{ verb: "Delete" | "Revoke"; subject: string; change: ParamsOf<"changeAccess"> }>): VNode | null {
+}: Parent<{
+  verb: "Delete" | "Revoke";
+  subject: string;
+  change: ParamsOf<"changeAccess">;
+  note?: VNode;
+}>): VNode | null {
   if (!useSession().allowWrites) return null;
   const dialog = (close: () => void): VNode => (
     <ChangeDialog title={`${verb} ${subject}?`} verb={verb} change={change} isDanger onClose={close}>
       <p>{children}</p>
+      {note}
     </ChangeDialog>
   );
-  return (
-    <DialogButton icon={verb === "Delete" ? Trash : X} label={terminalText(`${verb} ${subject}`)} dialog={dialog} />
-  );
+  return <DialogButton icon={verb === "Delete" ? Trash : X} label={`${verb} ${subject}`} dialog={dialog} />;
 }

@@ -1,18 +1,28 @@
 /** The Activity view: live changes and the most written keys. It keeps a fixed number of changes, and no values. */
 import { Activity, Pause, Play } from "lucide-preact";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { listedChanges } from "../../change-list.ts";
 import { keyMatcher } from "../../key-names.ts";
-import { type ActivityBatch, CHANGES_MAX, type Change, type Rate } from "../../protocol.ts";
+import { type ActivityBatch, CHANGES_MAX, type Change, type ChangeGap, type Rate } from "../../protocol.ts";
 import { Button, Dialog, SearchBox } from "../components/controls.tsx";
-import { Card, ChangeBadge, KeyLink, Meter, Name, PartialNote } from "../components/layout.tsx";
+import { Badge, Card, ChangeBadge, KeyLink, Meter, Name, PartialNote } from "../components/layout.tsx";
 import { Empty, Pending } from "../components/states.tsx";
 import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
-import { bytesText, numberText, timeText } from "../format.ts";
+import { bytesText, dateTimeText, numberText, timeText } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
 import { href, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
+
+/** The changes received for a filter. */
+type Received = ActivityBatch & { filter: string };
+
+const GAPS: Readonly<Record<ChangeGap["gap"], string>> = {
+  limit: `Over ${numberText(CHANGES_MAX)} changes: filter to see older ones`,
+  dropped: "Older changes are no longer kept",
+  missed: "Changes may be missing here",
+};
 
 export function ActivityView(): VNode {
   if (useSession().kind === "cluster") return <LiveActivity />;
@@ -27,17 +37,22 @@ export function ActivityView(): VNode {
 
 function LiveActivity(): VNode {
   const { filter = "" } = useStore(route).query;
-  const [live, setLive] = useState<ActivityBatch>();
-  const [paused, setPaused] = useState<ActivityBatch>();
+  const [live, setLive] = useState<Received>();
+  const [frozen, setPaused] = useState<Received>();
   const onEvent = (batch: ActivityBatch): void =>
     setLive((old) => ({
       ...batch,
-      rates: batch.rates ?? old?.rates,
-      changes: [...(old?.changes ?? []), ...batch.changes].slice(-CHANGES_MAX),
+      filter,
+      rates: batch.rates ?? (old?.filter === filter ? old.rates : undefined),
+      changes: batch.isFirst ? batch.changes : listedChanges([...(old?.changes ?? []), ...batch.changes], filter),
     }));
   const load = useRead("activity", { query: filter }, { onEvent });
-  const shown = paused ?? (load.problem ? undefined : live);
-  const matches = keyMatcher(filter);
+  // Changes that were received for one filter are incomplete for a wider one. Widening therefore ends a pause.
+  const ifComplete = (received: Received | undefined): Received | undefined =>
+    received && keyMatcher(received.filter)(filter) ? received : undefined;
+  const paused = ifComplete(frozen);
+  useEffect(() => setPaused(ifComplete), [filter]);
+  const shown = paused ?? (load.problem ? undefined : ifComplete(live));
   const { total, hottestKeys, groups } = shown?.rates ?? {};
   const rate = total && `${numberText(total.writesPerSecond)} writes and ${bytesText(total.bytesPerSecond)} per second`;
   return (
@@ -50,11 +65,7 @@ function LiveActivity(): VNode {
       </div>
       <div class="activity fill">
         <Card title="Live changes" note={paused ? "Paused" : rate}>
-          {shown ? (
-            <Changes changes={shown.changes.filter(({ key }) => matches(key)).reverse()} />
-          ) : (
-            <Pending load={load} />
-          )}
+          {shown ? <Changes changes={listedChanges(shown.changes, filter).reverse()} /> : <Pending load={load} />}
           <PartialNote of={shown} />
         </Card>
         <Rates title="Hottest keys" rates={hottestKeys} parameter="key" />
@@ -64,7 +75,7 @@ function LiveActivity(): VNode {
   );
 }
 
-function Changes({ changes }: { changes: readonly Change[] }): VNode {
+function Changes({ changes }: { changes: readonly (Change | ChangeGap)[] }): VNode {
   const [opened, open] = useState<Change>();
   if (changes.length === 0)
     return (
@@ -74,15 +85,8 @@ function Changes({ changes }: { changes: readonly Change[] }): VNode {
     );
   return (
     <>
-      <VirtualList label="Changes" items={changes} onOpen={open}>
-        {({ timeMs, type, key, bytes }) => (
-          <>
-            <small>{timeText(timeMs)}</small>
-            <ChangeBadge type={type} />
-            <Name text={key} />
-            {type !== "deleted" && <small>{bytesText(bytes)}</small>}
-          </>
-        )}
+      <VirtualList label="Changes" items={changes} onOpen={(entry) => "key" in entry && open(entry)}>
+        {(entry) => ("gap" in entry ? gapRow(entry) : changeRow(entry))}
       </VirtualList>
       {opened && (
         <Dialog title={`Revision ${opened.revision}`} isWide onClose={() => open(undefined)}>
@@ -92,6 +96,30 @@ function Changes({ changes }: { changes: readonly Change[] }): VNode {
           </div>
         </Dialog>
       )}
+    </>
+  );
+}
+
+function changeRow({ timeMs, revision, type, key, bytes }: Change): VNode {
+  return (
+    <>
+      {timeMs === undefined ? (
+        <small title="Made while this view was closed, at an unknown time">rev. {revision}</small>
+      ) : (
+        <small title={dateTimeText(timeMs)}>{timeText(timeMs)}</small>
+      )}
+      <ChangeBadge type={type} />
+      <Name text={key} />
+      {type !== "deleted" && <small>{bytesText(bytes)}</small>}
+    </>
+  );
+}
+
+function gapRow({ gap }: ChangeGap): VNode {
+  return (
+    <>
+      <Badge tone="warn">gap</Badge>
+      <span class="muted clip">{GAPS[gap]}</span>
     </>
   );
 }

@@ -6,42 +6,55 @@
 
 import { Archive, FolderOpen, GitCompare } from "lucide-preact";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { momentAt, searchedHistories, typedMoment } from "../../backup-moment.ts";
 import type { BackupHistory, Backups } from "../../protocol.ts";
 import { Button, Command } from "../components/controls.tsx";
 import { Card, Notice, Stat } from "../components/layout.tsx";
-import { Empty, Loaded } from "../components/states.tsx";
+import { Empty, Loaded, Loading } from "../components/states.tsx";
 import { bytesText, counted, dateTimeText, durationText, timeText } from "../format.ts";
 import { UndeleteButton } from "../keys/undelete.tsx";
-import { useRead, useSession } from "../state/calls.ts";
+import { refresh, useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Store, useStore } from "../state/store.ts";
 import { ComparisonCard } from "./comparison.tsx";
-import { restorableMs, Timeline } from "./timeline.tsx";
+import { RestoreCommand } from "./restore-command.tsx";
+import { Timeline } from "./timeline.tsx";
 
 /**
  * The selected backup history and time. Stored outside the view, so that the selection survives a visit to the Keys
  * view.
  */
-const choice = new Store<{ history?: string; timeMs?: number }>({});
+const choice = new Store<{
+  history?: string;
+  timeMs?: number;
+  /** For a typed time, the listing that the page showed then. Such a time may be in another backup history. */
+  typedOn?: Backups;
+}>({});
+
+const TYPING_MS = 300;
+const POLL_MS = 3000;
+/** How long after a time the archive may still reach it. An idle cluster records its state once a minute. */
+const UPLOAD_WAIT_MS = 120_000;
 
 export function BackupsView(): VNode {
   const { backupUrl } = useSession();
   const load = useRead("backups", backupUrl === undefined ? undefined : {});
-  if (backupUrl !== undefined) return <Loaded load={load}>{(backups) => <Catalog {...backups} />}</Loaded>;
+  if (backupUrl !== undefined) return <Loaded load={load}>{(backups) => <Catalog backups={backups} />}</Loaded>;
   return (
     <div class="card fill">
       <Empty icon={Archive} title="No backup archive">
-        Start the console with the cluster's backup URL to browse, compare and undelete from any moment.
+        Start the console with the cluster's backup URL to browse, compare and undelete from any moment. It is the
+        members' <code>--backup-url</code>, for example:
         <Command words={reading`etcdctl console --backup-url=s3://BUCKET/PREFIX`} />
       </Empty>
     </div>
   );
 }
 
-function Catalog(backups: Backups): VNode {
+function Catalog({ backups }: { backups: Backups }): VNode {
   const chosen = useStore(choice);
   const histories = backups.histories
     .filter(({ periods }) => periods.length > 0)
@@ -83,8 +96,36 @@ function Catalog(backups: Backups): VNode {
         </div>
       </>
     );
-  const timeMs = chosen.timeMs ?? history.periods.at(-1)!.to.timeMs;
-  const momentMs = restorableMs(history, timeMs);
+  return (
+    <>
+      {problems}
+      {candidates}
+      <Moments backups={backups} histories={histories} chosenHistory={history} />
+    </>
+  );
+}
+
+interface MomentsProps {
+  backups: Backups;
+  /** The backup histories that have a restorable period. */
+  histories: readonly BackupHistory[];
+  chosenHistory: BackupHistory;
+}
+
+function Moments({ backups, histories, chosenHistory }: MomentsProps): VNode {
+  const { timeMs = endMsOf(chosenHistory), typedOn } = useStore(choice);
+  const searched = searchedHistories({ ...backups, histories }, chosenHistory);
+  const moment = typedOn ? typedMoment(searched, timeMs) : momentAt(chosenHistory, timeMs);
+  const history = histories.find(({ id }) => id === moment?.history) ?? chosenHistory;
+  const isAhead = typedOn !== undefined && !moment?.isExact && timeMs > Math.max(...searched.map(endMsOf));
+  const isOutdated = isAhead && typedOn === backups;
+  const rival = typedOn && !moment?.isExact ? typedMoment(histories, timeMs) : undefined;
+  // The archive may have grown since it was listed, or be about to.
+  useEffect(() => {
+    if (!isOutdated && !(isAhead && Math.abs(Date.now() - timeMs) < UPLOAD_WAIT_MS)) return undefined;
+    const timer = setTimeout(refresh, isOutdated ? TYPING_MS : POLL_MS);
+    return () => clearTimeout(timer);
+  }, [backups, timeMs, isAhead, isOutdated]);
   const picker = histories.length > 1 && (
     <select
       aria-label="History"
@@ -98,9 +139,6 @@ function Catalog(backups: Backups): VNode {
   );
   return (
     <>
-      {problems}
-      {candidates}
-      {!isForked && history !== heads[0] && <Notice tone="warn">This history does not hold the newest state.</Notice>}
       <Summary {...history} />
       <Card
         title="Timeline"
@@ -110,20 +148,40 @@ function Catalog(backups: Backups): VNode {
         <Timeline
           history={history}
           timeMs={timeMs}
-          onPick={(picked) => choice.set({ history: history.id, timeMs: picked })}
+          onSlide={(picked) => choice.set({ history: history.id, timeMs: picked })}
+          onType={(typed) => choice.set({ history: chosenHistory.id, timeMs: typed, typedOn: backups })}
         />
       </Card>
-      {momentMs !== timeMs && (
+      {backups.heads.length === 1 && history.id !== backups.heads[0] && (
+        <Notice tone="warn">This history does not hold the newest state.</Notice>
+      )}
+      {isOutdated && <Loading />}
+      {!isOutdated && !moment?.isExact && (
         <Notice tone="warn">
-          {dateTimeText(timeMs)} is not in a restorable period.{" "}
-          {momentMs !== undefined && "The last restorable moment before it is selected."}
+          {dateTimeText(timeMs)} {isAhead ? "is after the end of the backup." : "is not in a restorable period."}{" "}
+          {moment !== undefined && "The last restorable moment before it is selected."}
         </Notice>
       )}
-      {momentMs !== undefined && (
-        <MomentActions moment={{ history: history.id, timeMs: momentMs }} restoreCommand={backups.restoreCommand} />
+      {rival?.isExact && (
+        <Notice
+          actions={<Button onClick={() => choice.set({ history: rival.history, timeMs: rival.timeMs })}>Select</Button>}
+        >
+          History {rival.history} has that time, but is not in the lineage of this one.
+        </Notice>
+      )}
+      {!isOutdated && moment !== undefined && (
+        <MomentActions
+          moment={{ history: moment.history, timeMs: moment.timeMs }}
+          restoreCommand={backups.restoreCommand}
+          isEncrypted={history.encryption !== "none"}
+        />
       )}
     </>
   );
+}
+
+function endMsOf({ periods }: BackupHistory): number {
+  return periods.at(-1)!.to.timeMs;
 }
 
 function Summary({ kind, periods, gaps, bytes, bases }: BackupHistory): VNode {
@@ -163,9 +221,11 @@ function Summary({ kind, periods, gaps, bytes, bases }: BackupHistory): VNode {
 function MomentActions({
   moment,
   restoreCommand,
+  isEncrypted,
 }: {
   moment: { history: string; timeMs: number };
   restoreCommand: readonly string[];
+  isEncrypted: boolean;
 }): VNode {
   const [comparedMs, setComparedMs] = useState<number>();
   const compareTitle = useSession().kind === "cluster" ? "Compare with now" : "Compare with the source";
@@ -190,16 +250,7 @@ function MomentActions({
   return (
     <>
       <Card title="Selected moment" note={dateTimeText(moment.timeMs)} actions={actions}>
-        <div class="padded step">
-          <span class="muted">
-            To restore the whole cluster as it was then, stop all members and run this for one. It prints the line for
-            each other member:
-          </span>
-          <Command
-            words={changing`${restoreCommand} --history=${moment.history}
-              --to-time=${new Date(moment.timeMs).toISOString()} --member=NAME --data-dir=DATA_DIR`}
-          />
-        </div>
+        <RestoreCommand moment={moment} words={restoreCommand} isEncrypted={isEncrypted} />
       </Card>
       {comparedMs === moment.timeMs && <ComparisonCard moment={moment} />}
     </>

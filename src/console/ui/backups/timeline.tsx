@@ -10,22 +10,17 @@ import { dateTimeText } from "../format.ts";
 
 const LISTED_GAPS_MAX = 5;
 
-interface Picker {
+interface TimeFieldProps {
   timeMs: number;
-  onPick: (timeMs: number) => void;
-}
-
-/** Returns the newest restorable time at or before `timeMs`. */
-export function restorableMs({ periods }: BackupHistory, timeMs: number): number | undefined {
-  const period = periods.findLast(({ from }) => from.timeMs <= timeMs);
-  return period && Math.min(timeMs, period.to.timeMs);
+  onType: (timeMs: number) => void;
 }
 
 export function Timeline({
   history: { periods, gaps, bases },
   timeMs,
-  onPick,
-}: Picker & { history: BackupHistory }): VNode {
+  onSlide,
+  onType,
+}: TimeFieldProps & { history: BackupHistory; onSlide: (timeMs: number) => void }): VNode {
   const startMs = periods[0]!.from.timeMs;
   const endMs = Math.max(...[...periods, ...gaps].map(({ to }) => to.timeMs));
   const percent = (ms: number): string => `${(100 * ms) / Math.max(1, endMs - startMs)}%`;
@@ -48,7 +43,7 @@ export function Timeline({
           max={endMs - startMs}
           step="any"
           value={timeMs - startMs}
-          onInput={(event) => onPick(startMs + Math.round(event.currentTarget.valueAsNumber))}
+          onInput={(event) => onSlide(startMs + Math.round(event.currentTarget.valueAsNumber))}
         />
       </div>
       <div class="ticks">
@@ -57,7 +52,7 @@ export function Timeline({
         ))}
       </div>
       <div class="toolbar">
-        <TimeField timeMs={timeMs} onPick={onPick} />
+        <TimeField timeMs={timeMs} onType={onType} />
         <small class="row">
           <span class="swatch period" />
           Restorable
@@ -81,7 +76,7 @@ export function Timeline({
   );
 }
 
-function TimeField({ timeMs, onPick }: Picker): VNode {
+function TimeField({ timeMs, onType }: TimeFieldProps): VNode {
   const ref = useRef<HTMLInputElement>(null);
   // Do not update the field while it has the focus: that would discard digits that the user is typing.
   useLayoutEffect(() => {
@@ -94,7 +89,7 @@ function TimeField({ timeMs, onPick }: Picker): VNode {
         ref={ref}
         type="datetime-local"
         step={1}
-        onInput={(event) => onPick(Date.parse(event.currentTarget.value) || timeMs)}
+        onInput={({ currentTarget: { value } }) => value !== "" && onType(Date.parse(value))}
       />
     </label>
   );

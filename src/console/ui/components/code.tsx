@@ -10,6 +10,7 @@ import { classHighlighter } from "@lezer/highlight";
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { ShownValue } from "../../protocol.ts";
+import { exactText, keepLineEnds, replaceText, withoutCr } from "./line-ends.ts";
 
 interface Props extends Pick<ShownValue, "text" | "language"> {
   label: string;
@@ -27,7 +28,7 @@ const LANGUAGES = { yaml: yaml(), json: [json(), EditorView.lineWrapping], text:
 const LANGUAGE = new Compartment();
 const BASICS: Extension = [
   EditorView.cspNonce.of(document.querySelector<HTMLElement>("[nonce]")!.nonce ?? ""),
-  // Split lines only at LF. By default, CodeMirror would convert CRLF to LF in the saved value.
+  // Split lines only at LF. By default, CodeMirror would turn a lone CR into a line break.
   EditorState.lineSeparator.of("\n"),
   lineNumbers(),
   highlightSpecialChars(),
@@ -45,7 +46,7 @@ export function Code({ text, language, label, original, onChange }: Props): VNod
       LANGUAGE.of(LANGUAGES[language]),
       EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
       EditorState.readOnly.of(onChange === undefined),
-      EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange?.(state.sliceDoc())),
+      onChange === undefined ? [] : editing(text, onChange),
       original === undefined
         ? []
         : unifiedMergeView({
@@ -54,15 +55,35 @@ export function Code({ text, language, label, original, onChange }: Props): VNod
             collapseUnchanged: { margin: 5 },
           }),
     ];
-    const view = new EditorView({ parent: ref.current!, doc: text, extensions });
+    const view = new EditorView({ parent: ref.current!, doc: onChange ? withoutCr(text) : text, extensions });
     editor.current = view;
     return () => view.destroy();
   }, [onChange === undefined && text, original]);
   useLayoutEffect(() => editor.current!.dispatch({ effects: LANGUAGE.reconfigure(LANGUAGES[language]) }), [language]);
   useLayoutEffect(() => {
     const view = editor.current!;
-    if (view.state.sliceDoc() !== text)
-      view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text } });
+    if (onChange && exactText(view.state) !== text) view.dispatch(replaceText(view.state, text));
   }, [text]);
   return <div ref={ref} class="code" />;
+}
+
+function editing(text: string, onChange: (text: string) => void): Extension {
+  return [
+    keepLineEnds(text),
+    EditorView.updateListener.of(({ docChanged, state }) => docChanged && onChange(exactText(state))),
+    // Pasted lines end like the line that they go into. A paste that replaces everything keeps its own line ends.
+    EditorView.clipboardInputFilter.of(withoutCr),
+    EditorView.domEventHandlers({
+      paste: ({ clipboardData }, view) => {
+        const { from, to } = view.state.selection.main;
+        const pasted = clipboardData?.getData("text/plain");
+        if (!pasted || to - from < view.state.doc.length) return false;
+        view.dispatch(replaceText(view.state, pasted), {
+          selection: { anchor: withoutCr(pasted).length },
+          sequential: true,
+        });
+        return true;
+      },
+    }),
+  ];
 }

@@ -4,9 +4,10 @@ import { Check, Copy, type LucideIcon, Search, X } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
-import { terminalLines, terminalText } from "../../../base/text/terminal-text.ts";
+import { terminalLines } from "../../../base/text/terminal-text.ts";
 import type { Problem } from "../../protocol.ts";
 import { isTransient } from "../state/api.ts";
+import { askBeforeLeaving } from "../state/route.ts";
 import { Notice, type Parent } from "./layout.tsx";
 import { toast } from "./toast.tsx";
 
@@ -59,17 +60,6 @@ export function Command({ words }: { words: readonly string[] }): VNode {
     <div class="command">
       <code class="grow">{text}</code>
       <CopyButton text={text} label="Copy command" />
-    </div>
-  );
-}
-
-/** Shows lines for a configuration file with a copy button, preserving their indentation. */
-export function SettingLines({ lines }: { lines: readonly string[] }): VNode {
-  const text = lines.map((line) => terminalText(line)).join("\n");
-  return (
-    <div class="command">
-      <code class="grow lines">{text}</code>
-      <CopyButton text={text} label="Copy settings" />
     </div>
   );
 }
@@ -131,7 +121,7 @@ export function SearchBox({
 interface DialogProps {
   title: string;
   isWide?: boolean;
-  /** True if there are unsaved changes. Escape and the Close button then ask for confirmation. */
+  /** True if there are unsaved changes. Escape, the Close button and leaving the page then ask for confirmation. */
   isDirty?: boolean;
   problem?: Problem | undefined;
   /** The dialog's confirm button. */
@@ -147,8 +137,13 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
     // Closing the dialog returns the focus to the control that opened it.
     return () => dialog.close();
   }, []);
-  const [isAsking, setAsking] = useState(false);
-  const dismiss = (): void => (isDirty ? setAsking((was) => !was) : onClose());
+  const [question, setQuestion] = useState<{ leave?: () => void }>();
+  const dismiss = (): void => (isDirty ? setQuestion((was) => (was ? undefined : {})) : onClose());
+  const discard = (): void => {
+    onClose();
+    question?.leave?.();
+  };
+  useLayoutEffect(() => (isDirty ? askBeforeLeaving((leave) => setQuestion({ leave })) : undefined), [isDirty]);
   useLayoutEffect(() => {
     if (!isDirty) return undefined;
     // Intercept the Escape key itself, because browsers let a page prevent only the first `cancel` event.
@@ -182,18 +177,18 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
         )}
         {children}
       </div>
-      {isAsking && (
+      {question && (
         <div class="bar end">
           <strong class="grow" role="alert">
             Discard your changes?
           </strong>
-          <Button onClick={onClose}>Discard</Button>
-          <Button kind="primary" onClick={() => setAsking(false)}>
+          <Button onClick={discard}>Discard</Button>
+          <Button kind="primary" onClick={() => setQuestion(undefined)}>
             Keep editing
           </Button>
         </div>
       )}
-      {action && !isAsking && (
+      {action && !question && (
         <div class="bar end">
           <Button onClick={onClose}>Cancel</Button>
           {action}

@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useId } from "preact/hooks";
 import { parseLongDuration } from "../../../base/text/quantities.ts";
+import { nameText } from "../../key-names.ts";
 
 interface Props<Value> {
   label: string;
@@ -31,6 +32,11 @@ export function Field({ label, isPassword, problem, onChange, ...input }: FieldP
         onInput={(event) => onChange(event.currentTarget.value)}
       />
       {problem && <small role="alert">{problem}</small>}
+      {!isPassword && nameText(input.value) !== input.value && (
+        <span class="muted">
+          With its invisible characters: <code>{nameText(input.value)}</code>
+        </span>
+      )}
     </div>
   );
 }

@@ -1,7 +1,7 @@
 /** Cards, badges, tables and other stateless components. */
 import { CircleAlert, Info, TriangleAlert } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
-import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { Capped, ChangeType } from "../../protocol.ts";
 import { numberText } from "../format.ts";
 import { href } from "../state/route.ts";
@@ -79,11 +79,11 @@ export function CapNote({ of: { items, total } }: { of: Capped<unknown> }): VNod
   ) : null;
 }
 
-/** Shows a key or other stored text on one line, with control characters and invalid bytes escaped. */
+/** Shows a key or other stored text on one line, with all that would be invisible escaped. */
 export function Name({ text }: { text: string }): VNode {
   return (
-    <span class="name mono clip grow" title={terminalText(text)}>
-      <bdi dir="ltr">{terminalText(text)}</bdi>
+    <span class="name mono clip grow" title={nameText(text)}>
+      <bdi dir="ltr">{nameText(text)}</bdi>
     </span>
   );
 }

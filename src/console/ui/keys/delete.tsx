@@ -2,7 +2,7 @@
 import { Trash } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { Selection } from "../../protocol.ts";
 import { Button, Dialog } from "../components/controls.tsx";
 import { Loaded } from "../components/states.tsx";
@@ -45,7 +45,7 @@ function DeleteDialog({ selection, onClose }: { selection: Selection; onClose: (
       action={confirm}
       onClose={onClose}
     >
-      <code>{terminalText(selection.key ?? selection.prefix ?? "")}</code>
+      <code>{nameText(selection.key ?? selection.prefix ?? "")}</code>
       <Loaded load={load}>
         {() => (
           <p>

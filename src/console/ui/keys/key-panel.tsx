@@ -4,6 +4,7 @@ import { Clock, FileX, Link, Pencil } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { Display, KeyDetail, Moment } from "../../protocol.ts";
 import { Code } from "../components/code.tsx";
 import { Button, Choice, CopyButton } from "../components/controls.tsx";
@@ -35,7 +36,7 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
   return (
     <section class="pane" aria-label="Selected key">
       <div class="bar">
-        <h2 class="mono grow key-title">{terminalText(name)}</h2>
+        <h2 class="mono grow key-title">{nameText(name)}</h2>
         <CopyButton text={terminalText(name)} label="Copy key" />
         <CopyButton
           text={`${location.origin}/${href("keys", { key: name, ...moment })}`}
@@ -134,7 +135,10 @@ function History({ name, moment }: Props): VNode {
     0,
     items.findIndex((item) => item.revision === chosen),
   );
-  const { revision } = items[selected]!;
+  const { revision, type } = items[selected]!;
+  // A deletion is shown with the value that it removed, so that is the value to revert to.
+  const target =
+    type !== "deleted" ? revision : (items[selected + 1]?.revision ?? (hasMore ? revision - 1 : undefined));
   return (
     <>
       <div class="versions">
@@ -151,8 +155,8 @@ function History({ name, moment }: Props): VNode {
         {times.problem && <p class="footnote">No times: {terminalText(times.problem.message)}</p>}
       </div>
       <Diff key={revision} call="change" params={{ ...moment, key: name, revision }}>
-        {(selected > 0 || isPast(moment)) && (
-          <RevertButton moment={{ ...moment, revision }} selection={{ key: name }}>
+        {(selected > 0 || isPast(moment)) && target !== undefined && (
+          <RevertButton moment={{ ...moment, revision: target }} selection={{ key: name }}>
             Revert to this
           </RevertButton>
         )}

@@ -1,21 +1,20 @@
 /** The Keys view: the key tree or the deleted keys on the left, and the selected key or folder on the right. */
 
-import { Folder, KeyRound, Plus, Trash } from "lucide-preact";
+import { Folder, KeyRound, Plus } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { terminalText } from "../../../base/text/terminal-text.ts";
-import { foldersOf } from "../../key-names.ts";
+import { foldersOf, nameText } from "../../key-names.ts";
 import type { Moment } from "../../protocol.ts";
 import { Button, Choice, SearchBox } from "../components/controls.tsx";
-import { CapNote, Name, Notice } from "../components/layout.tsx";
-import { Empty, Loaded } from "../components/states.tsx";
-import { VirtualList } from "../components/virtual-list.tsx";
+import { Notice } from "../components/layout.tsx";
+import { Empty } from "../components/states.tsx";
 import { dateTimeText } from "../format.ts";
-import { useRead, useSession } from "../state/calls.ts";
+import { useSession } from "../state/calls.ts";
 import { href, isPast, momentOf, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
 import { CopyOrRenameButton } from "./copy.tsx";
 import { DeleteButton } from "./delete.tsx";
+import { DeletedKeys } from "./deleted-keys.tsx";
 import { EditDialog } from "./edit-dialog.tsx";
 import { ExportButton } from "./export.tsx";
 import { ImportButton } from "./import.tsx";
@@ -68,7 +67,7 @@ export function KeysView(): VNode {
       <div class={`card fill split ${isFlat ? "even" : ""}`}>
         <div class="pane">
           {show === "deleted" ? (
-            <DeletedKeys moment={moment} search={search} selected={key} />
+            <DeletedKeys />
           ) : (
             <KeyTree moment={moment} search={search} selection={{ key, prefix }} />
           )}
@@ -94,46 +93,6 @@ function PastNotice({ revision, timeMs }: Moment): VNode {
   );
 }
 
-function DeletedKeys({
-  moment,
-  search,
-  selected,
-}: {
-  moment: Moment;
-  search: string;
-  selected: string | undefined;
-}): VNode {
-  return (
-    <Loaded load={useRead("deleted", { ...moment, query: search })}>
-      {(deleted) =>
-        deleted.total === 0 ? (
-          <Empty icon={Trash} title="No deleted keys">
-            Deletions are listed until their revision is compacted.
-          </Empty>
-        ) : (
-          <>
-            <VirtualList
-              label="Deleted keys"
-              items={deleted.items}
-              selected={deleted.items.findIndex(({ key }) => key === selected)}
-              onOpen={({ key }) => navigate({ key, prefix: undefined, tab: "history" })}
-            >
-              {({ key, revision }) => (
-                <>
-                  <Trash size={14} />
-                  <Name text={key} />
-                  <small>rev {revision}</small>
-                </>
-              )}
-            </VirtualList>
-            <CapNote of={deleted} />
-          </>
-        )
-      }
-    </Loaded>
-  );
-}
-
 function FolderPanel({
   prefix,
   moment,
@@ -150,7 +109,7 @@ function FolderPanel({
       </Empty>
     );
   return (
-    <Empty icon={Folder} title={terminalText(prefix)}>
+    <Empty icon={Folder} title={nameText(prefix)}>
       Select a key, or act on all keys with this prefix.
       <div class="row">
         {!isPast(moment) && (

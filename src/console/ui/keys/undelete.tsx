@@ -1,25 +1,28 @@
 /**
  * The undelete dialog: shows the same list of keys to restore as `etcdctl undelete`, with a button that restores them.
  */
-import { Undo2 } from "lucide-preact";
+import { Archive, Undo2 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import { parseObjectKey } from "../../../kubernetes/object-key.ts";
-import { foldersOf } from "../../key-names.ts";
+import { foldersOf, nameText } from "../../key-names.ts";
 import type { Moment, Selection, UndeletePreview } from "../../protocol.ts";
 import { Button, Choice, Dialog, SearchBox } from "../components/controls.tsx";
 import { Badge, CapNote, Name, Notice, Table, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
 import { toast } from "../components/toast.tsx";
-import { counted } from "../format.ts";
+import { counted, dateTimeText } from "../format.ts";
 import { useRead, useSession, useWrite } from "../state/calls.ts";
+import { LimitNotice } from "./deleted-keys.tsx";
 
 interface Props {
   moment: Moment;
   /** The initial selection, which the user can change. */
   selection: Selection;
 }
+
+type Reading = UndeletePreview["readings"][number];
 
 const SCOPES = { key: "Key", prefix: "Prefix", namespace: "Namespace" };
 const TONES: Readonly<Record<string, Tone>> = { restore: "good", refuse: "bad" };
@@ -40,46 +43,48 @@ export function UndeleteButton(props: Props): VNode | null {
 function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () => void }): VNode {
   const { allowWrites, isFollower } = useSession();
   const { key = "" } = selection;
-  const given = key === "" ? "prefix" : "key";
-  const [chosen, setScope] = useState<keyof Selection>();
+  const [scope, setScope] = useState<keyof Selection>(key === "" ? "prefix" : "key");
   const [texts, setTexts] = useState<Selection>({
     prefix: foldersOf(key).at(-1),
     namespace: parseObjectKey(key || `${selection.prefix ?? ""}name`)?.namespace,
     ...selection,
   });
-  const paramsOf = (name: keyof Selection) => ({ ...moment, [name]: texts[name] });
-  const narrow = useRead("undeletePlan", texts[chosen ?? given] ? paramsOf(chosen ?? given) : undefined);
-  // A Kubernetes object cannot be restored without its namespace. If the namespace was deleted too, the dialog selects
-  // the whole namespace instead.
-  const mayWiden = chosen === undefined && (narrow.data?.refused ?? 0) > 0 && Boolean(texts.namespace);
-  const wide = useRead("undeletePlan", mayWiden ? paramsOf("namespace") : undefined);
-  const isWidened = mayWiden && wide.data !== undefined && restoresNamespace(wide.data, texts.namespace!);
-  const isDeciding = mayWiden && wide.data === undefined && wide.problem === undefined;
-  const scope = chosen ?? (isWidened ? "namespace" : given);
+  const [reading, setReading] = useState<Reading>();
   const text = texts[scope] ?? "";
-  const params = paramsOf(scope);
-  const load = isWidened || isDeciding ? wide : narrow;
-  const { revision = 0, restorable = 0, refused = 0 } = load.data ?? {};
-  const undelete = useWrite("undelete", ({ restored }) => {
+  const asked = reading?.selection ?? { [scope]: text };
+  const load = useRead(
+    "undeletePlan",
+    text ? { ...moment, ...asked, ...(reading && { revision: reading.revision }) } : undefined,
+  );
+  const { id = "", restorable = 0, refused = 0 } = load.data ?? {};
+  const undelete = useWrite("applyPlan", ({ written }) => {
     onClose();
-    toast(`Restored ${counted(restored, "key")}`);
+    toast(`Restored ${counted(written, "key")}`);
   });
   const isReady = allowWrites && restorable > 0 && refused === 0 && !undelete.isBusy;
   const confirm = (
-    <Button kind="primary" disabled={!isReady} onClick={() => undelete.run({ ...params, revision, count: restorable })}>
-      Restore {counted(restorable, "key")}
+    <Button kind="primary" disabled={!isReady} onClick={() => undelete.run({ id })}>
+      {undelete.isBusy ? "Writing…" : restorable > 0 ? `Restore ${counted(restorable, "key")}` : "Restore"}
     </Button>
   );
   return (
     <Dialog title="Undelete" isWide problem={undelete.problem} action={confirm} onClose={onClose}>
       <div class="toolbar">
-        <Choice label="Scope" options={SCOPES} value={scope} onChange={setScope} />
+        <Choice
+          label="Scope"
+          options={SCOPES}
+          value={scope}
+          onChange={(value) => {
+            setReading(undefined);
+            setScope(value);
+          }}
+        />
         <SearchBox
           key={scope}
           label={`${SCOPES[scope]} to restore`}
           value={text}
           onChange={(value) => {
-            setScope(scope);
+            setReading(undefined);
             setTexts({ ...texts, [scope]: value });
           }}
         />
@@ -90,9 +95,9 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
           <code>--allow-writes</code>.
         </Notice>
       )}
-      {isWidened && (
-        <Notice>
-          The namespace {terminalText(text)} was deleted too, so this plan restores it with all its objects.
+      {reading && (
+        <Notice actions={<Button onClick={() => setReading(undefined)}>Back to all readings</Button>}>
+          You chose {selectionText(reading.selection)} at revision {reading.revision}.
         </Notice>
       )}
       {text === "" ? (
@@ -100,39 +105,117 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
           You see the plan before anything is written.
         </Empty>
       ) : (
-        <Loaded load={load}>{(plan) => <Plan {...plan} />}</Loaded>
+        <Loaded load={load}>{(plan) => <Outcome plan={plan} asked={asked} onChoose={setReading} />}</Loaded>
       )}
     </Dialog>
   );
 }
 
-function restoresNamespace({ items, refused }: UndeletePreview, namespace: string): boolean {
-  return (
-    refused === 0 && items.some(({ key, action }) => action === "restore" && key.endsWith(`/namespaces/${namespace}`))
-  );
+function selectionText({ key, prefix = "", namespace }: Selection): string {
+  if (namespace !== undefined) return `the namespace ${nameText(namespace)}`;
+  return key === undefined ? `the prefix ${nameText(prefix)}` : `the key ${nameText(key)}`;
 }
 
-function Plan(plan: UndeletePreview): VNode {
-  const { items, revision, existing, refused, warnings } = plan;
+function revisionText({ revision, timeMs }: Pick<Reading, "revision" | "timeMs">): string {
+  return `revision ${revision}${timeMs === undefined ? "" : ` (${dateTimeText(timeMs)})`}`;
+}
+
+function Outcome({
+  plan,
+  asked,
+  onChoose,
+}: {
+  plan: UndeletePreview;
+  asked: Selection;
+  onChoose: (reading: Reading) => void;
+}): VNode {
+  const { outcome, selection, limit, warnings } = plan;
   return (
     <>
-      <p>
-        Values come from revision {revision}.{" "}
-        {existing > 0 && `${counted(existing, "existing key")} will not be changed.`}
-      </p>
-      {refused > 0 && (
-        <Notice tone="bad">
-          {counted(refused, "key")} cannot be restored safely. Fix the causes, or change the selection.
-        </Notice>
+      {outcome === "found" && selectionText(selection) !== selectionText(asked) && (
+        <Notice>This was part of a larger deletion, so the plan restores {selectionText(selection)}.</Notice>
       )}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
           {terminalText(warning)}
         </Notice>
       ))}
+      {outcome === "found" && <Plan {...plan} />}
+      {outcome === "ambiguous" && <Readings readings={plan.readings} onChoose={onChoose} />}
+      {outcome === "compacted" && (
+        <Empty icon={Archive} title="The history does not reach back far enough">
+          It does not show a whole deletion of {selectionText(asked)}.
+        </Empty>
+      )}
+      {limit && <LimitNotice limit={limit} />}
+      {outcome === "nothing" && (
+        <Empty icon={Undo2} title="Nothing to restore">
+          The history has no deletion of {selectionText(asked)}.
+        </Empty>
+      )}
+    </>
+  );
+}
+
+function Readings({
+  readings,
+  onChoose,
+}: {
+  readings: readonly Reading[];
+  onChoose: (reading: Reading) => void;
+}): VNode {
+  return (
+    <>
+      <Notice tone="warn">
+        The history does not tell for certain which deletion you mean. Choose a reading to see its plan.
+      </Notice>
+      <section class="card" aria-label="Readings">
+        <Table
+          rows={readings}
+          rowKey={({ selection, revision }) => JSON.stringify([selection, revision])}
+          columns={[
+            {
+              title: "Reading",
+              kind: "wide",
+              cell: (reading) => (
+                <>
+                  <strong class="whole">
+                    {counted(reading.count, "key")} of {selectionText(reading.selection)}, from {revisionText(reading)}
+                  </strong>
+                  {reading.examples.map((key) => (
+                    <Name key={key} text={key} />
+                  ))}
+                  {reading.count > reading.examples.length && (
+                    <small>and {reading.count - reading.examples.length} more</small>
+                  )}
+                </>
+              ),
+            },
+            { title: "Plan", cell: (reading) => <Button onClick={() => onChoose(reading)}>Choose</Button> },
+          ]}
+        />
+      </section>
+    </>
+  );
+}
+
+function Plan(plan: UndeletePreview): VNode {
+  const { items, existing, refused } = plan;
+  return (
+    <>
+      <p>
+        Values come from {revisionText(plan)}.{" "}
+        {existing > 0 && `${counted(existing, "existing key")} will not be changed.`}
+      </p>
+      {refused > 0 && (
+        <Notice tone="bad">
+          {counted(refused, "key")} cannot be restored safely and would stay missing, so nothing is written. Fix the
+          causes, or change the selection.
+        </Notice>
+      )}
       {items.length === 0 ? (
         <Empty icon={Undo2} title="Nothing to restore">
-          No selected key of that revision is missing from the cluster.
+          All of these keys are in the cluster.
         </Empty>
       ) : (
         <div class="card">

@@ -81,8 +81,10 @@ function Chart({ overview, title, note, reading, format, limit = Infinity }: Cha
     () => plot.current!.setData([times, ...lines, times.map(() => shownLimit)]),
     [overview.samples, ...shape],
   );
+  const sample = overview.samples[hovered ?? -1];
+  const isGap = sample !== undefined && Object.keys(sample.members).length === 0;
   return (
-    <Card title={title} note={hovered === undefined ? note : `${note}, at ${timeText(times[hovered] ?? 0)}`}>
+    <Card title={title} note={isGap ? "not measured" : sample ? `${note}, at ${timeText(sample.timeMs)}` : note}>
       <div class="chart">
         <div
           ref={ref}
@@ -116,7 +118,7 @@ function plotOptions(lineCount: number, format: ChartProps["format"]): Omit<uPlo
   // A measurement with a gap on both sides has no line segment, so draw it as a point.
   const isolated = ({ data }: uPlot, series: number): number[] =>
     Array.from(data[series]!).flatMap((value, i, all) =>
-      value !== null && all[i - 1] === null && (all[i + 1] ?? null) === null ? i : [],
+      value !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? i : [],
     );
   const lines = Array.from({ length: lineCount }, (_, i) => {
     const stroke = color(`series-${i % 8}`);

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { Finding, Health } from "../../protocol.ts";
-import { Button, Command, Dialog, SettingLines } from "../components/controls.tsx";
+import { Button, Command, Dialog } from "../components/controls.tsx";
 import { Badge, Card, Table } from "../components/layout.tsx";
 import { Loaded } from "../components/states.tsx";
 import { counted } from "../format.ts";
@@ -48,10 +48,9 @@ function findingItem({ severity, summary, evidence, remedy }: Finding): VNode {
             {terminalText(line)}
           </p>
         ))}
-        {remedy.map(({ text, command, settings }) => (
+        {remedy.map(({ text, command }) => (
           <div key={text} class="step">
             {terminalText(text)}
-            {settings && <SettingLines lines={settings} />}
             {command && <Command words={command} />}
           </div>
         ))}

@@ -3,12 +3,13 @@ import { Eraser, Play, Power, Unplug } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { Member, MemberProcess, Overview, UnlistedMember } from "../../protocol.ts";
 import { Button, Dialog } from "../components/controls.tsx";
 import { Badge, Card, Name, Notice, Table, type Tone } from "../components/layout.tsx";
 import { Empty } from "../components/states.tsx";
 import { bytesText, memberName, numberText } from "../format.ts";
-import { useWrite } from "../state/calls.ts";
+import { useSession, useWrite } from "../state/calls.ts";
 
 interface Row {
   name: string;
@@ -49,7 +50,7 @@ export function memberRows({ health, processes = [] }: Overview): Row[] {
     .map((member) => ({ name: memberName(member), member }));
   const unlisted = (health.unlisted ?? [])
     .filter((each) => !own.some((row) => row.unlisted === each))
-    .map((each) => ({ name: terminalText(each.name), unlisted: each }));
+    .map((each) => ({ name: nameText(each.name), unlisted: each }));
   return [...own, ...[...others, ...unlisted].sort((a, b) => a.name.localeCompare(b.name))];
 }
 
@@ -57,8 +58,8 @@ export function Members(overview: Overview): VNode {
   const { health, processes } = overview;
   const rows = memberRows(overview);
   const control = useWrite("controlMember");
-  const isDamaged = ({ member }: Row): boolean =>
-    health.findings.some(({ code, memberId }) => code === "disk-damaged" && memberId === member?.id);
+  const hasFinding = ({ member }: Row, wanted: string): boolean =>
+    health.findings.some(({ code, memberId }) => code === wanted && memberId === member?.id);
   return (
     <Card title="Members" note={health.clusterId && `Cluster ${health.clusterId}`}>
       {rows.length === 0 ? (
@@ -88,7 +89,8 @@ export function Members(overview: Overview): VNode {
                       {role}
                     </Badge>
                   ))}
-                  {isDamaged(row) && <Badge tone="bad">damaged</Badge>}
+                  {hasFinding(row, "disk-damaged") && <Badge tone="bad">damaged</Badge>}
+                  {hasFinding(row, "member-sick") && <Badge tone="warn">sick</Badge>}
                 </span>
               ),
             },
@@ -168,6 +170,7 @@ function rolesOf({ member, unlisted, process }: Row, leaderId: string | undefine
 
 function Controls({ name, state, run }: MemberProcess & { run: (action: string) => void }): VNode {
   const [isConfirming, setConfirming] = useState(false);
+  const { allowWrites } = useSession();
   const verb = state === "running" ? "Stop" : "Start";
   const wipe = (): void => {
     setConfirming(false);
@@ -182,9 +185,11 @@ function Controls({ name, state, run }: MemberProcess & { run: (action: string) 
       >
         {verb}
       </Button>
-      <Button icon={Eraser} label={`Wipe ${name}`} disabled={state === "wiped"} onClick={() => setConfirming(true)}>
-        Wipe
-      </Button>
+      {allowWrites && (
+        <Button icon={Eraser} label={`Wipe ${name}`} disabled={state === "wiped"} onClick={() => setConfirming(true)}>
+          Wipe
+        </Button>
+      )}
       {isConfirming && (
         <Dialog
           title={`Wipe ${name}?`}

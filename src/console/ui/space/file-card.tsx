@@ -4,6 +4,7 @@
  */
 import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { nameText } from "../../key-names.ts";
 import type { DatabaseFile } from "../../protocol.ts";
 import { Card, Meter, Table } from "../components/layout.tsx";
 import { bytesText } from "../format.ts";
@@ -47,7 +48,7 @@ export function FileCards({ file }: { file: DatabaseFile }): VNode {
               cell: ({ name, isRefused }) => (
                 <>
                   {isRefused && <strong>Refused: </strong>}
-                  <span class="mono">{terminalText(name)}</span>
+                  <span class="mono">{nameText(name)}</span>
                 </>
               ),
             },

@@ -1,8 +1,7 @@
 /** The Space view: shows what fills the database, as a treemap and as tables. */
 import { ChevronRight, Inbox } from "lucide-preact";
 import type { VNode } from "preact";
-import { terminalText } from "../../../base/text/terminal-text.ts";
-import { foldersOf } from "../../key-names.ts";
+import { foldersOf, nameText } from "../../key-names.ts";
 import type { Space, Usage } from "../../protocol.ts";
 import { Choice } from "../components/controls.tsx";
 import { Card, KeyLink, Meter, Name, PartialNote, Table } from "../components/layout.tsx";
@@ -32,7 +31,7 @@ export function SpaceView(): VNode {
           {foldersOf(prefix).map((folder, i, all) => (
             <a key={folder} class="row" href={href("space", { by, prefix: folder })}>
               <ChevronRight size={14} />
-              {terminalText(folder.slice(all[i - 1]?.length))}
+              {nameText(folder.slice(all[i - 1]?.length))}
             </a>
           ))}
         </nav>
@@ -95,7 +94,7 @@ function Report({ space, groups }: { space: Space; groups: readonly Group[] }): 
                 kind: "wide",
                 cell: ({ label, link }) =>
                   link === undefined ? (
-                    <span class="mono">{terminalText(label)}</span>
+                    <span class="mono">{nameText(label)}</span>
                   ) : (
                     <a href={link}>
                       <Name text={label} />

@@ -2,8 +2,7 @@
 
 import { hierarchy, treemap } from "d3-hierarchy";
 import type { VNode } from "preact";
-import { terminalText } from "../../../base/text/terminal-text.ts";
-import { sharedFolder } from "../../key-names.ts";
+import { nameText, sharedFolder } from "../../key-names.ts";
 import type { Usage } from "../../protocol.ts";
 import { useWidth } from "../components/use-width.ts";
 import { bytesText, counted } from "../format.ts";
@@ -54,11 +53,11 @@ export function Treemap({ groups }: { groups: readonly Group[] }): VNode {
             style={style}
             {...(link === undefined ? {} : { href: link })}
             tabIndex={-1}
-            title={`${terminalText(label)}\n${size}`}
+            title={`${nameText(label)}\n${size}`}
           >
             {x1 - x0 > 64 && y1 - y0 > 30 && (
               <strong class="name clip">
-                <bdi dir="ltr">{terminalText(short)}</bdi>
+                <bdi dir="ltr">{nameText(short)}</bdi>
               </strong>
             )}
             {x1 - x0 > 64 && y1 - y0 > 50 && <span class="clip">{size}</span>}

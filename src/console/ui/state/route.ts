@@ -14,9 +14,39 @@ export interface Route {
 
 type Query = Readonly<Record<string, string | number | undefined>>;
 
+/** Asks the user whether to discard unsaved changes, and calls `leave` if so. */
+type Question = (leave: () => void) => void;
+let question: Question | undefined;
+
 takeToken();
 export const route: Store<Route> = new Store(currentRoute());
-addEventListener("hashchange", () => (takeToken() ? location.reload() : route.set(currentRoute())));
+addEventListener("hashchange", () => {
+  if (takeToken()) location.reload();
+  else if (question === undefined) route.set(currentRoute());
+  else {
+    // The browser has moved already. Put the page's location on top, so that the user's destination is one step back.
+    history.pushState(null, "", href(route.value.view, route.value.query));
+    question(() => history.back());
+  }
+});
+
+/**
+ * Makes Back, Forward and a typed address wait for `ask`, until the returned function is called. Before a reload or
+ * another site, the browser asks its own question.
+ */
+export function askBeforeLeaving(ask: Question): () => void {
+  const onUnload = (event: Event): void => event.preventDefault();
+  addEventListener("beforeunload", onUnload);
+  question = ask;
+  return () => {
+    removeEventListener("beforeunload", onUnload);
+    question = undefined;
+  };
+}
+
+export function hasUnsavedChanges(): boolean {
+  return question !== undefined;
+}
 
 /**
  * Moves the access token from the URL to localStorage, so that copied links do not contain it. A cookie would be sent

@@ -25,6 +25,11 @@ export class Progress {
   readonly id: bigint;
   /** Highest index up to which the follower's log is known to match the leader's. */
   match: number;
+  /**
+   * Highest index that the follower has reported as received, though perhaps not as durable, or 0. Sending resumes
+   * after it. DIVERGES: etcd-io/raft has no such report (ADR 0068).
+   */
+  received: number;
   /** Next index to send. */
   next: number;
   /**
@@ -51,6 +56,7 @@ export class Progress {
   ) {
     this.id = id;
     this.match = match;
+    this.received = 0;
     this.next = next;
     this.sentCommit = 0;
     this.state = ProgressState.StateProbe;
@@ -65,6 +71,7 @@ export class Progress {
   clone(inflights: Inflights = this.inflights): Progress {
     const copy = new Progress(this.id, this.match, this.next, inflights, this.isLearner, this.recentActive);
     copy.sentCommit = this.sentCommit;
+    copy.received = this.received;
     copy.state = this.state;
     copy.pendingSnapshot = this.pendingSnapshot;
     copy.appendFlowPaused = this.appendFlowPaused;
@@ -74,6 +81,7 @@ export class Progress {
   /** Resets everything except `id` and `isLearner`, on a change of role or term. */
   reset(match: number, next: number, inflights: Inflights): void {
     this.match = match;
+    this.received = 0;
     this.next = next;
     this.sentCommit = 0;
     this.state = ProgressState.StateProbe;
@@ -94,17 +102,18 @@ export class Progress {
   becomeProbe(): void {
     const pendingSnapshot = this.state === ProgressState.StateSnapshot ? this.pendingSnapshot : 0;
     this.#become(ProgressState.StateProbe);
-    this.next = Math.max(this.match, pendingSnapshot) + 1;
+    this.next = Math.max(this.match, this.received, pendingSnapshot) + 1;
     this.sentCommit = Math.min(this.sentCommit, this.next - 1);
   }
 
   becomeReplicate(): void {
     this.#become(ProgressState.StateReplicate);
-    this.next = this.match + 1;
+    this.next = Math.max(this.match, this.received) + 1;
   }
 
   becomeSnapshot(snapshotIndex: number): void {
     this.#become(ProgressState.StateSnapshot);
+    this.received = 0;
     this.pendingSnapshot = snapshotIndex;
     this.next = snapshotIndex + 1;
     this.sentCommit = snapshotIndex;
@@ -144,6 +153,17 @@ export class Progress {
   }
 
   /**
+   * Records that the follower has received the log up to `index`, which frees the inflight window but leaves `match`
+   * alone. With `isRestLost`, the later entries are sent again.
+   */
+  noteReceived(index: number, isRestLost: boolean): void {
+    if (this.state === ProgressState.StateSnapshot) return;
+    this.received = index;
+    if (isRestLost || this.state === ProgressState.StateProbe || index >= this.next) this.becomeReplicate();
+    else this.inflights.freeUpTo(index);
+  }
+
+  /**
    * Handles a rejected append. `rejected` is the index that preceded its entries, and `matchHint` is where the
    * follower's log may match. Lowers `next`, or returns false if the rejection is stale.
    */
@@ -154,6 +174,8 @@ export class Progress {
     } else {
       // Probes are sent one at a time, so a response to any but the last probe is stale.
       if (this.next - 1 !== rejected) return false;
+      // A crash may have cost the follower what it had received.
+      this.received = 0;
       this.next = Math.max(Math.min(rejected, matchHint + 1), this.match + 1);
       this.appendFlowPaused = false;
     }

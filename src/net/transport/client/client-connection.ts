@@ -56,6 +56,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
    * (gRFC A8).
    */
   nextKeepalive: KeepaliveOptions;
+  /** When the server last refused a call, on the monotonic clock. */
+  refusedAtMs: number | undefined;
   readonly #heads: HeadCache<ResponseHead>;
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
@@ -77,7 +79,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   #goAwayError: string | undefined;
 
   constructor(
-    options: Http2ConnectionOptions,
+    options: Http2ConnectionOptions & { readonly hasOtherEndpoints?: boolean | undefined },
     keepalive: KeepaliveOptions,
     deadlines: Deadlines,
     events: ClientConnectionEvents,
@@ -88,6 +90,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.failure = undefined;
     this.draining = false;
     this.nextKeepalive = keepalive;
+    this.refusedAtMs = undefined;
     this.#heads = new HeadCache(new Interned(), (fields) => new ResponseHead(fields));
     this.#events = events;
     this.#pinger = new Pinger(options.clock, this, keepalive);
@@ -105,6 +108,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
         [SettingId.EnablePush, 0],
         [SettingId.InitialWindowSize, limits.streamWindowBytes],
         [SettingId.MaxHeaderListSize, limits.headerListBytesMax],
+        ...(options.hasOtherEndpoints === true ? [[SettingId.HasOtherEndpoints, 1] as const] : []),
       ]),
     );
     this.output.append(windowUpdateFrame(0, limits.connectionWindowBytes - DEFAULT_WINDOW_BYTES));
@@ -238,7 +242,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     return 0;
   }
 
-  protected onPeerReset(_stream: Http2Stream): boolean {
+  protected onPeerReset(_stream: Http2Stream, code: number): boolean {
+    if (code === Http2ErrorCode.RefusedStream) this.refusedAtMs = this.clock.now();
     return true;
   }
 

@@ -36,6 +36,8 @@ export interface DialOptions {
   /** Pings are off by default. With `permitWithoutStream`, they are also sent while there are no calls. */
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
   readonly limits?: Partial<TransportLimits> | undefined;
+  /** Tells the server that the owner has other endpoints, and repeats a refused call there (ADR 0069). */
+  readonly hasOtherEndpoints?: boolean | undefined;
   /** `onDraining` and `onClosed` are called only if the dial succeeded. */
   readonly onDraining?: ((reason: string) => void) | undefined;
   readonly onClosed?: ((reason: string) => void) | undefined;
@@ -164,6 +166,7 @@ export class Dialling {
         input: new InputBuffer(this.#options.proxy !== undefined),
         flushes: new FlushQueue(),
         reads: new TurnBudget(clock),
+        hasOtherEndpoints: this.#options.hasOtherEndpoints,
       },
       { ...KEEPALIVE, ...keepalive },
       deadlines,

@@ -32,6 +32,8 @@ export interface CallOptions {
 const HEADS_MAX = 256;
 /** Longer header lists are not cached, because a proxy's clients control the metadata, which can reach a megabyte. */
 const HEAD_LENGTH_MAX = 4096;
+/** How long a server that refused a call is avoided. The next call then finds out whether it has recovered. */
+const AVOID_MS = 10_000;
 const NO_CALL_OPTIONS: CallOptions = {};
 
 export class GrpcChannel {
@@ -71,6 +73,12 @@ export class GrpcChannel {
   /** False once the channel accepts no new calls. */
   get usable(): boolean {
     return !this.#connection.draining && !this.#connection.ended;
+  }
+
+  /** True if the server has recently refused a call, as a member does that cannot keep up (ADR 0069). */
+  get isAvoided(): boolean {
+    const { refusedAtMs } = this.#connection;
+    return refusedAtMs !== undefined && this.#clock.now() - refusedAtMs < AVOID_MS;
   }
 
   /** The keepalive options to use for the next connection to this server. */

@@ -91,7 +91,7 @@ export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequ
         continue;
       }
       let count = 0;
-      for (let bytes = 0; count < queue.length && bytes < CHUNK_BYTES; ) bytes += queue[count++]!.length;
+      for (let bytes = 0; count < queue.length && bytes < CHUNK_BYTES;) bytes += queue[count++]!.length;
       const chunk = concatBytes(queue.splice(0, count));
       queuedBytes -= chunk.length;
       if (end === undefined && queuedBytes <= QUEUED_BYTES_MAX) call.resumeReceiving();

@@ -61,6 +61,10 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
   /** Called when the socket has closed, before the streams are notified. */
   protected onLost(_error: Error | undefined): void {}
+  /** True if received bytes must not wait for a time slice. */
+  protected get isHurried(): boolean {
+    return false;
+  }
   /** Called when the socket has flushed its write buffer. */
   protected onDrained(): void {}
   /** Called once, after the socket has closed and all streams were notified. */
@@ -111,7 +115,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   #receiveInTurn(buffer: Uint8Array, length: number): void {
     if (
       this.#unread !== undefined ||
-      (length > CHUNK_BYTES && this.#reads.isSpent) ||
+      (length > CHUNK_BYTES && this.#reads.isSpent && !this.isHurried) ||
       (length >= FULL_READ_BYTES && this.#isReadExpensive)
     ) {
       this.#receiveLater(buffer.slice(0, length));
@@ -149,7 +153,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
       if (this.socket.destroyed) return;
       const startMs = this.clock.now();
       let tookMs = 0;
-      while (unread.length > 0 && tookMs < SHARE_MS && !this.socket.destroyed) {
+      while (unread.length > 0 && (tookMs < SHARE_MS || this.isHurried) && !this.socket.destroyed) {
         const part = unread.shift()!;
         this.receive(part, part.length);
         tookMs = this.clock.now() - startMs;

@@ -272,12 +272,18 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     else this.writeRstStream(streamId, code);
   }
 
+  /** Called when the peer resets a stream that is already closed here. */
+  protected onLateReset(_streamId: number): void {}
+
   #onRstStream(streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (streamId === 0) return this.connectionError(Http2ErrorCode.ProtocolError, "RST_STREAM on stream 0");
     if (end - start !== 4) return this.connectionError(Http2ErrorCode.FrameSizeError, "RST_STREAM size");
     if (this.isIdle(streamId)) return this.connectionError(Http2ErrorCode.ProtocolError, "RST_STREAM on idle stream");
     const stream = this.streams.get(streamId);
-    if (stream === undefined) return this.spend(1);
+    if (stream === undefined) {
+      this.onLateReset(streamId);
+      return this.spend(1);
+    }
     const code = readU32(bytes, start);
     this.streams.delete(streamId);
     stream.close();

@@ -13,6 +13,7 @@ import type { KeptHead } from "../http2/head-cache.ts";
 import type { HeldPings } from "../http2/held-pings.ts";
 import type { KeepaliveOptions } from "../http2/keepalive.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
+import type { ClientShedder } from "./client-shedder.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { RequestTurns } from "./request-turns.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
@@ -27,6 +28,7 @@ export interface ServerConnectionContext {
   readonly logger: Logger;
   readonly metrics: TransportMetrics;
   readonly tracer: Tracer | undefined;
+  readonly shedder: ClientShedder | undefined;
   readonly deadlines: Deadlines;
   readonly heldPings: HeldPings;
   readonly heads: Interned<KeptHead<RequestHead>>;

@@ -28,7 +28,7 @@ async function listsBeforeCall(load: {
     handle(call) {
       if (++handled === askedAt)
         quick.send(quick.callHeaders(1, "/test/Quick"), quick.message(1, new Uint8Array(bytes)));
-      for (const end = performance.now() + CALL_MS; performance.now() < end; );
+      for (const end = performance.now() + CALL_MS; performance.now() < end;);
       call.reply(EMPTY_BYTES);
     },
   };
@@ -73,7 +73,7 @@ test("sockets with thousands of calls each are read over many event-loop iterati
     handle(call, message) {
       order[message[0]!]!.push(message[1]! * 256 + message[2]!);
       inTurn[turn] = (inTurn[turn] ?? 0) + 1;
-      for (const end = performance.now() + CALL_MS; performance.now() < end; );
+      for (const end = performance.now() + CALL_MS; performance.now() < end;);
       call.reply(EMPTY_BYTES);
       ended++;
     },

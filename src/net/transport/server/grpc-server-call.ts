@@ -265,6 +265,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
    * etcd's Go client retries even a write.
    */
   #refuseForMemory(): void {
+    this.server.context.shedder?.onUnseenCall(this.server);
     this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? RETRY_WRITE_MESSAGE : NO_MEMORY.message);
   }
 
@@ -302,6 +303,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
         return;
       }
       this.#request = undefined;
+      const { shedder } = this.server.context;
+      if (shedder?.isOn === true && shedder.refuses(this, request)) return;
       if (this.#takesTurn) this.#handleInTurn(route, request);
       else this.#handle(route, request);
       return;
@@ -312,6 +315,12 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     }
     this.#countEndReceived();
     this.invokeCallback(this.onHalfClose);
+  }
+
+  /** Invokes the handler of a unary call that the shedder has held back. */
+  begin(request: Uint8Array): void {
+    const route = this.head.route!;
+    if (route.kind === "unary") this.#handleInTurn(route, request);
   }
 
   #handleInTurn(route: UnaryMethod, request: Uint8Array): void {

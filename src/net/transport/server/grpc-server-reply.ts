@@ -81,6 +81,10 @@ export abstract class GrpcServerReply extends Http2Stream {
     return this.head.path;
   }
 
+  get hasResponded(): boolean {
+    return this.#headersSent;
+  }
+
   get bufferedBytes(): number {
     return this.queuedBytes;
   }

@@ -7,8 +7,7 @@ import type { Clock } from "../../../io/clock.ts";
 
 /**
  * The size of the guests' reserve, as a fraction of the memory limit for connections, streams and watches.
- * `client-memory.ts` keeps it free. gRPC guests may use only half of the reserve, which leaves the rest for HTTP
- * probes.
+ * It comes on top of that limit. gRPC guests may use only half of the reserve, which leaves the rest for HTTP probes.
  */
 const RESERVE_SHARE = 1 / 32;
 const RESERVE_BYTES_MIN = 1 << 20;

@@ -211,6 +211,10 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return stream.localEnded || this.countAbortedCall();
   }
 
+  protected override onLateReset(streamId: number): void {
+    this.context.shedder?.onLateReset(this, streamId);
+  }
+
   /**
    * Counts a call that the client aborted, and whose work may still be running. Aborting calls evades a limit on
    * concurrent streams (Rapid Reset, CVE-2023-44487). Without such a limit nothing is counted, since the client could
@@ -286,18 +290,26 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
    * then.
    */
   get pace(): FanOutPace {
-    this.#pace ??= new FanOutPace(this.clock, () => {
-      // Credit the rate limit on control frames (flood-budget.ts) with the tokens that this PING's acknowledgement will
-      // cost.
-      this.budget.earn(PING_TOKENS_MAX);
-      this.writeFrame(pingFrame(PACE_PING, false));
-    });
+    this.#pace ??= new FanOutPace(this.clock, () => this.sendPing(PACE_PING));
     return this.#pace;
+  }
+
+  sendPing(opaque: Uint8Array): void {
+    // Credit the rate limit on control frames (flood-budget.ts) with the tokens that this PING's acknowledgement will
+    // cost.
+    this.budget.earn(PING_TOKENS_MAX);
+    this.writeFrame(pingFrame(opaque, false));
   }
 
   protected onPingAck(opaque: Uint8Array): void {
     if (equalBytes(opaque, PACE_PING)) this.#pace?.onPingAck();
     this.#drain?.onPingAck(opaque);
+    this.context.shedder?.onPingAck(this, opaque);
+  }
+
+  /** A starved member gets through one chunk per iteration, and the shedder's PING would wait behind all of them. */
+  protected override get isHurried(): boolean {
+    return this.context.shedder?.isHurried === true;
   }
 
   sendKeepalivePing(): void {

@@ -1,6 +1,8 @@
 /** The TLS side of a listener: reloads certificates, verifies peers' certificates, and logs failed handshakes. */
+
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type TLSSocket, type Server as TlsServer } from "node:tls";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
 import { serverContextOf, socketBelow } from "../socket/node-internals.ts";
@@ -74,7 +76,7 @@ export class TlsListener {
         trustGivenAuthorities(this.server, this.#context.material);
       }
     } catch (error) {
-      this.#owner.logger.warn("failed to load the TLS certificate", { error: String(error) });
+      this.#owner.logger.warn("failed to create peer certificate", { error: reasonOf(error) });
     }
   }
 

@@ -30,6 +30,7 @@ import { socketInfo } from "../socket/socket-info.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
 import { OutputBufferPool } from "../socket/socket-output.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
+import type { ClientShedder } from "./client-shedder.ts";
 import type { OriginHeaders, ServerConnectionContext } from "./connection-context.ts";
 import { type BoundAddress, IncomingSockets, type ListenAddress, type ListenOptions } from "./incoming-sockets.ts";
 import { serverPreface } from "./preface.ts";
@@ -69,6 +70,8 @@ export interface TransportOptions {
   readonly isForMonitoring?: boolean | undefined;
   /** Starts the trace spans of gRPC calls. */
   readonly tracer?: Tracer | undefined;
+  /** Sends gRPC clients elsewhere while the member cannot keep up. */
+  readonly shedder?: ClientShedder | undefined;
   /** Called for each new connection, before it has sent anything. */
   readonly onAccepted?: (() => void) | undefined;
   /** The shared buffer into which sockets are read. */
@@ -100,7 +103,10 @@ export class Transport {
       {
         connected: () => options.onAccepted?.(),
         acceptHttp1: (socket, first) => this.#acceptHttp1(socket, first),
-        acceptHttp2: (socket, first) => this.#acceptHttp2(socket, first),
+        acceptHttp2: (socket, first) => {
+          if (options.shedder?.isOn !== true) this.#acceptHttp2(socket, first);
+          else options.shedder.admit(socket, first, (bytes) => this.#acceptHttp2(socket, bytes));
+        },
       },
     );
     this.#deadlines = new Deadlines(options.clock);
@@ -112,6 +118,7 @@ export class Transport {
       logger: options.logger,
       metrics: this.metrics,
       tracer: options.tracer,
+      shedder: options.shedder,
       deadlines: this.#deadlines,
       heldPings: new HeldPings(options.clock),
       heads: new Interned(),
@@ -145,6 +152,7 @@ export class Transport {
     this.#flushes = new FlushQueue();
     this.#reads = new TurnBudget(options.clock);
     this.#connections = new Set();
+    if (options.shedder !== undefined) options.shedder.connections = this.#connections;
     this.#sweeper = options.clock.setRepeating(this.#limits.sweepIntervalMs, () => {
       const now = this.#clock.now();
       for (const connection of this.#connections) connection.sweep(now);
@@ -201,6 +209,7 @@ export class Transport {
   async close(graceMs: number): Promise<void> {
     if (!this.#incoming.isClosing) {
       this.#incoming.close();
+      this.#context.shedder?.close();
       this.#http1?.drain();
       for (const connection of this.#connections) connection.drain();
     }
@@ -214,6 +223,7 @@ export class Transport {
   destroy(): void {
     this.#http1?.destroy();
     this.#incoming.destroy();
+    this.#context.shedder?.close();
     this.#stopTimers();
   }
 

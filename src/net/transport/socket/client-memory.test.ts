@@ -65,7 +65,8 @@ test("watches cause no evictions: at their limit the largest client is refused f
   };
   assert.deepEqual(admittedAt(29_999_999), [true, true, true]);
   assert.deepEqual(admittedAt(30_000_000), [false, true, true]);
-  assert.deepEqual(admittedAt(31_000_000), [false, false, false]);
+  assert.deepEqual(admittedAt(31_999_999), [false, true, true]);
+  assert.deepEqual(admittedAt(32_000_000), [false, false, false]);
   assert.deepEqual(admittedAt(99_000_000), [false, false, false]);
   assert.equal(open("without watches").admits(), true);
   modest.end();

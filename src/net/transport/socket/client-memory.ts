@@ -4,10 +4,13 @@
  *     ClientMemory  <-  MemoryAccount of a connection  <-  Charge of a call
  *
  * - *Lasting* (long-lived) bytes belong to connections, open streams and watches. At their limit, new ones are
- *   rejected. No connection is closed because of them.
+ *   rejected.
  * - Bytes *in transit* belong to requests and responses. When they near their limit, memory is *tight*: large reads
  *   wait, large requests are rejected, and connections of stalled clients are closed. Above the limit, the connections
  *   that hold the most are closed (evicted).
+ *
+ * Both limits are estimates, lowered to what the measured size of the process allows (`measured-memory.ts`). If the
+ * process still grows towards the size at which it is killed, connections are closed whatever they hold.
  *
  * DIVERGES: etcd has no such limit (ADR 0053). Source: client eviction in Redis (`maxmemory-clients`).
  *
@@ -15,7 +18,8 @@
  * - The bytes in transit are the sum over the open accounts, except that bytes queued for several clients count once.
  * - Requests that no handler has seen yet (*arriving* bytes) count only in part. Other bytes in transit leave
  *   copies for the garbage collector, but these leave few.
- * - The largest response does not count against the limit for bytes in transit, up to a limit of its own.
+ * - The largest response does not count against the limit for bytes in transit, up to a limit of its own, while
+ *   the process has spare memory.
  * - Eviction is never synchronous with the operation that exceeds the limit.
  */
 import { Fifo } from "../../../base/collections/fifo.ts";
@@ -23,7 +27,16 @@ import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { TransientSet } from "../../../base/collections/transient-set.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
-import { type Evictable, type LastingKind, MemoryAccount, type Newcomer, partBytes } from "./memory-account.ts";
+import type { ProcessMemory } from "../../../io/process-memory.ts";
+import { type Measurement, MemoryMeter, TRANSIT_COST, UNMEASURED } from "./measured-memory.ts";
+import {
+  type Evictable,
+  FIRST_BYTES,
+  type LastingKind,
+  MemoryAccount,
+  type Newcomer,
+  partBytes,
+} from "./memory-account.ts";
 import { TLS_RECORD_BYTES } from "./tls-write-buffer.ts";
 
 /** Memory is tight above this fraction of the limit for bytes in transit. */
@@ -31,16 +44,18 @@ const TIGHT_SHARE = 5 / 8;
 /** Above this fraction, even a large request that is partly received is rejected. */
 const FULL_SHARE = 7 / 8;
 /**
- * The fraction of the limit for long-lived bytes up to which each kind of newcomer is admitted. "any" is a new watch or
- * stream of a client that already has very many. It must leave memory free for the watches and streams of other clients
- * ("modest") and for new connections. Those in turn leave memory free for health probes and operators (`guests.ts`).
+ * A client that already has very many watches or streams (the newcomer "any") gets more only up to this fraction of the
+ * limit for long-lived bytes. The rest is for other clients.
  */
-const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 31 / 32 };
+const LARGE_CLIENT_SHARE = 15 / 16;
 /** The fraction of the limit for long-lived bytes that large TLS write buffers may use (`tls-write-buffer.ts`). */
 const LARGE_TLS_SHARE = 1 / 8;
 /** The TLS write size (one page) if there is not enough free memory for a full TLS record per connection. */
 const SMALL_TLS_WRITE_BYTES = 4096;
-const TURNOVER_BYTES = 2 << 20;
+/** A newcomer is refused only by a measurement that is at most this old. */
+const MEASUREMENT_AGE_MS_MAX = 100;
+/** How much of its traffic a connection may be keeping in buffers that nobody counts. */
+const KEPT_BYTES_MAX = 256 << 10;
 const STALL_CHECK_MS = 500;
 const EVICTION_LOG_INTERVAL_MS = 1000;
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
@@ -51,6 +66,8 @@ export interface ClientMemoryLimits {
   transitBytesMax(lastingBytes: number): number;
   /** A higher limit that applies if all bytes in transit are requests that no handler has seen yet. */
   arrivingBytesMax?(lastingBytes: number): number;
+  /** A measurement does not lower the limit for bytes in transit below this, so that the largest request fits. */
+  readonly transitBytesMin?: number;
   /** How many bytes of the largest response are exempt from the limit for bytes in transit. */
   readonly exemptResponseBytesMax: number;
 }
@@ -66,11 +83,6 @@ export class ClientMemory {
   evictions: number;
   /** How often a connection, a call or a watch was rejected or delayed. */
   refusals: number;
-  /**
-   * Called each time a few more megabytes of requests and responses have passed through, because they leave garbage to
-   * collect.
-   */
-  onTurnover: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accounts: TransientSet<MemoryAccount>;
@@ -80,6 +92,9 @@ export class ClientMemory {
   /** Callbacks of the reads that resume when memory is no longer tight. */
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
+  #meter: MemoryMeter | undefined;
+  #measured: Measurement;
+  #refusalMeasuredMs: number;
   /**
    * The unused part of the memory that is reserved for each admitted connection's first streams and watches
    * (`FIRST_BYTES` in memory-account.ts).
@@ -88,6 +103,7 @@ export class ClientMemory {
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
+  #transitBytesMin: number;
   /**
    * `#arrivingBytes` are the bytes in transit that no handler has seen yet. `#arrivingDiscount` is the fraction of them
    * that does not count against the limit.
@@ -110,7 +126,6 @@ export class ClientMemory {
   constructor(limits: ClientMemoryLimits, dependencies: { readonly clock: Clock; readonly logger: Logger }) {
     this.evictions = 0;
     this.refusals = 0;
-    this.onTurnover = undefined;
     this.#turnoverBytes = 0;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
@@ -119,9 +134,13 @@ export class ClientMemory {
     this.#lasting = { connections: 0, streams: 0, watches: 0 };
     this.#waiting = new Fifo();
     this.#limits = limits;
+    this.#meter = undefined;
+    this.#measured = UNMEASURED;
+    this.#refusalMeasuredMs = Number.NEGATIVE_INFINITY;
     this.#reservedBytes = 0;
     this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
+    this.#transitBytesMin = 0;
     this.#arrivingBytes = 0;
     this.#arrivingDiscount = 0;
     this.#largeTlsBytes = 0;
@@ -138,9 +157,33 @@ export class ClientMemory {
   resize(limits: ClientMemoryLimits): void {
     this.#limits = limits;
     this.#transitBytesMax = limits.transitBytesMax(this.lastingBytes);
+    this.#transitBytesMin = limits.transitBytesMin ?? 0;
     const arrivingBytesMax = limits.arrivingBytesMax?.(this.lastingBytes) ?? 0;
     this.#arrivingDiscount =
       arrivingBytesMax > this.#transitBytesMax ? 1 - this.#transitBytesMax / arrivingBytesMax : 0;
+  }
+
+  /** From now on, the size of `process` limits clients too. */
+  measureWith(process: ProcessMemory): void {
+    this.#meter = new MemoryMeter(process, this.#clock);
+    this.measure();
+  }
+
+  /** Measures the process. Call it about once a second, because memory also comes and goes without clients. */
+  measure(): void {
+    this.#measure((measured) => this.#isAboveMeasured(TIGHT_SHARE, measured));
+  }
+
+  #measure(affectsClient: (measured: Measurement) => boolean): void {
+    if (this.#meter === undefined) return;
+    const { connections, streams, watches } = this.#lasting;
+    const lastingBytes = connections + streams + watches;
+    const counted = { lastingBytes, transitBytes: this.#transitBytes, connections: this.#accounts.size };
+    this.#measured = this.#meter.measure(counted, affectsClient);
+    this.#turnoverBytes = 0;
+    const { excessBytes } = this.#measured;
+    if (excessBytes > 0) this.#clock.nextTurn(() => this.#shed(excessBytes));
+    if (this.isTight) this.#onTight();
   }
 
   get lasting(): Readonly<Record<LastingKind, number>> {
@@ -153,7 +196,7 @@ export class ClientMemory {
   }
 
   get lastingBytesMax(): number {
-    return this.#limits.lastingBytesMax;
+    return Math.min(this.#limits.lastingBytesMax, this.#measured.lastingBytesMax);
   }
 
   get transitBytes(): number {
@@ -161,7 +204,7 @@ export class ClientMemory {
   }
 
   get transitBytesMax(): number {
-    return this.#transitBytesMax;
+    return Math.min(this.#transitBytesMax, Math.max(this.#measured.transitBytesMax, this.#transitBytesMin));
   }
 
   /** True if work should be delayed or rejected wherever that does no harm. */
@@ -176,16 +219,24 @@ export class ClientMemory {
 
   #isAbove(share: number): boolean {
     const uncountedBytes = this.#responseBytes + this.#arrivingDiscount * this.#arrivingBytes;
-    return this.#transitBytes - uncountedBytes > share * this.#transitBytesMax;
+    if (this.#transitBytes - uncountedBytes > share * this.#transitBytesMax) return true;
+    return this.#isAboveMeasured(share, this.#measured);
+  }
+
+  #isAboveMeasured(share: number, { spareBytes, transitBytesMax }: Measurement): boolean {
+    const exemptBytes = spareBytes > 0 ? this.#responseBytes : 0;
+    const bytesMax = Math.max(transitBytesMax - exemptBytes, spareBytes / TRANSIT_COST, this.#transitBytesMin);
+    return this.#transitBytes - exemptBytes > share * bytesMax;
   }
 
   /** The size to which a TLS connection's write buffer may currently grow. */
   get tlsWriteBytesMax(): number {
-    if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax) return Number.POSITIVE_INFINITY;
+    if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.lastingBytesMax) return Number.POSITIVE_INFINITY;
     // The factor of 2 below allows for garbage: besides the retained buffer, a write leaves about as many bytes again
     // for the garbage collector.
     const freeBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
-    return 2 * TLS_RECORD_BYTES * this.#accounts.size <= freeBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
+    const fits = 2 * TLS_RECORD_BYTES * this.#accounts.size <= Math.min(freeBytes, this.#measured.spareBytes);
+    return fits ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
 
   /** Opens a connection's account. The caller must close the account when the connection closes. */
@@ -197,7 +248,15 @@ export class ClientMemory {
 
   /** Whether there is memory for a new connection, stream or watch. If not, a refusal is counted and logged. */
   admits(newcomer: Newcomer, remoteAddress: string): boolean {
-    if (this.lastingBytes < ADMITTED_SHARES[newcomer] * this.#limits.lastingBytesMax) return true;
+    const share = newcomer === "any" ? LARGE_CLIENT_SHARE : 1;
+    const neededBytes = this.lastingBytes / share;
+    if (neededBytes < this.lastingBytesMax) return true;
+    const isOnlyMeasured = neededBytes < this.#limits.lastingBytesMax;
+    if (isOnlyMeasured && this.#clock.now() - this.#refusalMeasuredMs > MEASUREMENT_AGE_MS_MAX) {
+      this.#measure(({ lastingBytesMax }) => neededBytes >= lastingBytesMax);
+      this.#refusalMeasuredMs = this.#clock.now();
+      if (neededBytes < this.lastingBytesMax) return true;
+    }
     this.refused(newcomer === "connection" ? "connections" : "watches and streams", remoteAddress);
     return false;
   }
@@ -229,6 +288,11 @@ export class ClientMemory {
   addLasting(kind: LastingKind, bytes: number): void {
     this.#lasting[kind] += bytes;
     this.resize(this.#limits);
+    this.#turnOver(bytes);
+  }
+
+  #turnOver(bytes: number): void {
+    if (bytes > 0 && (this.#turnoverBytes += bytes) >= this.#measured.validBytes) this.measure();
   }
 
   /** Adjusts the memory reserved for connections' first streams and watches. `bytes` may be negative. */
@@ -240,10 +304,7 @@ export class ClientMemory {
 
   add(bytes: number): void {
     this.#transitBytes += bytes;
-    if (bytes > 0 && (this.#turnoverBytes += bytes) >= TURNOVER_BYTES) {
-      this.#turnoverBytes = 0;
-      this.onTurnover?.();
-    }
+    this.#turnOver(bytes);
     this.#responseBytes = Math.min(this.#responseBytes, this.#transitBytes - this.#arrivingBytes);
     if (this.isTight) this.#onTight();
     else if (this.#waiting.length > 0) this.#scheduleRelease();
@@ -332,11 +393,32 @@ export class ClientMemory {
     const weighed = accounts.map((account) => ({ account, weight: account.weigh() }));
     for (const { account } of weighed.sort((a, b) => b.weight - a.weight)) {
       if (!this.#isAbove(share)) break;
-      this.evictions++;
-      this.#logEviction(account, victim);
-      account.close();
-      account.connection.evict();
+      this.#close(account, victim);
     }
+  }
+
+  /**
+   * The last resort, when the process has outgrown its limit although clients were refused. The cost may be one that
+   * no account shows, so a connection is also suspected of keeping buffers from its traffic.
+   */
+  #shed(excessBytes: number): void {
+    const weighed = [...this.#accounts].map((account) => {
+      const keptBytes = Math.min(account.connection.progress().movedBytes, KEPT_BYTES_MAX);
+      return { account, weight: account.lastingBytes + keptBytes };
+    });
+    let leftBytes = excessBytes;
+    for (const { account, weight } of weighed.sort((a, b) => b.weight - a.weight)) {
+      if (leftBytes <= 0) break;
+      leftBytes -= Math.max(weight, FIRST_BYTES);
+      this.#close(account, "a connection, because the process is at its memory limit");
+    }
+  }
+
+  #close(account: MemoryAccount, victim: string): void {
+    this.evictions++;
+    this.#logEviction(account, victim);
+    account.close();
+    account.connection.evict();
   }
 
   #logEviction({ connection, bytes }: MemoryAccount, victim: string): void {
@@ -347,7 +429,7 @@ export class ClientMemory {
       "remote-addr": connection.remoteAddress,
       "connection-bytes": bytes,
       "all-connections-bytes": this.#transitBytes,
-      "limit-bytes": this.#transitBytesMax,
+      "limit-bytes": this.transitBytesMax,
       "closed-connections-total": this.evictions,
     });
   }

@@ -15,7 +15,7 @@ const PART_OVERHEAD_BYTES = 256;
 export const FIRST_BYTES: number = 8 << 10;
 /**
  * A connection with fewer long-lived bytes than this is still admitted to the last part of the limit, which connections
- * with more must leave free (`ADMITTED_SHARES` in client-memory.ts).
+ * with more must leave free (`LARGE_CLIENT_SHARE` in client-memory.ts).
  */
 const MODEST_BYTES = 64 << 10;
 /** A stalled connection with fewer bytes in transit is not worth closing. */
@@ -42,7 +42,7 @@ export interface Evictable {
   readonly remoteAddress: string;
   /** Closes the connection. It must release all its retained buffers before returning. */
   evict(): void;
-  /** Reports the connection's progress, from which a stalled client is detected. Called only while memory is tight. */
+  /** Reports the connection's progress, from which a stalled client is detected. Called only while memory is short. */
   progress(): Progress;
 }
 
@@ -116,6 +116,11 @@ export class MemoryAccount {
   /** The connection's bytes in transit (requests and responses). */
   get bytes(): number {
     return this.#ownBytes + this.#partBytes;
+  }
+
+  /** The long-lived bytes of the connection's streams and watches. */
+  get lastingBytes(): number {
+    return this.#lastingBytes;
   }
 
   /** Whether the connection may start something long-lived: a stream, a watch, or waiting for a lock. */

@@ -146,7 +146,7 @@ async function compareKeys(
   const read = await source.keyReader();
   let first: KeyDifference | undefined;
   let readRevision = base;
-  for (let from: string | undefined = "\0"; from !== undefined; ) {
+  for (let from: string | undefined = "\0"; from !== undefined;) {
     const copyRevision = readRevision === LATEST ? revision : readRevision;
     const own: KeyValue[] = [];
     let bytes = 0;

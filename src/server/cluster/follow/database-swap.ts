@@ -33,6 +33,7 @@ import { entryCheck } from "../../member/entry-check.ts";
 import type { Member } from "../../member/member.ts";
 import { openDatabaseCopy } from "../../member/snapshot/database-copy.ts";
 import type { CopyLog } from "./copy-log.ts";
+import { retireCopy } from "./lost-keys.ts";
 
 /**
  * The new database's consistent index is this far past the end of the Raft log, because logins may append entries while
@@ -143,12 +144,14 @@ export async function keptBytes({ member, fileSystem }: SwapParts): Promise<numb
 
 /**
  * Saves the member's own database as a snapshot file in `set-aside`, replacing the previous one, and resolves to its
- * path. This is a safeguard: a source that was wiped and refilled can look like one that has only compacted.
+ * path. This is a safeguard: a source that was wiped and refilled can look like one that has only compacted. Keys
+ * that only the previous file has are saved first (`lost-keys.ts`).
  */
 export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
   const folder = asidePath(member.config.dataDir);
   const path = `${folder}/${KEPT_NAME}`;
   await makeDurableDirectory(fileSystem, folder);
+  await retireCopy({ member, fileSystem }, path);
   const copy = await openDatabaseCopy(member);
   try {
     await writeChunks(fileSystem, `${path}.tmp`, copy.chunks);

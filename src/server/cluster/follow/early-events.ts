@@ -42,7 +42,7 @@ export class EarlyEvents {
   }
 
   async #fillBuffer(): Promise<void> {
-    for (let bytes = 0; !this.#isTaken && bytes < BUFFER_BYTES_MAX; ) {
+    for (let bytes = 0; !this.#isTaken && bytes < BUFFER_BYTES_MAX;) {
       const events: EventGroup = (await this.#events.next()).value;
       this.#buffered.push(events);
       for (const event of events)

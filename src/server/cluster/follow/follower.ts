@@ -6,6 +6,7 @@
 
 import { deferred } from "../../../base/deferred.ts";
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
@@ -13,9 +14,12 @@ import { RequestField } from "../../../core/apply/raft-request.ts";
 import { CURRENT_MS } from "../../../core/follow/copy-lag.ts";
 import type { FollowRecord } from "../../../core/start/markers.ts";
 import { Pauses } from "../../../io/pauses.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import { SnapshotRoute } from "../../../net/transport/client/snapshot-route.ts";
 import { type FollowStatus, READ_ONLY_PREFIX } from "../../../proto/follow-methods.ts";
+import type { AuthStatusResponse } from "../../../proto/generated/rpc.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { AccessLevel, ownAccessLevel, presumedAccessLevel } from "../../../tls/standby-access.ts";
 import type { Following } from "../../member/following.ts";
 import type { Member } from "../../member/member.ts";
 import type { Job } from "../../member/upkeep/job.ts";
@@ -26,6 +30,7 @@ import { BudgetKeeper } from "./budget-keeper.ts";
 import { CopyLog } from "./copy-log.ts";
 import { CopyState } from "./copy-state.ts";
 import { SnapshotNeeded, SourceConflict, SourceRefusal } from "./follow-errors.ts";
+import { PasswordCheck } from "./password-check.ts";
 import { Session, type SessionParts } from "./session.ts";
 import { SourceRoster } from "./source-roster.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
@@ -41,8 +46,17 @@ const SESSION_RETRY_MS_MAX = 60_000;
 const REFUSED_RETRY_MS_MAX = 15_000;
 const LOG_REPEAT_MS = 60_000;
 
-/** The reason for stopping that the standby's state file, `follow.json`, holds while a promotion bumps the revision. */
+/** The reason for stopping that the standby's record holds while a promotion bumps the revision. */
 export const PROMOTING = "a promotion is under way, or was interrupted and must be repeated";
+
+const WAY_OUT = "If the source is gone, start the standby once with --follow-forget-protection";
+const NO_USERS =
+  "etcdserver: the source has enabled authentication, or may have, and this standby serves nothing until it has " +
+  `copied the users. For that it needs --join-user or --join-cert. ${WAY_OUT}`;
+const LESS_PROTECTED =
+  "etcdserver: this standby serves nothing, because it was better protected when it copied the source, or may " +
+  "have needed a certificate there. Give it its former --listen-client-urls and certificates, and " +
+  `--trusted-ca-file. ${WAY_OUT}`;
 
 const F = RequestField;
 /** The Raft requests that a standby accepts from its clients. They only read, or affect only this member. */
@@ -55,12 +69,18 @@ export class Follower implements Job, Following {
   readonly parts: SessionParts;
   readonly refusal: EtcdError;
   readonly budget: BudgetKeeper;
+  readonly passwords: PasswordCheck;
   readonly #copied = deferred();
   readonly #pauses: Pauses;
+  readonly #accessLevel: AccessLevel;
   #running: Promise<void> = Promise.resolve();
   #isPaused = false;
   /** Aborts the current search for a source member, or the current session. */
   #interrupt: (() => void) | undefined = undefined;
+  /** Like the record's `hasUsers`, but in effect before it is durable. */
+  #sourceHasUsers: boolean;
+  /** True until the record has the presumed protection, which a restart with fewer flags could not derive again. */
+  #isPresumptionUnsaved: boolean;
   #failedEndpoint: string | undefined = undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
   #waitLoggedMs = Number.NEGATIVE_INFINITY;
@@ -69,15 +89,34 @@ export class Follower implements Job, Following {
     const { clock, config } = member;
     const { fileSystem, sourceDialer: dialer } = environment;
     const text = `${READ_ONLY_PREFIX}${config.follow.join(",")}; write there, or promote it`;
-    const copy = new CopyState(member, environment, record);
+    const protection = protectionOf(record, member);
+    const copy = new CopyState(member, environment, { ...record, ...protection });
+    this.#isPresumptionUnsaved = record.accessLevel === undefined && !config.followForgetProtection;
     this.budget = new BudgetKeeper(clock, record.budget, (budget) => copy.save({ budget }));
     const onWait = (reason: string): void => this.#onWait(reason);
     const route = new SnapshotRoute((warning, details) => member.logger.warn(warning, details));
-    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait, route };
+    const onAuthStatus = ({ enabled, authRevision }: AuthStatusResponse, endpoint: string): Promise<void> => {
+      if (enabled) this.passwords.saw([endpoint], authRevision);
+      else this.passwords.forgetSource();
+      return this.#rememberUsers(enabled);
+    };
+    const sourceParts = {
+      clock,
+      dialer,
+      user: config.joinUser,
+      budget: this.budget,
+      copy,
+      onWait,
+      onAuthStatus,
+      route,
+    };
+    this.passwords = new PasswordCheck(member, copy, sourceParts);
     const roster = new SourceRoster(member, copy, sourceParts);
     this.parts = { member, fileSystem, log: new CopyLog(member), copy, roster };
     this.refusal = textError(GrpcCode.FailedPrecondition, text);
     this.#pauses = new Pauses(clock);
+    this.#accessLevel = ownAccessLevel(config);
+    this.#sourceHasUsers = protection.hasUsers;
   }
 
   get copied(): Promise<void> {
@@ -89,6 +128,12 @@ export class Follower implements Job, Following {
     return copy.endpoint !== undefined && copy.lagMs < CURRENT_MS;
   }
 
+  get exposure(): string | undefined {
+    const { member, copy } = this.parts;
+    if (this.#accessLevel < copy.record.accessLevel!) return LESS_PROTECTED;
+    return this.#sourceHasUsers && !member.state.auth.enabled ? NO_USERS : undefined;
+  }
+
   isLateAfter(revision: number): boolean {
     return !this.isCurrent || revision < this.parts.copy.lag.lateUntilRevision;
   }
@@ -98,7 +143,9 @@ export class Follower implements Job, Following {
   }
 
   status(): FollowStatus {
-    return this.parts.copy.status();
+    const status = this.parts.copy.status();
+    // Anybody can read the status of an exposed copy, and the reason for a stop may name a key.
+    return status.state === "stopped" ? { ...status, problem: this.exposure ?? status.problem } : status;
   }
 
   start(): void {
@@ -155,7 +202,7 @@ export class Follower implements Job, Following {
   async #run(): Promise<void> {
     const { member, log, copy } = this.parts;
     const { clock } = member;
-    for (let [pauseMs, sessionPauseMs] = [0, 0]; !this.#isPaused; ) {
+    for (let [pauseMs, sessionPauseMs] = [0, 0]; !this.#isPaused;) {
       let openedMs: number | undefined;
       let retryMsMax = RETRY_MS_MAX;
       try {
@@ -163,11 +210,15 @@ export class Follower implements Job, Following {
         copy.hasCopy ||= await log.whenIdle(() => member.state.store.revision > 1);
         if (copy.hasCopy) this.#copied.resolve();
         if (log.obstacle !== undefined) throw new Error(log.obstacle);
+        if (this.#isPresumptionUnsaved) await copy.save({});
+        this.#isPresumptionUnsaved = false;
         await this.withSession((session, found) => {
           openedMs = clock.now();
           return this.#follow(session, found);
         });
       } catch (error) {
+        if (isLoginRefusal(error)) this.passwords.saw(member.config.follow, undefined);
+        else if (openedMs === undefined) this.passwords.loseSource();
         if (this.#isPaused || !(await this.#handleFailure(error))) return;
         if (error instanceof SourceRefusal) retryMsMax = REFUSED_RETRY_MS_MAX;
       }
@@ -201,6 +252,16 @@ export class Follower implements Job, Following {
     }
   }
 
+  /** Never rejects. If the save fails, the source's next response repeats it. */
+  async #rememberUsers(hasUsers: boolean): Promise<void> {
+    const { member, copy } = this.parts;
+    this.#sourceHasUsers = hasUsers;
+    if (copy.record.hasUsers === hasUsers) return;
+    await copy.save({ hasUsers }).catch((error: unknown) => {
+      member.logger.warn("failed to record whether the source has users", { error: reasonOf(error) });
+    });
+  }
+
   #onWait(reason: string): void {
     const { member, copy } = this.parts;
     copy.problem = reason;
@@ -212,6 +273,7 @@ export class Follower implements Job, Following {
   async #handleFailure(error: unknown): Promise<boolean> {
     const { member, copy } = this.parts;
     const problem = failureText(error);
+    if (copy.hasCopy && isLoginRefusal(error)) await this.#rememberUsers(true);
     if (error instanceof SourceConflict) {
       // An interrupted promotion may have bumped the copy's revision, which itself causes a conflict. Keep the
       // promotion as the recorded reason in that case.
@@ -242,8 +304,9 @@ export class Follower implements Job, Following {
     const etcdctl = ownEtcdctlWords(administrator.config, administrator);
     await copy.save({ phase: "stopped", reason }).catch((error: unknown) => {
       copy.record = { ...copy.record, phase: "stopped", reason };
-      member.logger.warn("failed to record that following has stopped", { error: String(error) });
+      member.logger.warn("failed to record that following has stopped", { error: reasonOf(error) });
     });
+    this.passwords.forgetSource();
     this.#copied.resolve();
     member.logger.error("stopped following: this member keeps its copy, which may be the only good one", {
       reason,
@@ -252,4 +315,23 @@ export class Follower implements Job, Following {
       "to-follow-the-source-as-it-is": shellCommand(changing`${etcdctl} follow reset`),
     });
   }
+}
+
+/** Returns the source's protection. What the record does not know is presumed from the evidence that is left. */
+function protectionOf(
+  record: FollowRecord,
+  { config, state }: Pick<Member, "config" | "state">,
+): { readonly hasUsers: boolean; readonly accessLevel: number } {
+  if (config.followForgetProtection) return { hasUsers: false, accessLevel: AccessLevel.Open };
+  return {
+    hasUsers: record.hasUsers ?? (config.joinUser !== "" || state.auth.userNames().length > 0),
+    accessLevel: record.accessLevel ?? presumedAccessLevel(config),
+  };
+}
+
+/** True if the source has refused the standby's user, or a request without one. Only a source with users does that. */
+function isLoginRefusal(error: unknown): boolean {
+  if (!(error instanceof SourceRefusal)) return false;
+  const { cause } = error;
+  return cause instanceof GrpcError ? cause.code !== GrpcCode.Unimplemented : isLoginRefusal(cause);
 }

@@ -59,6 +59,7 @@ async function decideAndPromote(
       members,
       stopReason: phase === "stopped" ? reason : undefined,
       isForced,
+      nowMs: member.clock.wallNow(),
     });
   };
   const watched = await watchSource(follower);

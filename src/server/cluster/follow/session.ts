@@ -8,16 +8,17 @@
 import { parseVersion, versionText } from "../../../base/text/semver.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import { identityConflict, logConflict } from "../../../core/follow/source-evidence.ts";
-import { loadAccounts, userChanges } from "../../../core/follow/user-changes.ts";
 import type { BackendReader } from "../../../core/mvcc/backend.ts";
 import { Pauses } from "../../../io/pauses.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import { StreamEnded } from "../../../net/transport/client/response-body.ts";
 import { ClusterVersionSetRequest } from "../../../proto/generated/membership.ts";
 import { CompactionRequest } from "../../../proto/generated/rpc.ts";
+import { sourceAccessLevel } from "../../../tls/standby-access.ts";
+import { AccountCopy } from "./account-copy.ts";
 import { checkSnapshot, compareCopy, countGoneKeys } from "./comparison.ts";
 import type { CopyState } from "./copy-state.ts";
-import { keepDatabase, keptBytes, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
+import { keepDatabase, keptBytes, type SwapParts, swapDatabase } from "./database-swap.ts";
 import { EarlyEvents } from "./early-events.ts";
 import { SnapshotNeeded, SourceChanged, SourceConflict, SourceRefusal } from "./follow-errors.ts";
 import { copyLeases } from "./leases.ts";
@@ -27,17 +28,15 @@ import type { SourceRoster } from "./source-roster.ts";
 import type { FoundSource } from "./source-search.ts";
 
 const POLL_MS = 500;
+/** The interval for reading the auth revision while a session opens. Each read passes through the source's log. */
+const OPENING_POLL_MS = 1000;
 /**
  * How long polls may fail before the session is closed. This outlasts an election, because a new session would make the
  * source compute a hash.
  */
 const POLL_FAILURE_MS_MAX = 10_000;
-/** The interval for copying what a watch does not report: leases, users, compactions and the cluster version. */
+/** The interval for copying what a watch does not report: leases, compactions and the cluster version. */
 const METADATA_INTERVAL_MS = 10_000;
-/** The minimum interval between two snapshots that are taken only to copy users. */
-const USERS_PAUSE_MS = 60_000;
-/** The auth revision of a store that never had a user or a role. */
-const UNUSED_AUTH_REVISION = 1;
 /**
  * The interval for reading the source's member list. A single-member cluster can move to another member within seconds.
  */
@@ -58,10 +57,10 @@ export class Session {
   readonly #source: Source;
   readonly #seen: FoundSource["seen"];
   readonly #pauses: Pauses;
+  readonly #accounts: AccountCopy;
   #isClosed = false;
   #early: EarlyEvents | undefined = undefined;
   #comparedMs = Number.NEGATIVE_INFINITY;
-  #usersMs = Number.NEGATIVE_INFINITY;
 
   /** `seen`, the source's status, must have been read after the copy's last change. */
   constructor(parts: SessionParts, { source, seen }: FoundSource) {
@@ -69,6 +68,7 @@ export class Session {
     this.#source = source;
     this.#seen = seen;
     this.#pauses = new Pauses(parts.member.clock);
+    this.#accounts = new AccountCopy(parts, source);
   }
 
   close(): void {
@@ -82,6 +82,14 @@ export class Session {
    * SourceConflict.
    */
   async open(): Promise<void> {
+    // This may take minutes, in which the copy's users must not change yet. But a changed password must be noticed.
+    const { member } = this.#parts;
+    const readAuthStatus = (): void => void this.#source.authStatus().catch(() => undefined);
+    const timer = member.state.auth.enabled ? member.clock.setRepeating(OPENING_POLL_MS, readAuthStatus) : undefined;
+    await this.#open().finally(() => timer?.cancel());
+  }
+
+  async #open(): Promise<void> {
     const { member, copy, roster } = this.#parts;
     const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;
     copy.lag.sourceRevision = this.#seen.revision;
@@ -91,7 +99,8 @@ export class Session {
     const snapshotReason = copy.hasCopy ? ((await this.#checkSource()) ?? copy.snapshotReason) : "it has no copy yet";
     if (copy.hasCopy && copy.record.phase === "stopped")
       member.logger.warn("the source equals the copy again, so following continues");
-    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision });
+    const accessLevel = sourceAccessLevel(member.config);
+    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision, accessLevel });
     await roster.read(this.#source);
     if (snapshotReason !== undefined) await this.#takeSnapshot(snapshotReason);
   }
@@ -183,6 +192,8 @@ export class Session {
   /** Copies changes until a task fails. Rejects with the first error, after all tasks of this session have finished. */
   async run(): Promise<void> {
     const { member, log, copy } = this.#parts;
+    // Apply the revocations that were missed before the keys that were missed.
+    await this.#accounts.check();
     const next = member.state.store.revision + 1;
     // The watch events that were buffered during the snapshot are usable only if they leave no gap after it. They may
     // start too late if a load balancer sent the snapshot request to a lagging member.
@@ -197,7 +208,7 @@ export class Session {
         copy.revisionsCopied += revisions;
       },
     });
-    const tasks = [replay.run(), this.#poll(), this.#copyMetadata(), this.#followMembers()];
+    const tasks = [replay.run(), this.#poll(), this.#copyMetadata(), this.#followMembers(), this.#followAccounts()];
     try {
       await Promise.race(tasks);
     } finally {
@@ -231,16 +242,21 @@ export class Session {
     }
   }
 
+  async #followAccounts(): Promise<void> {
+    for (await this.#pause(POLL_MS); !this.#isClosed; await this.#pause(POLL_MS)) await this.#accounts.check();
+  }
+
   async #copyMetadata(): Promise<void> {
     const { member, copy } = this.#parts;
     const { clock, config } = member;
     const source = this.#source;
     let checks: "missing" | "all" = "all";
-    for (; !this.#isClosed; await this.#pause(Math.min(METADATA_INTERVAL_MS, config.followCheckIntervalMs))) {
+    const intervalMs = Math.min(METADATA_INTERVAL_MS, config.followCheckIntervalMs);
+    for (let dueMs = clock.now(); !this.#isClosed; await this.#pause(Math.min(POLL_MS, intervalMs))) {
       // Copy users before comparing hashes. Both need the read budget, and the comparison could otherwise use it up
       // every time.
-      const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
-      if (needsUsers) await this.#copyUsersIfAllowed();
+      await this.#accounts.copyIfChanged();
+      if (clock.now() < dueMs) continue;
       const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
       const isAllowed = isDue && (await source.obstacleToRoutine("hash")) === undefined;
       // If the source has compacted the revision, it cannot hash it, and the comparison would read all keys for
@@ -255,6 +271,7 @@ export class Session {
       const { term, surplusMin: surplus, status } = await source.confirm();
       await copy.save({ term, surplus });
       await this.#copyVersion(status.version.startsWith("3.5.") ? "3.5.0" : status.storageVersion);
+      dueMs = clock.now() + intervalMs;
     }
   }
 
@@ -268,46 +285,7 @@ export class Session {
    */
   async copyLeasesAndUsers(): Promise<void> {
     if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
-    if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
-      await this.#retryIfTooSlow(() => this.#copyUsers());
-  }
-
-  async #hasOtherUsers(): Promise<boolean> {
-    const { member, copy } = this.#parts;
-    const { enabled, authRevision } = await this.#source.authStatus();
-    return enabled !== member.state.auth.enabled || authRevision !== copy.record.authRevision;
-  }
-
-  /** Copies the users, or postpones that if a snapshot is not allowed now. Keys continue to be copied meanwhile. */
-  async #copyUsersIfAllowed(): Promise<void> {
-    const { member } = this.#parts;
-    const postpone = (reason: string): void => {
-      this.#usersMs = member.clock.now();
-      member.logger.warn("the changed users of the source are copied later", { reason });
-    };
-    const obstacle = await this.#source.obstacleToRoutine("snapshot");
-    if (obstacle !== undefined) return postpone(obstacle);
-    await this.#copyUsers().catch((error: unknown) => {
-      if (!(error instanceof StreamEnded)) throw error;
-      postpone(error.message);
-    });
-  }
-
-  /**
-   * Copies users and roles from a snapshot, the only way to read password hashes. The differences are applied as Raft
-   * log entries, so the copy keeps its key history.
-   */
-  async #copyUsers(): Promise<void> {
-    const { member, log, copy } = this.#parts;
-    this.#usersMs = member.clock.now();
-    const wanted = await readDatabase(this.#parts, this.#source.snapshot(), loadAccounts);
-    const changes = (): ReturnType<typeof userChanges> => userChanges(loadAccounts(member.state.backend), wanted);
-    await log
-      .write(changes)
-      .catch((error: unknown) => member.logger.warn("failed to copy users", { error: String(error) }));
-    if (changes().length > 0) throw new SnapshotNeeded("its users cannot be copied one by one");
-    await copy.save({ authRevision: wanted.revision });
-    member.logger.info("copied the users and roles of the source");
+    await this.#retryIfTooSlow(() => this.#accounts.copyUnlessUnused());
   }
 
   /**

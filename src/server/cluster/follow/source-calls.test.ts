@@ -37,7 +37,7 @@ function sourceThatSays(details: string): SourceCalls {
     open: () => assert.fail("no stream is expected"),
     close: () => undefined,
   };
-  const dialer = { dial: async () => link, passwords: () => ["secret word", "secret"] as const };
+  const dialer = { dial: async () => link, password: () => "secret" };
   return new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "standby" });
 }
 
@@ -73,7 +73,7 @@ function sourceBehindQueue(delayMs: number, bytesPerMs: number): { calls: Source
     open: () => assert.fail("no stream is expected"),
     close: () => undefined,
   } satisfies SourceLink;
-  const dialer = { dial: async () => link, passwords: () => [""] as const };
+  const dialer = { dial: async () => link, password: () => "" };
   return { calls: new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "" }), timeouts };
 }
 

@@ -9,7 +9,6 @@ import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { STALL_MS } from "../../../core/follow/source-budget.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { logInWithAny } from "../../../net/transport/client/password-login.ts";
 import { type BodyRequest, responseBody } from "../../../net/transport/client/response-body.ts";
 import { AuthService, type ResponseHeader } from "../../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
@@ -26,6 +25,7 @@ const CONGESTED_TIMEOUTS_MS = [60_000, 300_000];
 const CONGESTED_BYTES_MIN = 16_000;
 
 const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
+const LOGIN_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "AuthNoPasswordUser"];
 const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
 /**
  * The Maintenance service of etcd 3.5 returns the raw messages of its auth package instead of the usual gRPC errors.
@@ -98,15 +98,23 @@ export class SourceCalls {
     const { dialer, user } = this.#parts;
     if (user === "") return;
     try {
-      const { token } = await logInWithAny(
-        dialer.passwords(),
-        (password) => this.#send(AuthService.authenticate, { name: user, password }, { login: {} }),
-        (error) => isError(error, ["AuthFailed"]),
-      );
+      const request = { name: user, password: dialer.password() };
+      const { token } = await this.#send(AuthService.authenticate, request, { login: {} });
       this.#login = { token };
     } catch (error) {
       if (!isError(error, ["AuthNotEnabled"])) throw this.#translateError(error);
       this.#login = {};
+    }
+  }
+
+  /** Whether the source admits a client with this login. */
+  async accepts(request: { readonly name: string; readonly password: string }): Promise<boolean> {
+    try {
+      await this.#send(AuthService.authenticate, request, { login: {} });
+      return true;
+    } catch (error) {
+      if (!isError(error, [...LOGIN_ERRORS, "AuthNotEnabled"])) throw error;
+      return !isError(error, LOGIN_ERRORS);
     }
   }
 
@@ -182,4 +190,12 @@ function isError(error: unknown, names: readonly EtcdErrorName[]): boolean {
 
 export function unlessCompacted<T>(response: Promise<T>): Promise<T | undefined> {
   return response.catch((error: unknown) => (isError(error, ["Compacted"]) ? undefined : Promise.reject(error)));
+}
+
+/** Resolves to undefined if the user or role that the call asks for does not exist. */
+export function unlessDeleted<T>(response: Promise<T>): Promise<T | undefined> {
+  return response.catch((error: unknown) => {
+    const cause = error instanceof SourceRefusal ? error.cause : error;
+    return isError(cause, ["UserNotFound", "RoleNotFound"]) ? undefined : Promise.reject(error);
+  });
 }

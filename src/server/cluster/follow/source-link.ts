@@ -4,7 +4,6 @@
  * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 
-import type { Passwords } from "../../../base/text/saved-password.ts";
 import type { CallOptions } from "../../../net/transport/client/grpc-channel.ts";
 import type { BodyLink } from "../../../net/transport/client/response-body.ts";
 
@@ -20,6 +19,6 @@ export interface SourceLink extends BodyLink {
 export interface SourceDialer {
   /** Connects to a client URL. Rejects with GrpcError, or with BootstrapError for unusable TLS files. */
   dial(endpoint: string): Promise<SourceLink>;
-  /** Reads the passwords of --join-user. Throws BootstrapError. */
-  passwords(): Passwords;
+  /** Reads the password of --join-user. Throws BootstrapError. */
+  password(): string;
 }

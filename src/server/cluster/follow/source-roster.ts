@@ -1,5 +1,5 @@
 /**
- * Tracks the source cluster's members in a standby's state file, `follow.json`, with the URLs at which each has
+ * Tracks the source cluster's members in a standby's record, with the URLs at which each has
  * responded. The standby uses them to find a member to read from.
  *
  * A standby is a member started with --follow, which replicates another cluster, the source.
@@ -22,7 +22,7 @@ export class SourceRoster {
   readonly #member: RosterOwner;
   readonly #copy: CopyState;
   readonly #sourceParts: SourceParts;
-  /** The URLs at which members have responded, until they are saved in `follow.json`. */
+  /** The URLs at which members have responded, until they are saved in the record. */
   #reached: { readonly clusterId: bigint; readonly urls: Reached }[] = [];
   #visit = { urls: "", pauseMs: 0, nextMs: 0 };
   #isVisiting = false;
@@ -47,7 +47,7 @@ export class SourceRoster {
     });
   }
 
-  /** Reads the source's member list and saves it in `follow.json`. `source` must belong to the recorded cluster. */
+  /** Reads the source's member list and saves it in the record. `source` must belong to the recorded cluster. */
   async read(source: Source): Promise<void> {
     const { config, logger } = this.#member;
     const { clusterId, members: listed } = await source.members();

@@ -73,7 +73,7 @@ export class SourceWatch {
 
   async *events(): AsyncGenerator<EventGroup> {
     const { calls, signal, admit, copiedRevision } = this.#parts;
-    for (let silences = 0, wasCutShort = false; ; ) {
+    for (let silences = 0, wasCutShort = false; ;) {
       if (this.#revision <= copiedRevision()) [this.#revision, this.#yieldedEvents] = [copiedRevision() + 1, 0];
       await admit(this.#revision - 1, this.#revisionBytes);
       signal?.throwIfAborted();

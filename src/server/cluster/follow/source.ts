@@ -12,6 +12,7 @@ import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { ALL_KEYS, catchUpCost, HASH, SNAPSHOT, type Work } from "../../../core/follow/source-budget.ts";
 import { isSameKeyValue, logBreak, type Sighting } from "../../../core/follow/source-evidence.ts";
 import type { SourceMember } from "../../../core/follow/source-members.ts";
+import type { Grants } from "../../../core/follow/user-changes.ts";
 import { Pauses } from "../../../io/pauses.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
 import { FOLLOW_STATUS } from "../../../proto/follow-methods.ts";
@@ -19,7 +20,7 @@ import type { KeyValue } from "../../../proto/generated/kv.ts";
 import * as rpc from "../../../proto/generated/rpc.ts";
 import type { Init } from "../../../proto/message-codec.ts";
 import { SourceRefusal } from "./follow-errors.ts";
-import { type CallParts, SourceCalls, unlessCompacted } from "./source-calls.ts";
+import { type CallParts, SourceCalls, unlessCompacted, unlessDeleted } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
 import { type SnapshotParts, snapshotChunks } from "./source-snapshot.ts";
 import { type EventGroup, isWatchProxied, SourceWatch } from "./source-watch.ts";
@@ -35,6 +36,8 @@ const WAIT_STEP_MS = 2000;
  */
 const SPACE_MARGIN = 1.1;
 const STATUS_ATTEMPTS_MAX = 8;
+/** How many users or roles are read at once. Each read passes through the source's log. */
+const AUTH_READS_MAX = 32;
 const LOWEST_KEY = Uint8Array.of(0);
 
 /** The facts about the standby's copy that `Source` needs. */
@@ -56,6 +59,8 @@ export interface SourceParts extends CallParts, SnapshotParts {
   readonly copy: CopyView;
   /** Called repeatedly with the reason while required work waits, and with an empty string when the work proceeds. */
   onWait(reason: string): void;
+  /** Called whenever the source has said whether authentication is enabled. */
+  onAuthStatus?(status: rpc.AuthStatusResponse, endpoint: string): Promise<void>;
 }
 
 export type Seen = Sighting & { readonly status: rpc.StatusResponse };
@@ -169,8 +174,40 @@ export class Source {
     return (await isWatchProxied(this.#calls)) ? "proxy" : undefined;
   }
 
-  authStatus(): Promise<rpc.AuthStatusResponse> {
-    return this.#calls.unary(rpc.AuthService.authStatus, {});
+  async authStatus(): Promise<rpc.AuthStatusResponse> {
+    const status = await this.#calls.unary(rpc.AuthService.authStatus, {});
+    await this.#parts.onAuthStatus?.(status, this.endpoint);
+    return status;
+  }
+
+  /** Lists who holds which permission. `revision` is the auth revision that the source had before. */
+  async grants(revision: number): Promise<Grants> {
+    const [calls, auth] = [this.#calls, rpc.AuthService];
+    const readEach = async <T>(
+      names: readonly string[],
+      read: (name: string) => Promise<T>,
+    ): Promise<Map<string, T>> => {
+      const found = new Map<string, T>();
+      for (let at = 0; at < names.length; at += AUTH_READS_MAX)
+        await Promise.all(
+          names.slice(at, at + AUTH_READS_MAX).map(async (name) => {
+            const value = await unlessDeleted(read(name));
+            if (value !== undefined) found.set(name, value);
+          }),
+        );
+      return found;
+    };
+    const [{ users }, { roles }] = await Promise.all([calls.unary(auth.userList, {}), calls.unary(auth.roleList, {})]);
+    return {
+      revision,
+      users: await readEach(users, async (name) => (await calls.unary(auth.userGet, { name })).roles),
+      roles: await readEach(roles, async (role) => (await calls.unary(auth.roleGet, { role })).perm),
+    };
+  }
+
+  /** Returns the index of the last entry that the source member knows to be committed. */
+  async raftIndex(): Promise<number> {
+    return (await this.#status()).raftIndex;
   }
 
   #status(): Promise<rpc.StatusResponse> {

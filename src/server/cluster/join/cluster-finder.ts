@@ -11,7 +11,7 @@ import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { PeerState } from "../../../core/membership/bootstrap-step.ts";
 import { type Candidate, recognize } from "../../../core/membership/cluster-recognition.ts";
 import { parseUrls } from "../../../core/membership/member-urls.ts";
-import type { RejoinRecord } from "../../../core/start/markers.ts";
+import type { MemberRecord, RejoinRecord } from "../../../core/start/markers.ts";
 import { markerPath } from "../../../storage/marker-file.ts";
 import { asidePath } from "../../../storage/set-aside.ts";
 import { probeAll } from "../repair/peer-search.ts";
@@ -31,17 +31,18 @@ export type Finding =
 
 export class ClusterFinder {
   readonly #environment: JoinEnvironment;
-  readonly #record: RejoinRecord | undefined;
+  /** The folder in `set-aside` with data of the cluster that this member is rejoining, if any. */
+  readonly #asideFolder: string | undefined;
   /** When each peer URL last dialed this member. */
   readonly #dialers: Map<string, number>;
   /** The cluster that was last recognized as this member's own. */
   #known: Pick<RejoinRecord, "clusterId" | "peerUrls"> | undefined;
 
-  constructor(environment: JoinEnvironment, record: RejoinRecord | undefined) {
+  constructor(environment: JoinEnvironment, { rejoin, aside }: Pick<MemberRecord, "rejoin" | "aside"> = {}) {
     this.#environment = environment;
-    this.#record = record;
+    this.#asideFolder = rejoin !== undefined && aside?.cause === "rejoin" ? aside.folder : undefined;
     this.#dialers = new Map();
-    this.#known = record;
+    this.#known = rejoin;
   }
 
   onDialed(peerUrls: readonly string[]): void {
@@ -106,12 +107,12 @@ export class ClusterFinder {
     if (this.#known === undefined) return undefined;
     const listed = [...config.initialCluster.values()].flat();
     const silent = this.#known.peerUrls.filter((url) => !listed.includes(url) && states.get(url)?.kind !== "empty");
-    const asideNumber = this.#record?.wasRemoved === true ? 0 : (this.#record?.asideNumber ?? 0);
-    if (silent.length === 0 && asideNumber === 0) return undefined;
+    const folder = this.#asideFolder;
+    if (silent.length === 0 && folder === undefined) return undefined;
     const evidence =
-      asideNumber === 0
+      folder === undefined
         ? `its members at ${silent.join(", ")} may have data`
-        : `this member's earlier data is in ${asidePath(config.dataDir, asideNumber)}`;
+        : `this member's earlier data is in ${asidePath(config.dataDir, folder)}`;
     const forget = shellCommand(changing`rm -f ${resolve(markerPath(this.#environment, "rejoin"))}`);
     return (
       `its cluster ${idHex(this.#known.clusterId)} does not respond, and ${evidence}. ` +

@@ -102,10 +102,10 @@ class ClusterSearch implements EmptyMember {
   #isDecided: boolean;
   #retryMs: number;
 
-  constructor(environment: JoinEnvironment, { bootstrap, rejoin }: Markers, loss: string | undefined) {
+  constructor(environment: JoinEnvironment, { bootstrap, rejoin, aside }: Markers, loss: string | undefined) {
     const { config, random, clock } = environment;
     this.#environment = environment;
-    this.#finder = new ClusterFinder(environment, rejoin.value);
+    this.#finder = new ClusterFinder(environment, { rejoin: rejoin.value, aside: aside.value });
     this.#instance = idHex(random.u64());
     this.enrollment = new Enrollment(environment, this.#instance);
     this.#isInitialMember =

@@ -8,13 +8,12 @@ import { shellCommand } from "../../../base/text/shell-quote.ts";
 import { type Joiner, type JoinStep, joinStep } from "../../../core/membership/join-step.ts";
 import type { Member } from "../../../core/membership/member.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
-import { writeMarker } from "../../../storage/marker-file.ts";
 import type { InitialCluster } from "../../member/bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../../member/metrics/maintenance-metrics.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { etcdctlWords } from "./printed-commands.ts";
 import { removalRefusal } from "./remaining-quorum.ts";
-import { rejoinRecordOf } from "./set-aside.ts";
+import { recordRejoin } from "./set-aside.ts";
 
 export type EnrollmentResult =
   | { readonly kind: "joined"; readonly cluster: InitialCluster }
@@ -145,13 +144,7 @@ export class Enrollment {
    */
   async #remember({ clusterId, members }: Omit<InitialCluster, "localId">, formerId: bigint): Promise<void> {
     const environment = this.#environment;
-    const record = await rejoinRecordOf(environment, clusterId);
-    const formerIds = [...new Set([...record.formerIds, formerId])];
-    await writeMarker(environment, "rejoin", {
-      ...record,
-      peerUrls: otherPeerUrls(members, environment.config),
-      formerIds,
-    });
+    await recordRejoin(environment, { clusterId, peerUrls: otherPeerUrls(members, environment.config), formerId });
   }
 
   async #removePredecessor(endpoint: string, id: bigint): Promise<void> {

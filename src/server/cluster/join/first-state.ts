@@ -17,9 +17,13 @@ import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
 
 const RESTORE_ADVICE = 'stop all members, and follow "Restoring a backup" in the runbook';
 
-/** True if a restore point names a snapshot file (`sha256:DIGEST`) rather than a state in the backup archive. */
+/** True if a restore point names a snapshot file (`sha256:DIGEST/UNIX_MS`), not a state in the backup archive. */
 function isSnapshotPoint(point: string): boolean {
   return point.startsWith("sha256:");
+}
+
+function digestIn(point: string): string {
+  return point.split("/")[0]!;
 }
 
 export function sourceOf({ archive, snapshot }: JoinEnvironment, point: string): Omit<JoinArchive, "isEmpty"> {
@@ -50,7 +54,7 @@ export async function requireSameSource(environment: JoinEnvironment, point: str
     throw new BootstrapError(
       `only some initial members see a backup: all must share one archive at --backup-url. Otherwise ${RESTORE_ADVICE}`,
     );
-  if (!isBackup && (await snapshotPoint(environment)) !== point)
+  if (!isBackup && digestIn(await snapshotPoint(environment)) !== digestIn(point))
     throw new BootstrapError("all initial members must have the same file at --initial-cluster-from-snapshot");
 }
 
@@ -69,7 +73,7 @@ export async function restoreFirstState(environment: JoinEnvironment, proposal: 
 export async function markSnapshotUsed(environment: JoinEnvironment, proposal: BootstrapProposal): Promise<void> {
   const point = proposal.restorePoint;
   if (!isSnapshotPoint(point) || environment.snapshot === undefined || (await isUsed(environment, point))) return;
-  await writeSmallFile(environment.fileSystem, markPath(environment), point).catch((cause: unknown) => {
+  await writeSmallFile(environment.fileSystem, markPath(environment), digestIn(point)).catch((cause: unknown) => {
     const reason = `its directory must be writable, to record that the snapshot was used: ${reasonOf(cause)}`;
     throw new BootstrapError(`--initial-cluster-from-snapshot: ${reason}`, { cause });
   });
@@ -102,7 +106,7 @@ async function snapshotPoint(environment: JoinEnvironment): Promise<string> {
 async function isUsed(environment: JoinEnvironment, point: string): Promise<boolean> {
   const mark = await readSmallFile(environment.fileSystem, markPath(environment));
   // A damaged marker counts as "used". Only an intact marker that names a different snapshot does not.
-  return mark !== undefined && (mark === point || !/^sha256:[0-9a-f]{64}$/.test(mark));
+  return mark !== undefined && (mark === digestIn(point) || !/^sha256:[0-9a-f]{64}$/.test(mark));
 }
 
 function markPath({ config }: JoinEnvironment): string {

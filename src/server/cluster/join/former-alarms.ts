@@ -21,7 +21,7 @@ type RejoinedMember = AlarmHost &
 const CHECK_MS = 2000;
 
 /**
- * Creates the job. It also removes the rejoin record (the file that lists the previous IDs), once the member is a voter
+ * Creates the job. It also removes the rejoin record (which lists the previous IDs), once the member is a voter
  * and no such alarm is left.
  */
 export function formerAlarmsJob(location: MarkerLocation, member: RejoinedMember, record: RejoinRecord): Job {

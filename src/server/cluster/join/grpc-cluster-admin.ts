@@ -3,7 +3,6 @@
  */
 
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
-import type { Passwords } from "../../../base/text/saved-password.ts";
 import { createMember } from "../../../core/membership/member.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { readPasswordFile } from "../../../io/node/password-file.ts";
@@ -11,7 +10,6 @@ import type { Hop } from "../../../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { logInWithAny } from "../../../net/transport/client/password-login.ts";
 import * as rpc from "../../../proto/generated/rpc.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import type { SecondOpinionPolicy } from "../../../tls/second-opinion-policy.ts";
@@ -64,11 +62,8 @@ export async function withJoinChannel<T>(
   const channel = await dialWithJoinTls(endpoint, options, { verb: "join" });
   try {
     if (config.joinUser !== "") {
-      await logInWithAny(
-        readPasswords(config.joinPasswordFile),
-        (password) => logIn(channel, { name: config.joinUser, password }, requestTimeoutMs(config)),
-        (error) => error instanceof GrpcError && error.details === ETCD_ERRORS.AuthFailed.message,
-      );
+      const password = readJoinPassword(config.joinPasswordFile);
+      await logIn(channel, { name: config.joinUser, password }, requestTimeoutMs(config));
     }
     return await use(channel);
   } catch (error) {
@@ -101,6 +96,6 @@ export function dialWithJoinTls(
 }
 
 /** Reads --join-password-file. Throws BootstrapError. */
-export function readPasswords(path: string): Passwords {
+export function readJoinPassword(path: string): string {
   return readPasswordFile(path, (reason) => new BootstrapError(`--join-password-file: ${reason}`));
 }

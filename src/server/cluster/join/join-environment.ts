@@ -54,8 +54,6 @@ export interface JoinArchive {
   newestPoint(): Promise<string>;
   /** Writes the data directory of a member of the new cluster with this token. */
   restore(point: string, token: string): Promise<void>;
-  /** Removes the remains of an interrupted {@link restore}. */
-  discardRestore(): Promise<void>;
 }
 
 export interface JoinEnvironment extends Platform {

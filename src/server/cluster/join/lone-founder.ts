@@ -10,12 +10,10 @@ import { idHex } from "../../../base/bytes.ts";
 import { isRestoredPeer } from "../../../core/membership/restored-step.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
-import { makeDurableDirectory } from "../../../storage/data-dir.ts";
-import { writeMarker } from "../../../storage/marker-file.ts";
 import { probeAll, whileListening } from "../repair/peer-search.ts";
 import { ClusterFinder } from "./cluster-finder.ts";
 import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
-import { rejoinRecordOf } from "./set-aside.ts";
+import { recordRejoin } from "./set-aside.ts";
 
 const LISTEN_MS = 2000;
 const SURVEY_MS = 100;
@@ -26,9 +24,9 @@ const SURVEY_MS = 100;
  */
 export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | "restored" | undefined> {
   const { clock } = environment;
-  const finder = new ClusterFinder(environment, undefined);
+  const finder = new ClusterFinder(environment);
   return whileListening(environment, async (dialers) => {
-    for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs; ) {
+    for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs;) {
       await sleep(clock, SURVEY_MS);
       for (const url of dialers) finder.onDialed([url]);
       const found = await finder.find(undefined);
@@ -40,19 +38,17 @@ export function findOldCluster(environment: JoinEnvironment): Promise<FetchedClu
 }
 
 /**
- * Writes the rejoin record, a file that names the member's old cluster and keeps this and later starts from founding
+ * Writes the rejoin record, which names the member's old cluster and keeps this and later starts from founding
  * another cluster.
  */
 export async function rememberCluster(
   environment: JoinEnvironment,
   { clusterId, members }: FetchedCluster,
 ): Promise<void> {
-  const { config, fileSystem, logger } = environment;
+  const { config, logger } = environment;
   logger.warn("this member's cluster is still running, so it starts no new one", {
     reason: "the data directory is empty, and a member of that cluster has dialed this one",
     "cluster-id": idHex(clusterId),
   });
-  await makeDurableDirectory(fileSystem, config.dataDir);
-  const record = await rejoinRecordOf(environment, clusterId);
-  await writeMarker(environment, "rejoin", { ...record, peerUrls: otherPeerUrls(members, config) });
+  await recordRejoin(environment, { clusterId, peerUrls: otherPeerUrls(members, config) });
 }

@@ -2,7 +2,7 @@
  * Implements --join-incarnation, a value that identifies one instance ("incarnation") of a pod: a removed member stays
  * out while the same pod restarts, and joins again in a new pod.
  *
- * `member/incarnation.json` records the last incarnation in which the data belonged to a cluster member, and whether
+ * The member's record has the last incarnation in which the data belonged to a cluster member, and whether
  * the cluster has removed that member. A removal is committed by a quorum that has every acknowledged write, so the
  * data can be set aside (moved to the `set-aside` folder) without a running cluster. The member is then empty, and
  * cannot block a restore.
@@ -24,7 +24,7 @@ import { setDataAside } from "./set-aside.ts";
 type MemberLifecycle = Pick<Member, "clusterId" | "memberId" | "ready" | "isStopping" | "isRemoved">;
 
 /**
- * Creates the job that keeps `incarnation.json` up to date. `isNew` is true if this process has just obtained the
+ * Creates the job that keeps the recorded incarnation up to date. `isNew` is true if this process has just obtained the
  * member's ID.
  */
 export async function incarnationJob(
@@ -64,7 +64,7 @@ export async function readmit(environment: JoinEnvironment, record: Owner): Prom
   const { logger } = environment;
   await recordRemoval(environment, record);
   await deleteSupersededCopies(environment, record.clusterId);
-  const path = await setDataAside(environment, { ...record, members: [] }, [], { wasRemoved: true });
+  const path = await setDataAside(environment, "removal", { ...record, peerUrls: [] });
   logger.warn("set this member's data aside", {
     reason: "its cluster has removed it, and --join-incarnation has changed",
     path,
@@ -95,14 +95,14 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
       ?.value;
     if (record?.isRemoved !== true || record.clusterId !== clusterId) continue;
     if (config.walDir !== "") await removeTree(asidePath(config.walDir, name));
-    // Delete `incarnation.json` last, so that the next start repeats an interrupted deletion.
+    // Delete the record last, so that the next start repeats an interrupted deletion.
     for (const part of ["/member/wal", "/member/snap", ""]) await removeTree(path + part);
     logger.info("deleted data that was set aside", { reason: "a later copy from its cluster replaces it", path });
   }
 }
 
 /**
- * Writes `incarnation.json`. A file error, such as a full disk, is only logged: this file is not worth stopping a
+ * Records the incarnation. A file error, such as a full disk, is only logged: this is not worth stopping a
  * member.
  */
 async function save(environment: JoinEnvironment, record: IncarnationRecord): Promise<void> {

@@ -1,10 +1,11 @@
 /**
- * Warns, while the member still has its data, if its flags would not let it rejoin after losing that data. The result
- * is logged, and exported in a metric that `etcdctl doctor` reads.
+ * Warns, while the member still has its data, if its flags would not let it rejoin after losing that data, or describe
+ * another cluster than its own. The result is logged, and exported in metrics that `etcdctl doctor` reads.
  */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
+import { absentMembers, IGNORED_LIST_ADVICE } from "../../../core/membership/ignored-list.ts";
 import { isStarted } from "../../../core/membership/member.ts";
 import { urlsMapText } from "../../../core/membership/member-urls.ts";
 import { type StartFlags, secondClusterRisk } from "../../../core/membership/rejoin-safety.ts";
@@ -52,15 +53,18 @@ export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: Clu
   const credentials = admin && new CredentialsCheck(member, admin);
   const failureMessage = "failed to check whether this member could rejoin";
   let warnedList: string | undefined;
+  let warnedAbsent = "";
   const check = periodicJob(member, { periodMs: CHECK_MS, failureMessage }, async () => {
     if (!member.isPublished) return;
     warnedList = checkList(member, flags, warnedList);
+    warnedAbsent = checkAbsent(member, flags, warnedAbsent);
     await credentials?.runIfDue();
   });
   return {
     start() {
       member.metrics.maintenance.isAuthEnabled = () => member.state.auth.enabled;
       member.metrics.maintenance.rootLogin = () => rootLogin(member);
+      member.metrics.maintenance.absentMembers = () => absentFrom(member, flags);
       check.start();
     },
     stop: () => check.stop(),
@@ -72,9 +76,8 @@ export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: Clu
  * --initial-cluster value that was suggested, or undefined if there is no risk.
  */
 function checkList(member: CheckedMember, flags: StartFlags, warnedList: string | undefined): string | undefined {
-  const { config, memberId, logger, state } = member;
-  // With a discovery service or DNS, --initial-cluster is not used.
-  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0) return undefined;
+  const { memberId, logger, state } = member;
+  if (usesDiscovery(member)) return undefined;
   const members = state.cluster.members();
   const reason = secondClusterRisk(flags, memberId, members);
   member.metrics.maintenance.rejoinRisks.set("initial-cluster", reason !== undefined);
@@ -86,6 +89,30 @@ function checkList(member: CheckedMember, flags: StartFlags, warnedList: string 
     hint: `list all members for its next start: ${shellCommand([`--initial-cluster=${list}`])}`,
   });
   return list;
+}
+
+/** With a discovery service or DNS, --initial-cluster is not used. */
+function usesDiscovery({ config }: CheckedMember): boolean {
+  return config.discoverySrv !== "" || config.discovery.endpoints.length > 0;
+}
+
+function absentFrom(member: CheckedMember, flags: StartFlags): string[] {
+  // Until a member has published its attributes, it may not have applied the entries that add the others.
+  if (!member.isPublished || usesDiscovery(member) || flags.join.length > 0) return [];
+  const { cluster } = member.state;
+  return absentMembers(flags.initialCluster, { members: cluster.members(), removedCount: cluster.removedIds().length });
+}
+
+/** Warns once for each set of absent members, and returns that set as text. DIVERGES: etcd does not warn. */
+function checkAbsent(member: CheckedMember, flags: StartFlags, warned: string): string {
+  const absent = absentFrom(member, flags);
+  if (absent.length > 0 && absent.join() !== warned)
+    member.logger.warn("--initial-cluster is not in force: this member keeps the membership in its data directory", {
+      members: member.state.cluster.members().map(({ name }) => name),
+      absent,
+      "next-step": IGNORED_LIST_ADVICE,
+    });
+  return absent.join();
 }
 
 function isNewRisk({ metrics }: CheckedMember, risk: RejoinRisk, isPresent: boolean): boolean {

@@ -1,26 +1,24 @@
 /**
- * Sets a stopped member's data aside before a rejoin, so that its next start finds an empty directory. Nothing is
- * deleted. `storage/set-aside.ts` performs the moves.
+ * Sets a stopped member's data aside, so that its next start finds an empty directory. Nothing is deleted.
  *
- *   <data>/member        ->  <data>/set-aside/N/member     set-aside/N is a data directory that etcdutl can read
+ *   <data>/member/*      ->  <data>/set-aside/N/member/    set-aside/N is a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/N/        only with --wal-dir, which may be another file system
  *
- * The rejoin record, a file with the member's cluster, its former IDs and the state of the move (`markers.ts`), is
- * written before the move. So a start after a crash completes the move and never runs on half of the data.
+ * The member's record (`markers.ts`) stays in its place, and the data gets a copy of it. The record names the move and
+ * its cause before the move begins. So a start after a crash completes the move, and then does what the cause requires.
  */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { Member } from "../../../core/membership/member.ts";
-import type { RejoinRecord } from "../../../core/start/markers.ts";
-import { ignoreFileError } from "../../../io/discard.ts";
+import { type AsideRecord, type MemberRecord, RECORD_PATH, type RejoinRecord } from "../../../core/start/markers.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../storage/data-dir.ts";
-import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
+import { type MarkerLocation, readRecord, rewriteRecord, updateRecord } from "../../../storage/member-record.ts";
 import { asideNumbers, asidePath, moveAside } from "../../../storage/set-aside.ts";
 
-/** The maximum number of old data directories in `set-aside`, so that a recurring fault cannot fill the disk. */
+/** The maximum number of data directories that a member sets aside by itself, so that a fault cannot fill the disk. */
 const COPIES_MAX = 3;
 
 /** The member that the data directory belongs to. */
@@ -31,6 +29,11 @@ export interface FormerIdentity {
   readonly members: readonly Member[];
 }
 
+/** A member that returns to its cluster under a new ID. `peerUrls` are those of the other members. */
+export interface Rejoiner extends Omit<FormerIdentity, "members"> {
+  readonly peerUrls: readonly string[];
+}
+
 interface Location {
   readonly fileSystem: FileSystem;
   readonly dirs: DataDir;
@@ -38,67 +41,84 @@ interface Location {
 }
 
 /**
- * Moves the data into a new `set-aside/N`, and resolves to that path. Rejects with BootstrapError if there are too many
- * such directories, or with a storage error.
+ * Moves the data into a new folder in `set-aside`, and resolves to its path. Rejects with BootstrapError if there are
+ * too many such folders, or with a storage error.
  */
 export async function setDataAside(
   location: Location,
-  { clusterId, memberId }: FormerIdentity,
-  peerUrls: readonly string[],
-  cause: Pick<RejoinRecord, "wasRemoved"> = {},
+  cause: AsideRecord["cause"],
+  rejoiner?: Rejoiner,
 ): Promise<string> {
-  const { fileSystem, config } = location;
-  await makeDurableDirectory(fileSystem, config.dataDir);
-  const asideNumber = await nextNumber(location);
+  const aside = { folder: await nextFolder(location, cause), cause, isMoving: true };
   await requireUnlocked(location);
-  const marker = await readMarker(location, "quotaAlarm").catch(ignoreFileError);
-  const before = await rejoinRecordOf(location, clusterId);
-  const record: RejoinRecord = {
+  await makeDurableDirectory(location.fileSystem, location.dirs.member);
+  await rewriteRecord(location, (record) => ({ ...record, aside, rejoin: rejoiner && rejoinAfter(record, rejoiner) }));
+  return await finishSettingAside(location, aside);
+}
+
+/** Adds what the member has learned of its cluster to its rejoin record. A record of another cluster is replaced. */
+export async function recordRejoin(
+  location: MarkerLocation & { readonly dirs: DataDir },
+  { clusterId, peerUrls, formerId }: Omit<Rejoiner, "memberId"> & { readonly formerId?: bigint },
+): Promise<void> {
+  await makeDurableDirectory(location.fileSystem, location.dirs.member);
+  await rewriteRecord(location, (record) => {
+    const before = rejoinOf(record, clusterId);
+    const formerIds = [...new Set([...before.formerIds, ...(formerId === undefined ? [] : [formerId])])];
+    return { ...record, rejoin: { ...before, peerUrls, formerIds } };
+  });
+}
+
+/** Performs the move that `aside` describes, and resolves to the path of its folder. Safe to repeat after a crash. */
+export async function finishSettingAside(location: Location, aside: AsideRecord): Promise<string> {
+  const { fileSystem, config, dirs } = location;
+  const root = asidePath(config.dataDir, aside.folder);
+  const target = `${root}/member`;
+  for (const path of [dirs.member, target]) await makeDurableDirectory(fileSystem, path, true);
+  // The first write also takes in the marker files of an earlier release, which would otherwise move with the data.
+  await updateRecord(location, { aside });
+  const { values } = await readRecord(location);
+  const own = { ...values, aside: undefined, rejoin: undefined, bootstrap: undefined };
+  await rewriteRecord({ fileSystem, dirs: { root } }, (moved) => ({ ...own, ...moved }));
+  // `snap` comes before `wal`, since etcd would found a new cluster on a database without a WAL.
+  for (const name of (await fileSystem.list(dirs.member)).sort())
+    if (!name.startsWith(basename(RECORD_PATH))) await fileSystem.rename(`${dirs.member}/${name}`, `${target}/${name}`);
+  // The target is synced first, so that a power failure cannot leave an entry in neither directory.
+  for (const path of [target, dirs.member]) await fileSystem.syncDirectory(path);
+  // A --wal-dir inside member/ has already moved.
+  if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined) {
+    const names = async (): Promise<string[]> =>
+      (await fileSystem.list(config.walDir)).filter((name) => name.endsWith(".wal"));
+    await moveAside(fileSystem, { root: config.walDir, folder: aside.folder, names });
+  }
+  await rewriteRecord(location, ({ rejoin }) => ({ rejoin, aside: { ...aside, isMoving: false } }));
+  return root;
+}
+
+function rejoinOf({ rejoin }: MemberRecord, clusterId: bigint): RejoinRecord {
+  return rejoin?.clusterId === clusterId ? rejoin : { clusterId, peerUrls: [], formerIds: [], unalarmedIds: [] };
+}
+
+function rejoinAfter(record: MemberRecord, { clusterId, memberId, peerUrls }: Rejoiner): RejoinRecord {
+  const { formerIds, unalarmedIds } = rejoinOf(record, clusterId);
+  return {
     clusterId,
     peerUrls,
-    formerIds: [...before.formerIds, memberId],
-    unalarmedIds: marker?.value === memberId ? before.unalarmedIds : [...before.unalarmedIds, memberId],
-    asideNumber,
-    isMoving: true,
-    ...cause,
+    formerIds: [...formerIds, memberId],
+    unalarmedIds: record.quotaAlarm === memberId ? unalarmedIds : [...unalarmedIds, memberId],
   };
-  await writeMarker(location, "rejoin", record);
-  await finishSettingAside(location, record);
-  return asidePath(config.dataDir, asideNumber);
 }
 
-/** Returns the stored rejoin record if it belongs to this cluster, and otherwise an empty record. */
-export async function rejoinRecordOf(location: MarkerLocation, clusterId: bigint): Promise<RejoinRecord> {
-  const { value: stored } = await readMarker(location, "rejoin");
-  if (stored?.clusterId === clusterId) return stored;
-  return { clusterId, peerUrls: [], formerIds: [], unalarmedIds: [], asideNumber: 0, isMoving: false };
-}
-
-/** Performs the move that `record` describes. Safe to repeat after a crash. */
-export async function finishSettingAside(location: Location, record: RejoinRecord): Promise<void> {
-  const { fileSystem, config } = location;
-  const moveEntries = (root: string, matches: (name: string) => boolean): Promise<void> =>
-    moveAside(fileSystem, {
-      root,
-      folder: String(record.asideNumber),
-      names: async () => (await fileSystem.list(root)).filter(matches),
-    });
-  await moveEntries(config.dataDir, (name) => name === "member");
-  // A --wal-dir inside member/ has already moved along with member/.
-  if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
-    await moveEntries(config.walDir, (name) => name.endsWith(".wal"));
-  await removeMarker(location, "bootstrap");
-  await writeMarker(location, "rejoin", { ...record, isMoving: false });
-}
-
-async function nextNumber({ fileSystem, config }: Location): Promise<number> {
+/** An operator orders each reset of a standby, so those folders have their own names and no limit. */
+async function nextFolder({ fileSystem, config }: Location, cause: AsideRecord["cause"]): Promise<string> {
   const roots = config.walDir === "" ? [config.dataDir] : [config.dataDir, config.walDir];
+  const prefix = cause === "reset" ? "reset-" : "";
   const taken = new Set<number>();
-  for (const root of roots) for (const number of await asideNumbers(fileSystem, root)) taken.add(number);
-  if (taken.size < COPIES_MAX) return Math.max(0, ...taken) + 1;
+  for (const root of roots) for (const number of await asideNumbers(fileSystem, root, prefix)) taken.add(number);
+  if (cause === "reset" || taken.size < COPIES_MAX) return `${prefix}${Math.max(0, ...taken) + 1}`;
   const oldest = roots.map((root) => resolve(asidePath(root, Math.min(...taken))));
   throw new BootstrapError(
-    `cannot rejoin: this member has set its data aside ${taken.size} times. Find the cause, ` +
-      `then delete the oldest copy and start again: ${shellCommand(changing`rm -rf ${oldest}`)}`,
+    `cannot ${cause === "restore" ? "restore" : "rejoin"}: this member has set its data aside ${taken.size} times. ` +
+      `Find the cause, then delete the oldest copy and start again: ${shellCommand(changing`rm -rf ${oldest}`)}`,
   );
 }

@@ -3,20 +3,21 @@
  * its own backup worker thread.
  */
 import { rm, rmdir } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { FirstStartRequest, PointWithWarnings } from "../../../backup/restore/first-start.ts";
 import { parseArchiveUrl } from "../../../backup/store/archive-url.ts";
 import { callWorker } from "../../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { urlsMapText } from "../../../core/membership/member-urls.ts";
-import { removeFilesNamed } from "../../../io/discard.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
-import { makeDurableDirectory, RESTORE_MARK } from "../../../storage/data-dir.ts";
+import { dataDir as layoutOf } from "../../../storage/data-dir.ts";
 import { asidePath } from "../../../storage/set-aside.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Platform } from "../../member/member-environment.ts";
 import type { JoinArchive } from "./join-environment.ts";
+import { installRestored } from "./own-restore.ts";
 
 export function workerArchive(config: MemberConfig, platform: Platform): JoinArchive {
   return workerSource(config, platform, { method: "firstStart", flag: "--backup-url", url: config.backupUrl });
@@ -57,13 +58,6 @@ function workerSource(
     for (const warning of warnings) logger.warn(...warning);
     return point;
   };
-  const discardRestore = async (): Promise<void> => {
-    if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
-      await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
-    // Remove the file that marks an unfinished restore last, so that the next start repeats an interrupted cleanup.
-    for (const entry of ["member", "restore.db", RESTORE_MARK])
-      await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
-  };
   return {
     async isEmpty() {
       const isEmpty = await request<boolean>({ kind: "isEmpty" });
@@ -75,49 +69,39 @@ function workerSource(
       return isEmpty;
     },
     newestPoint: () => requestPoint({ kind: "newestPoint" }),
-    discardRestore,
     async restore(point, initialClusterToken) {
-      // Remove the empty directories that the search for a cluster has created, because a restore requires that they do
-      // not exist. Any files that were put there meanwhile are kept, and the restore fails with an error that names
-      // them.
-      for (const entry of ["member/snap", "member"]) await rmdir(`${dataDir}/${entry}`).catch(() => undefined);
       const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
       const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
       const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
       const restore = (dirs: RestoreDirs): Promise<string> =>
         requestPoint({ kind: "restore", point, identityFiles, member: { ...member, ...dirs } });
-      const hasSetAside = (await fileSystem.stat(asidePath(dataDir))) !== undefined;
-      await (hasSetAside ? restoreBesideOldData(fileSystem, config, restore) : restore({ dataDir, walDir }));
+      await restoreThroughStaging(fileSystem, config, restore);
     },
   };
 }
 
 type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
 
-/**
- * Restores into a staging folder and moves the result into place. A restore needs empty directories, but the data and
- * WAL directories contain `set-aside`, the folder with the member's old data. The WAL is moved last, because a
- * directory with a WAL counts as an existing member.
- */
-async function restoreBesideOldData(
+async function restoreThroughStaging(
   fileSystem: FileSystem,
-  { dataDir, walDir }: RestoreDirs,
+  own: RestoreDirs,
   restore: (dirs: RestoreDirs) => Promise<unknown>,
 ): Promise<void> {
-  const stagedData = asidePath(dataDir, "restoring");
-  const stagedWal = walDir === "" ? "" : asidePath(walDir, "restoring-wal");
+  const walDir = own.walDir === "" ? "" : asidePath(own.walDir, "restoring-wal");
+  const staged = { dataDir: asidePath(own.dataDir, "restoring"), walDir };
   const discard = async (): Promise<void> => {
-    for (const path of [stagedData, stagedWal]) if (path !== "") await rm(path, { recursive: true, force: true });
+    for (const path of Object.values(staged).filter((each) => each !== "")) {
+      await rm(path, { recursive: true, force: true });
+      // This fails, as it should, if the member has data in `set-aside`.
+      await rmdir(dirname(path)).catch(() => undefined);
+    }
   };
   await discard();
-  await restore({ dataDir: stagedData, walDir: stagedWal });
-  await fileSystem.rename(`${stagedData}/member`, `${dataDir}/member`);
-  await fileSystem.syncDirectory(dataDir);
-  if (walDir !== "") {
-    await makeDurableDirectory(fileSystem, walDir);
-    for (const name of await fileSystem.list(stagedWal))
-      if (name.endsWith(".wal")) await fileSystem.rename(`${stagedWal}/${name}`, `${walDir}/${name}`);
-    await fileSystem.syncDirectory(walDir);
+  try {
+    await restore(staged);
+    const [dirs, stagedDirs] = [own, staged].map((each) => layoutOf(each.dataDir, each.walDir));
+    await installRestored({ fileSystem, dirs: dirs! }, stagedDirs!);
+  } finally {
+    await discard();
   }
-  await discard();
 }

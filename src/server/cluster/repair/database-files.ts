@@ -8,6 +8,7 @@ import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { withClosing } from "../../../io/closing.ts";
 import { IncrementalSync } from "../../../io/incremental-sync.ts";
 import { type DataDir, makeDurableDirectory } from "../../../storage/data-dir.ts";
+import { unclaimMissingFolder } from "../../../storage/member-record.ts";
 import { asideNumbers, asidePath } from "../../../storage/set-aside.ts";
 import type { MemberEnvironment } from "../../member/member-environment.ts";
 import { RepairRefusal } from "./repair-environment.ts";
@@ -75,6 +76,7 @@ export async function installStaged(location: Location, damagedPath: string): Pr
   await withClosing(file, () => file.datasync());
   if (damagedPath !== dirs.db) await fileSystem.rename(damagedPath, dirs.db);
   const aside = await setDatabaseAside(location);
+  if ((await fileSystem.stat(dirs.snap)) === undefined) await unclaimMissingFolder(location);
   await makeDurableDirectory(fileSystem, dirs.snap);
   await fileSystem.rename(stagedPath(dirs), dirs.db);
   await fileSystem.syncDirectory(dirs.snap);

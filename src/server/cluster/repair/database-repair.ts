@@ -50,11 +50,12 @@ export function prepareReplacement(
   environment: RepairEnvironment,
   owner: Owner,
   peerUrls: readonly string[],
+  isOutvoted: boolean,
 ): Promise<Replacement> {
   return firstUsableReplacement(
     environment,
     { owner, peerUrls, reasons: new Map(), replays: false, requiredIndex: 0 },
-    databaseSources("unusable"),
+    databaseSources(isOutvoted ? "outvoted" : "unusable"),
   );
 }
 

@@ -5,6 +5,7 @@
 
 import { rm } from "node:fs/promises";
 import type { RepairRequest } from "../../../backup/repair/archived-database.ts";
+import type { FirstStartRequest } from "../../../backup/restore/first-start.ts";
 import { callWorker } from "../../../backup/writer/worker-writer.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
@@ -13,11 +14,12 @@ import { memberAsClient } from "../../../net/transport/client/connection-advice.
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { dataDir } from "../../../storage/data-dir.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
+import { sourceDialConfig } from "../../../tls/standby-access.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Platform } from "../../member/member-environment.ts";
 import type { ActivityPorts } from "../activity-ports.ts";
 import type { SourceDialer } from "../follow/source-link.ts";
-import { dialWithJoinTls, grpcClusterAdmin, readPasswords } from "../join/grpc-cluster-admin.ts";
+import { dialWithJoinTls, grpcClusterAdmin, readJoinPassword } from "../join/grpc-cluster-admin.ts";
 import { httpJoinPeers } from "../join/http-join-peers.ts";
 import { workerArchive, workerSnapshot } from "../join/worker-archive.ts";
 import { peerDialer } from "../peers.ts";
@@ -27,7 +29,7 @@ import type { RepairArchive, RepairEnvironment } from "./repair-environment.ts";
 /** Long, because the peer reads its whole database to compute a hash. */
 const HASH_TIMEOUT_MS = 60_000;
 /** The timeout for reading the archive's last index. An unreachable backup store must not block a start. */
-const ARCHIVE_END_TIMEOUT_MS = 10_000;
+const ARCHIVE_END_TIMEOUT_MS = 5000;
 
 /** `closed` fires when the server is closed, and aborts the transfers and waits of a repair. */
 export function nodeRepairEnvironment(
@@ -78,7 +80,11 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
   const identityFiles = config.backupIdentityFile === "" ? [] : [config.backupIdentityFile];
   return {
     build: (query, path) => request({ kind: "build", query, path, identityFiles }),
-    endOf: (history) => request({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
+    leadOver: (query) => request({ kind: "lead", query }, ARCHIVE_END_TIMEOUT_MS),
+    restoreAdvice(flags) {
+      const advice: FirstStartRequest = { kind: "advice", flags, identityFile: config.backupIdentityFile };
+      return callWorker(config.backupUrl, "firstStart", advice);
+    },
     restoreLoss: (dirs, point) => request({ kind: "loss", dirs, point }),
   };
 }
@@ -90,7 +96,7 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
 function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Platform): SourceDialer {
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };
   return {
-    dial: (endpoint) => dialWithJoinTls(endpoint, { config, clock, secondOpinions }, purpose),
-    passwords: () => readPasswords(config.joinPasswordFile),
+    dial: (endpoint) => dialWithJoinTls(endpoint, { config: sourceDialConfig(config), clock, secondOpinions }, purpose),
+    password: () => readJoinPassword(config.joinPasswordFile),
   };
 }

@@ -1,6 +1,7 @@
 /**
- * Downloads the database of another member. etcd-ts serves it on the peer port, which needs neither a quorum nor a
- * login. etcd and earlier etcd-ts releases offer only the Snapshot RPC on the client port, which needs both.
+ * Downloads the database of another member. etcd-ts serves it on the peer port, without a quorum or a login, if that
+ * port can tell members from clients (`peer-access.ts`). Otherwise, and from etcd, it takes the Snapshot RPC on the
+ * client port, which needs both.
  */
 
 import { type Deferred, deferred } from "../../../base/deferred.ts";
@@ -34,8 +35,8 @@ interface DownloadParts {
 }
 
 /**
- * Implements `RepairEnvironment.withPeerDatabase`. If the peer port rejects the request, the client port is not tried,
- * because the reason may be that the peer is damaged.
+ * Implements `RepairEnvironment.withPeerDatabase`. If the peer port admits the caller but refuses the database, the
+ * client port is not tried, because the reason may be that the peer is damaged.
  */
 export async function withPeerDatabase<T>(
   parts: DownloadParts,

@@ -4,6 +4,7 @@
  */
 
 import type { ArchivedDatabase, ArchiveQuery } from "../../../backup/repair/archived-database.ts";
+import type { BackupLead, LeadQuery } from "../../../backup/repair/backup-lead.ts";
 import type { Member } from "../../../core/membership/member.ts";
 import type { Owner } from "../../../core/start/facts.ts";
 import type { DataDir } from "../../../storage/data-dir.ts";
@@ -25,11 +26,10 @@ export interface RepairArchive {
    * `path`, as a plain database file.
    */
   build(query: ArchiveQuery, path: string): Promise<ArchivedDatabase>;
-  /**
-   * Returns the last Raft index of this backup history. Undefined unless it is the archive's single current history,
-   * the one that no other continues or competes with (ADR 0055).
-   */
-  endOf(history: string): Promise<number | undefined>;
+  /** Returns how far the backup is ahead of the member, or undefined if it is not. Rejects if the store is slow. */
+  leadOver(query: LeadQuery): Promise<BackupLead | undefined>;
+  /** Returns a sentence with the command that restores the backup with these flags. Undefined if there is no backup. */
+  restoreAdvice(flags: readonly string[]): Promise<string | undefined>;
   /**
    * Describes the writes that the stopped member's files hold and the given state of the backup lacks. Undefined if
    * there are none.

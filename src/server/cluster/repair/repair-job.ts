@@ -94,7 +94,7 @@ export class RepairJob implements Job {
   async #check(): Promise<void> {
     const member = this.#member;
     const { clock, logger, damage } = member;
-    if (damage.current === undefined && member.misplacement === undefined) {
+    if ((damage.current === undefined || damage.isOnlyDisputed) && member.misplacement === undefined) {
       if (this.#prepared !== undefined) await this.#environment.fileSystem.remove(stagedPath(this.#environment.dirs));
       if (this.#sinceMs !== undefined) this.#activity?.finish();
       this.#sinceMs = this.#logWait = this.#prepared = undefined;
@@ -142,12 +142,13 @@ export class RepairJob implements Job {
     if (!this.#mayStop(damage)) return;
     if (damage.part === "database") {
       const peerUrls = otherPeerUrls(member.state.cluster.members(), member.config);
-      this.#prepared ??= await prepareReplacement(environment, member, peerUrls);
+      this.#prepared ??= await prepareReplacement(environment, member, peerUrls, member.damage.isOutvoted);
     }
     await handOverLeadership(member);
     if (member.isStopping || !this.#mayStop(damage)) return;
     // Check again: the files may have been moved back, or a snapshot from the leader may have replaced the database.
-    if (member.damage.current === undefined && member.misplacement === undefined) return;
+    const isIntact = member.damage.current === undefined || member.damage.isOnlyDisputed;
+    if (isIntact && member.misplacement === undefined) return;
     member.logger.warn("stopping this member to repair it", { damage: damage.message });
     member.end(new RepairStop(damage, this.#prepared));
     this.#dueMs = Number.POSITIVE_INFINITY;

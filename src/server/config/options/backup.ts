@@ -49,9 +49,17 @@ export const BACKUP_OPTIONS = {
   backupRefuseEmptyStart: {
     name: "backup-refuse-empty-start",
     kind: "bool",
-    default: "false",
+    default: "true",
     needs: "backup-url",
-    help: "A member without data refuses to start a new, empty cluster if --backup-url holds a backup.",
+    help: "A member without data starts no new, empty cluster if --backup-url holds a backup or cannot be read. Turn it off to start one on purpose.",
+  },
+  backupEnded: {
+    name: "backup-ended",
+    kind: "bool",
+    default: "false",
+    help: "Confirm that --backup-url was removed on purpose, which stops the alerts. One start with it is enough.",
+    check: (isEnded: boolean, { backupUrl }: { readonly backupUrl: string }): string | undefined =>
+      isEnded && backupUrl !== "" ? "cannot be combined with --backup-url" : undefined,
   },
   backupIdentityFile: {
     name: "backup-identity-file",

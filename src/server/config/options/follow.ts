@@ -23,4 +23,11 @@ export const FOLLOW_OPTIONS = {
     help: "How often the copy's hash is compared with the source's. Each time, one member of the source reads its whole database.",
     check: (ms: number): string | undefined => (ms >= 1000 ? undefined : "must be at least 1s"),
   },
+  followForgetProtection: {
+    name: "follow-forget-protection",
+    kind: "bool",
+    default: "false",
+    needs: "follow",
+    help: "Serve the copy although the source was better protected than this standby is. For one start, if the source is gone.",
+  },
 } as const;

@@ -62,7 +62,7 @@ export const REPAIR_OPTIONS = {
     name: "join-cert",
     kind: "string",
     default: "",
-    help: "Client certificate for joining (empty: --client-cert-file, or else --cert-file).",
+    help: "Client certificate for joining (empty: --client-cert-file, or else --cert-file).\nA standby uses those two only if it demands certificates of its own clients.",
   },
   joinKey: { name: "join-key", kind: "string", default: "", needs: "join-cert", help: "Private key of --join-cert." },
   joinInsecureSkipTlsVerify: {

@@ -10,6 +10,7 @@ export type BackupHost = LocalLogHost &
     Member,
     | "appliedIndex"
     | "clusterId"
+    | "damage"
     | "isStopping"
     | "linearizableRead"
     | "memberId"

@@ -113,8 +113,8 @@ export class BaseKeeper {
     const { member, tuning } = this.#parts;
     const base = this.#baseOf(tip);
     if (base === undefined) return true;
-    // Upload no base while the CORRUPT alarm is raised. Corrupt bases would eventually replace the good ones.
-    if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
+    // Upload no base that may be corrupt. Such bases would eventually replace the good ones.
+    if (member.damage.isOutvoted || member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
     if (this.#isCutOff(tip, base) || this.#rotation.isBaseDue(base)) return true;
     // Also measure the age in monotonic running time. A base stamped by a clock that was ahead would otherwise never
     // age.
@@ -158,6 +158,8 @@ export class BaseKeeper {
     const snapshot = await backend.snapshot();
     this.#pinned = { snapshot };
     try {
+      // On a full disk, the snapshot includes writes that are not committed, and that the WAL may lack.
+      await backend.whenLogged;
       const { index } = loadConsistentIndex(snapshot.reader);
       const { scheduled = 0, finished = 0 } = readCompactionMarks(snapshot.reader);
       const times = { previousMs: tip.timeMs, timeMs: log.wallClock.logTimeMs() };

@@ -300,8 +300,7 @@ export class ContinuousBackup implements Job {
 
 /**
  * Warns if the backup history is encrypted but this member has no --backup-recipient, even while it is not the shipper.
- * The member still uploads, in plaintext: the operator may have turned encryption off, and must not be left without a
- * backup.
+ * `StoreWriter` refuses its uploads.
  */
 class RecipientCheck {
   isLacking = false;
@@ -321,7 +320,7 @@ class RecipientCheck {
     this.isLacking = await writer.isEncryptedAt(history, tip);
     this.#checkedWriter = tip.writer;
     if (this.isLacking)
-      member.logger.warn("the backup is encrypted, but this member has no --backup-recipient and ships in plaintext", {
+      member.logger.warn("the backup is encrypted, but this member has no --backup-recipient and uploads nothing", {
         history,
       });
   }

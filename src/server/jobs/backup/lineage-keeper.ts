@@ -17,7 +17,7 @@ import {
   sameLogNote,
 } from "../../../backup/lineage/new-notes.ts";
 import { type Note, newNoteName } from "../../../backup/lineage/note.ts";
-import { loadOrigin, type Origin, saveOrigin } from "../../../backup/lineage/origin.ts";
+import { addressesOf, loadOrigin, type Origin, saveOrigin } from "../../../backup/lineage/origin.ts";
 import type { Outline } from "../../../backup/lineage/outline.ts";
 import { absoluteArchiveUrl } from "../../../backup/store/archive-url.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
@@ -105,6 +105,7 @@ export class LineageKeeper {
       kind: "log",
       point,
       origin: await this.origin(),
+      addresses: addressesOf(member.state.cluster.members()),
       isForced: member.config.forceNewCluster,
       comparisons: await this.#compare(outlines),
     });
@@ -165,7 +166,9 @@ export class LineageKeeper {
     const history = this.#tracker.tip?.history;
     if (history === undefined) return;
     const origin = await this.origin();
-    if (origin?.kind !== "history" || origin.history !== history) await this.#remember({ kind: "history", history });
+    const url = member.config.backupUrl === "" ? undefined : absoluteArchiveUrl(member.config.backupUrl);
+    if (origin?.kind !== "history" || origin.history !== history || origin.url !== url)
+      await this.#remember({ kind: "history", history, url });
     const surveysMax = isFollowing ? FOLLOWER_CHECK_SURVEYS_MAX : CHECK_SURVEYS_MAX;
     const { atMs = 0, surveys = 0 } = this.#checked ?? {};
     const dueMs = atMs + Math.min(surveys, surveysMax) * tuning.surveyMs;

@@ -117,6 +117,7 @@ export class SegmentShipper {
     const times = { previousMs: (before?.timeMs ?? 0) + 1, timeMs: log.wallClock.logTimeMs() };
     const timeMs = index === before?.index ? Math.max(times.timeMs, times.previousMs) : nextTimeMs(times);
     const point = { index, timeMs, revision };
+    await member.state.backend.whenLogged;
     if (before !== undefined) await this.#runningTime.follow(before);
     const history = before?.history ?? (await this.#lineage.beginHistory(point));
     const start = { ...point, history, afterIndex: index, startIndex: index, writer: writerId, isRestorable: false };
@@ -132,6 +133,8 @@ export class SegmentShipper {
 
   async #put(tip: Tip, entries: readonly Entry[], marks: readonly Mark[]): Promise<void> {
     const { member, writer, writerId } = this.#parts;
+    // The archive must not get ahead of this member's WAL, or its next start would suspect that entries were lost.
+    await member.state.backend.whenLogged;
     await this.#runningTime.follow(tip);
     const end = pointOf(marks.at(-1)!);
     const name = {

@@ -1,5 +1,5 @@
 /**
- * The file `member/quota-blame`. It stores the blame, the resources whose writes the quota guard rejects, so that a
+ * The marker `quotaBlame`. It stores the blame, the resources whose writes the quota guard rejects, so that a
  * restart does not admit a runaway writer again.
  *
  * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that

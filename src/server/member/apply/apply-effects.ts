@@ -2,18 +2,23 @@
  * The side effects of applying entries, outside the replicated state: notifying watchers, updating Raft's
  * configuration, releasing linearizable reads, starting compactions, and recording requests in metrics and logs.
  */
+
 import type { Sequence } from "../../../base/collections/sequence.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { type Version, versionsEqual } from "../../../base/text/semver.ts";
 import type { ApplyResult } from "../../../core/apply/applier.ts";
 import { type RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
+import { summarize } from "../../../core/corruption/state-summary.ts";
 import type { MembershipChange } from "../../../core/membership/cluster.ts";
 import type { CompactionJob } from "../../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../../core/mvcc/watch-event.ts";
 import type { ConfState } from "../../../core/raft/types.ts";
 import type { ConfChange } from "../../../proto/generated/raft.ts";
+import { crc32c } from "../../../storage/crc32c.ts";
 import type { MemberHost } from "../member-host.ts";
 import { AuthChanges } from "../metrics/auth-changes.ts";
 import { REQUEST_TYPE_NAMES } from "../metrics/request-types.ts";
+import type { FastElection } from "../raft/fast-election.ts";
 import type { MemberLog } from "../raft/member-log.ts";
 import type { PendingSlot } from "../raft/pending-requests.ts";
 import type { RaftDriver } from "../raft/raft-driver.ts";
@@ -27,6 +32,7 @@ export type EffectsHost = AlarmHost &
   MembershipHost &
   Pick<
     MemberHost,
+    | "appliedIndex"
     | "compactions"
     | "fail"
     | "hub"
@@ -49,6 +55,7 @@ const LEASES_PER_KEY = 10;
 export class MemberEffects implements ApplyEffects {
   readonly #member: EffectsHost;
   readonly #driver: RaftDriver;
+  readonly #fastElection: FastElection;
   readonly #log: MemberLog;
   readonly #snapshots: SnapshotKeeper;
   readonly #versions: VersionKeeper;
@@ -62,10 +69,17 @@ export class MemberEffects implements ApplyEffects {
 
   constructor(
     member: EffectsHost,
-    parts: { driver: RaftDriver; log: MemberLog; snapshots: SnapshotKeeper; versions: VersionKeeper },
+    parts: {
+      driver: RaftDriver;
+      fastElection: FastElection;
+      log: MemberLog;
+      snapshots: SnapshotKeeper;
+      versions: VersionKeeper;
+    },
   ) {
     this.#member = member;
     this.#driver = parts.driver;
+    this.#fastElection = parts.fastElection;
     this.#log = parts.log;
     this.#snapshots = parts.snapshots;
     this.#versions = parts.versions;
@@ -101,7 +115,7 @@ export class MemberEffects implements ApplyEffects {
     const { compactions, logger, state } = this.#member;
     compactions.run(job, state.backend).catch((error: unknown) => {
       if (state !== this.#member.state)
-        logger.warn("compaction stopped", { revision: job.revision, error: String(error) });
+        logger.warn("Failed compaction", { revision: job.revision, error: reasonOf(error) });
       // The failure is fatal: later compactions wait for this one, so the database would grow without limit. A fatal
       // write error of the backend has already been reported.
       else if (state.backend.fatalError === undefined) this.#member.fail(error);
@@ -121,7 +135,7 @@ export class MemberEffects implements ApplyEffects {
     const { clock, config, state } = this.#member;
     const { lessor } = state;
     const nowMs = this.#member.leaseClock.at(clock.now());
-    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, nowMs, config.keysPerStep * LEASES_PER_KEY);
+    lessor.promote(this.#fastElection.leaseExtensionMs, nowMs, config.keysPerStep * LEASES_PER_KEY);
     const order = (): void => {
       if (!lessor.orderSome()) clock.nextTurn(order);
     };
@@ -172,8 +186,13 @@ export class MemberEffects implements ApplyEffects {
     metrics.applySeconds.observe(request.field, success, tookMs / 1000);
     if (tookMs > slowRequests.limits.applyMs) slowRequests.applied(payload, tookMs, result.response, error);
     if (!success) slowRequests.failed(payload, tookMs, error);
-    else if (request.field >= RequestField.AuthEnable)
-      this.#authChanges.applied(request, payload, this.#member.state.auth);
+    else if (request.field >= RequestField.AuthEnable) {
+      const { appliedIndex, state } = this.#member;
+      this.#authChanges.applied(request, payload, state.auth);
+      // The applied index does not include this entry yet.
+      if (request.field === RequestField.ClusterMemberAttrSet)
+        state.samples.add(appliedIndex + 1, summarize(state, crc32c));
+    }
   }
 
   responding(

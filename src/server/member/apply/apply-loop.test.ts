@@ -162,7 +162,7 @@ test("a leader promotes its lessor at the first entry of its own term, not of an
     reads: { firstCommitInTerm() {} },
     state: { auth: {}, cluster: {}, lessor: { promote: () => promotions++, orderSome: () => true } },
   } as unknown as MemberHost;
-  const effects = new MemberEffects(member, {} as ConstructorParameters<typeof MemberEffects>[1]);
+  const effects = new MemberEffects(member, { fastElection: {} } as ConstructorParameters<typeof MemberEffects>[1]);
   effects.firstCommitInTerm(2);
   assert.equal(promotions, 0);
   effects.firstCommitInTerm(3);

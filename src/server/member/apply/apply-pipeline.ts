@@ -11,7 +11,7 @@ import { ApplyLoop } from "./apply-loop.ts";
 import { ClaimedEntries } from "./claimed-entries.ts";
 
 interface PipelineHost extends EffectsHost, InstallerHost, SnapshotKeeperHost, VersionHost {
-  readonly raft: Pick<MemberRaft, "driver" | "log" | "pending">;
+  readonly raft: Pick<MemberRaft, "driver" | "fastElection" | "log" | "pending">;
 }
 
 interface PipelineOptions extends Pick<InstallerParts, "events" | "mayRestart" | "replaceState"> {
@@ -31,15 +31,16 @@ export interface ApplyPipeline {
 export function createApplyPipeline(member: PipelineHost, parts: MemberParts, options: PipelineOptions): ApplyPipeline {
   const { clock, config, dirs, logger, network, raft } = parts;
   const { consistent, events, mayRestart, replaceState } = options;
-  const { driver, log, pending } = member.raft;
+  const { driver, fastElection, log, pending } = member.raft;
   const { storage } = raft;
 
+  driver.gate.guard(member.state.backend);
   const snapshots = new SnapshotKeeper(member, storage);
   // This start has left old entries on disk without loading them. A new snapshot shortens the next start, and covers
   // any of those entries that etcd could not read.
   if (raft.hasSkippedEntries) snapshots.force();
   const versions = new VersionKeeper(member, network.requests, snapshots);
-  const effects = new MemberEffects(member, { driver, log, snapshots, versions });
+  const effects = new MemberEffects(member, { driver, fastElection, log, snapshots, versions });
   const { index, term } = storage.snapshot().metadata!;
   const loop = new ApplyLoop({
     writeStepsMs: config.writeStepsMs,
@@ -67,7 +68,10 @@ export function createApplyPipeline(member: PipelineHost, parts: MemberParts, op
     events,
     environment: parts,
     mayRestart,
-    replaceState,
+    replaceState: (received) => {
+      driver.gate.guard(received.backend);
+      replaceState(received);
+    },
   });
   return { snapshots, versions, effects, loop, installer };
 }

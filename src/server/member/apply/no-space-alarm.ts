@@ -52,7 +52,10 @@ export function reportedAlarms(member: SpaceHost, type: AlarmType): readonly Ala
 export function raiseNoSpace(member: AlarmHost, then: () => void): void {
   const { alarms, quota, backend } = member.state;
   if (!alarms.isRaised(AlarmType.NOSPACE)) {
-    member.logger.warn("message exceeded backend quota; raising alarm", { "quota-size-bytes": quota.bytesMax });
+    member.logger.warn("message exceeded backend quota; raising alarm", {
+      "quota-size-bytes": quota.bytesMax,
+      error: "etcdserver: no space",
+    });
     const reason = guardOffReason(member);
     if (reason !== undefined)
       member.logger.warn("the quota guard is off, so all writes are refused", { reason: GUARD_OFF[reason] });

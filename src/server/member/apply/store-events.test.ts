@@ -8,11 +8,11 @@ import { crc32c } from "../../../codec/crc32c.ts";
 import { Store } from "../../../core/mvcc/store.ts";
 import { StoreEvents } from "./store-events.ts";
 
-for (const [changeMs, changesPerTurn] of [
-  [2, 3],
-  [100, 1],
+for (const [changeMs, expected] of [
+  [2, [3, 3, 3, 3, 3, 3, 3, 3, 6]],
+  [100, [...Array<number>(23).fill(1), 7]],
 ] as const)
-  test(`an event scan for a lagging watcher stops after a few milliseconds when each change takes ${changeMs}`, () => {
+  test(`an event scan stops after a few milliseconds, except for the newest changes: ${changeMs} ms each`, () => {
     const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
     for (let i = 0; i < 30; i++) {
       store.beginWrite();
@@ -22,13 +22,10 @@ for (const [changeMs, changesPerTurn] of [
     const { clock, pass } = steppedClock();
     const events = new StoreEvents(store, clock);
     const turns: number[] = [];
-    for (const position = { revision: 2, subRevision: 0 }; position.revision <= store.revision; ) {
+    for (const position = { revision: 2, subRevision: 0 }; position.revision <= store.revision;) {
       const beganMs = clock.now();
       events.scanEvents(position, store.revision, 1000, { wants: () => true, visit: () => pass(changeMs) });
       turns.push((clock.now() - beganMs) / changeMs);
     }
-    assert.deepEqual(
-      turns,
-      Array.from({ length: 30 / changesPerTurn }, () => changesPerTurn),
-    );
+    assert.deepEqual(turns, expected);
   });

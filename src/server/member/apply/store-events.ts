@@ -9,6 +9,11 @@ import type { Clock } from "../../../io/clock.ts";
  * during a garbage collection triggered by array buffers, V8 does 0.2 ms of work for each new one.
  */
 const SCAN_MS_MAX = 5;
+/**
+ * This many of the newest changes are scanned whatever the time, so that a short history arrives in one response, as
+ * from etcd. Code that runs for the first time can use up the time limit on one change.
+ */
+const SHORT_HISTORY_CHANGES = 8;
 
 export class StoreEvents implements EventSource {
   #store: Store;
@@ -38,7 +43,9 @@ export class StoreEvents implements EventSource {
 
   scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void {
     const endMs = this.#clock.now() + SCAN_MS_MAX;
-    this.#store.scanEvents(position, toRevision, changesMax, visitor, () => this.#clock.now() > endMs);
+    let untimed = toRevision - position.revision < SHORT_HISTORY_CHANGES ? SHORT_HISTORY_CHANGES : 0;
+    const isLate = (): boolean => --untimed <= 0 && this.#clock.now() > endMs;
+    this.#store.scanEvents(position, toRevision, changesMax, visitor, isLate);
   }
 
   valueAt(key: string, revision: number, floor?: number): Uint8Array | undefined {

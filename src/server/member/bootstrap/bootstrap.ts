@@ -15,7 +15,6 @@ import { confStateOf } from "../../../core/membership/conf-state-json.ts";
 import type { Member } from "../../../core/membership/member.ts";
 import { memberText } from "../../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../../core/membership/membership-store.ts";
-import type { DoubtOptions } from "../../../core/raft/doubt.ts";
 import { MemoryStorage } from "../../../core/raft/memory-storage.ts";
 import { type Entry, type HardState, NONE, type Peer } from "../../../core/raft/types.ts";
 import type { LogPosition } from "../../../core/start/facts.ts";
@@ -52,8 +51,11 @@ export interface StoredData {
    */
   readonly requiredIndex: number;
   readonly mark: WalMark;
-  /** Set if the WAL may have lost entries. Restricts the member's part in elections until it has caught up. */
-  readonly doubt?: DoubtOptions | undefined;
+  /**
+   * Set if the data may differ from that of the other members: it was restored or copied, or the database file was
+   * replaced. Every start sets it again until `settle()` has recorded that the data is the same.
+   */
+  readonly proof?: { readonly cause: "restored" | "copied" | "replaced"; settle(): Promise<void> } | undefined;
 }
 
 type RestartData = Pick<StoredData, "requiredIndex" | "mark"> & { readonly log: Pick<IntactLog, "start" | "tail"> };
@@ -263,7 +265,11 @@ async function openWal(
   if (!opened.ok && opened.problem.kind === "torn") {
     const repaired = await repairWal(options.fileSystem, options.directory, options.log);
     if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
-    options.log.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
+    options.log.info("repaired WAL", {
+      path: repaired.path,
+      "truncated-at": repaired.truncatedAt,
+      error: "unexpected EOF",
+    });
     opened = await Wal.open(options, start, applied);
   }
   if (opened.ok) return { wal: opened.wal, contents: opened.contents };

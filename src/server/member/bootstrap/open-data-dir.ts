@@ -3,6 +3,7 @@
  * server/etcdserver/bootstrap.go).
  */
 
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { closeAfterFailure, withClosing } from "../../../io/closing.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
@@ -66,7 +67,7 @@ async function adoptReceivedDatabase(
     // between the WAL and the newer database.
     await syncLog(environment, log);
     await installReceivedDatabase(fileSystem, dirs, path);
-    logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": log.start.index });
+    logger.info("Recovering from snapshot backend", { path, "snapshot-index": log.start.index });
   });
 }
 
@@ -85,7 +86,7 @@ async function defragmentAtStart({ backend }: OpenDatabase, thresholdMegabytes: 
       // DIVERGES: etcd fails to start. Here the start continues if the database is unchanged, for example because the
       // disk had no space for the copy.
       if (backend.fatalError !== undefined) throw error;
-      logger.warn("the database is not defragmented", { error: String(error) });
+      logger.warn("the database is not defragmented", { error: reasonOf(error) });
     }
     return;
   }

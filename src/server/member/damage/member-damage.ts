@@ -6,6 +6,7 @@
  * Damage that is only a failed read also clears when the same location becomes readable again (`failed-read-job.ts`).
  */
 import { DamageError } from "../../../base/errors/damage-error.ts";
+import { DifferenceError } from "../../../base/errors/damage-refusal.ts";
 import type { Repair } from "../../../core/repair/repair-plan.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -22,47 +23,88 @@ export class MemberDamage {
   readonly onChange: Set<(damage: DamageError | undefined) => void>;
   /** The past repairs of this data directory, including those by earlier processes. */
   repairs: readonly Repair[];
+  /** True while a database that was restored or put in place by hand has not been compared with the voters' yet. */
+  isUnproven: boolean;
+  /**
+   * Resolves when a starting member has learned what it can about its data before it sends them to `receiver`. The
+   * result is true if the receiver's data contradict them, and no majority has confirmed them.
+   */
+  untilCompared: (receiver?: bigint) => Promise<boolean>;
   readonly #member: DamagedMember;
   /**
    * The hash mismatch of each database that was outvoted (a majority of the voters has a different hash), keyed by its
    * backend object.
    */
   readonly #outvoted: WeakMap<object, DamageError>;
+  /** See {@link dispute}. It outlasts the database, because one that replaces it is not proven either. */
+  #dispute: DamageError | undefined;
   #wal: DamageError | undefined;
   #announced: readonly DamageError[];
 
   constructor(member: DamagedMember) {
     this.onChange = new Set();
     this.repairs = [];
+    this.isUnproven = false;
+    this.untilCompared = () => Promise.resolve(false);
     this.#member = member;
     this.#outvoted = new WeakMap();
+    this.#dispute = undefined;
     this.#wal = undefined;
     this.#announced = [];
   }
 
   get database(): DamageError | undefined {
+    return this.#provenDamage ?? this.#dispute;
+  }
+
+  /** True if the database differs from another voter's, but nothing shows that it is the wrong one. */
+  get isOnlyDisputed(): boolean {
+    return this.#dispute !== undefined && this.#provenDamage === undefined && this.#wal === undefined;
+  }
+
+  get #provenDamage(): DamageError | undefined {
     const { backend } = this.#member.state;
     const outvoted = this.#outvoted.get(backend);
     return backend.damage?.failedRead === undefined ? (backend.damage ?? outvoted) : (outvoted ?? backend.damage);
   }
 
   /**
-   * True if the database's hash differs from that of a majority of the voters. No checksum shows which keys are wrong.
+   * True if the database's hash differs from that of a majority of the voters, or is disputed. No checksum shows which
+   * keys are wrong.
    */
   get isOutvoted(): boolean {
-    return this.#outvoted.has(this.#member.state.backend);
+    return this.#dispute !== undefined || this.#outvoted.has(this.#member.state.backend);
   }
 
   /**
    * Records that a majority has a different hash at `revision`: the database holds wrong data under valid checksums.
    */
   outvote(revision: number): void {
+    const { path } = this.#member.state.backend;
+    const reason = `its hash at revision ${revision} differs from that of a majority of the voters`;
+    this.#markOutvoted(new DamageError(`${path}: ${reason}`, { part: "database", path, offset: -1, reason }));
+  }
+
+  #markOutvoted(damage: DamageError): void {
     const { backend } = this.#member.state;
     if (this.#outvoted.has(backend)) return;
-    const { path } = backend;
-    const reason = `its hash at revision ${revision} differs from that of a majority of the voters`;
-    this.#outvoted.set(backend, new DamageError(`${path}: ${reason}`, { part: "database", path, offset: -1, reason }));
+    this.#outvoted.set(backend, damage);
     this.refresh();
+  }
+
+  /**
+   * Records that a starting member's data differs from a voter's (ADR 0067). The member then refuses what an outvoted
+   * one does, but is repaired only if a majority agrees on other data.
+   */
+  dispute(reason: string, { hasMajority }: { readonly hasMajority: boolean }): void {
+    this.#dispute = new DifferenceError({ path: this.#member.state.backend.path, reason });
+    if (hasMajority) this.#markOutvoted(this.#dispute);
+  }
+
+  /** Records that a starting member has proved its state. */
+  endDispute(): void {
+    this.isUnproven = false;
+    this.#dispute = undefined;
   }
 
   get wal(): DamageError | undefined {
@@ -85,7 +127,7 @@ export class MemberDamage {
    */
   refresh(): void {
     const { clock, logger } = this.#member;
-    const present = [this.database, this.#wal].filter((damage) => damage !== undefined);
+    const present = [this.#provenDamage, this.#wal].filter((damage) => damage !== undefined);
     const found = present.filter((damage) => !this.#announced.includes(damage));
     const ended = this.#announced.filter((damage) => !present.includes(damage));
     if (found.length === 0 && ended.length === 0) return;
@@ -95,7 +137,8 @@ export class MemberDamage {
       else if (!present.some((damage) => damage.part === part))
         logger.warn("the read error has ended; check the disk", { part, path });
     }
-    for (const { part, path, message } of found)
+    // The proof of the state logs a difference itself.
+    for (const { part, path, message } of found.filter((damage) => !(damage instanceof DifferenceError)))
       logger.error(`the ${part === "wal" ? "WAL" : "database"} is damaged; \`etcdctl doctor\` prints the next step`, {
         path,
         error: message,

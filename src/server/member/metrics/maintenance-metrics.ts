@@ -1,6 +1,5 @@
 /** Metrics of the automatic maintenance that a member performs. etcd has none of these metric families. */
 import type { MetricFamilies } from "../../../api/http/metric-families.ts";
-import { FLAGS_FORM, type SettingsForm } from "../../../base/text/settings-form.ts";
 
 const ACTIONS = ["defragment", "disarm", "compact", "join", "replace", "promote", "bootstrap", "restore"] as const;
 
@@ -37,6 +36,8 @@ export class MaintenanceMetrics {
   admitsClientsAsPeers: () => boolean;
   /** Returns the member's configured peer URLs if the cluster has registered the default peer URL for it instead. */
   unregisteredPeerUrls: () => string | undefined;
+  /** Returns the names in --initial-cluster that have never been members of the cluster. */
+  absentMembers: () => readonly string[];
 
   constructor() {
     this.actions = new Map(ACTIONS.map((action) => [action, 0]));
@@ -48,6 +49,7 @@ export class MaintenanceMetrics {
     this.rootLogin = () => undefined;
     this.admitsClientsAsPeers = () => false;
     this.unregisteredPeerUrls = () => undefined;
+    this.absentMembers = () => [];
   }
 
   count(action: MaintenanceAction): void {
@@ -95,15 +97,19 @@ export function maintenanceFamilies(families: MetricFamilies, metrics: Maintenan
 }
 
 /** Registers the metrics through which `etcdctl doctor` learns about a member's settings. */
-export function adviceFamilies(
-  families: MetricFamilies,
-  metrics: MaintenanceMetrics,
-  { usual, path, exceptions }: SettingsForm = FLAGS_FORM,
-): void {
+export function adviceFamilies(families: MetricFamilies, metrics: MaintenanceMetrics, configFile: string = ""): void {
   families.gauge(
     "etcd_ts_maintenance_configured_by",
-    "Always 1. Whether the member is configured by flags, variables or a file, and which options have the other form.",
-    () => [{ labels: { form: usual, path, exceptions: exceptions.join(",") }, value: 1 }],
+    "Always 1. The form is file, with its path, or flags, which includes variables.",
+    () => [{ labels: { form: configFile === "" ? "flags" : "file", path: configFile }, value: 1 }],
+  );
+  families.gauge(
+    "etcd_ts_maintenance_initial_cluster_absent",
+    "1 if --initial-cluster is not in force. The label has the listed names that are not members.",
+    () => {
+      const names = metrics.absentMembers();
+      return [{ labels: { names: names.join(",") }, value: Number(names.length > 0) }];
+    },
   );
   families.gauge(
     "etcd_ts_maintenance_root_login",

@@ -22,6 +22,8 @@ export class MemberMetrics {
   heartbeatSendFailures: number;
   snapshotApplyInProgress: number;
   learnerPromotions: number;
+  /** True if the member has lost its backup settings. */
+  hasBackupEnded: boolean;
   readonly maintenance: MaintenanceMetrics;
   readonly catchUp: CatchUpMetrics;
   readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number };
@@ -61,6 +63,7 @@ export class MemberMetrics {
     this.heartbeatSendFailures = 0;
     this.snapshotApplyInProgress = 0;
     this.learnerPromotions = 0;
+    this.hasBackupEnded = false;
     this.maintenance = new MaintenanceMetrics();
     this.catchUp = new CatchUpMetrics();
     this.disk = { scrubs: 0, scrubbedBytes: 0, walServedBytes: 0, walKeptBytes: 0 };

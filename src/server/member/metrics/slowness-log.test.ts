@@ -13,7 +13,7 @@ test("repeats of a warning are counted by cause, and the slowest repeat is repor
     ...SILENT_LOGGER,
     warn: (message: string, fields?: LogFields) => void lines.push([message, fields]),
   };
-  const wait = { queuedMs: 0, throttledMs: 0 };
+  const wait = { queuedMs: 0, throttledMs: 0, ranMs: 0, readLimit: () => 1 };
   const log = new SlownessLog({
     clock,
     logger,
@@ -53,9 +53,10 @@ test("cpuWaitReader() reads both kinds of control group, and nothing where there
   for (const group of [v1, v2]) {
     const files: Record<string, string> = { ...schedstat, ...group };
     const wait = cpuWaitReader((path) => files[path]);
-    assert.deepEqual(wait(), { queuedMs: 7, throttledMs: 0 }, "what came before this process does not count");
+    assert.deepEqual([wait()?.queuedMs, wait()?.throttledMs], [7, 0], "what came before this process does not count");
     files["/c/pod/cpu.stat"] = files["/c/pod/cpu.stat"]!.replace(" 3000", " 5000");
-    assert.deepEqual(wait(), { queuedMs: 7, throttledMs: 2 });
+    assert.deepEqual([wait()?.queuedMs, wait()?.throttledMs], [7, 2]);
+    assert.ok(wait()!.ranMs > 0);
   }
   assert.equal(waitOf({}), undefined);
 });
@@ -70,4 +71,31 @@ test("cpuWaitReader() sees the CPU limit of an ancestor", () => {
   const wait = cpuWaitReader((path) => files[path]);
   files["/c/slice/cpu.stat"] = "throttled_usec 9000\n";
   assert.equal(wait()?.throttledMs, 8);
+});
+
+test("cpuWaitReader() reads the lowest CPU limit of a control group and its ancestors, as it is now", () => {
+  const kinds = [
+    ["1:cpu:", "cgroup cgroup rw,cpu", "cpu.cfs_quota_us", "-1\n", (quota: number) => `${quota}\n`],
+    ["0::", "cgroup2 cgroup2 rw", "cpu.max", "max 50000\n", (quota: number) => `${quota} 50000\n`],
+  ] as const;
+  for (const [prefix, mount, name, none, limited] of kinds) {
+    const files: Record<string, string> = {
+      "/proc/self/cgroup": `${prefix}/pod/member\n`,
+      "/proc/self/mountinfo": `1 1 0:1 / /c rw - ${mount}\n`,
+    };
+    const [pod, member] = [`/c/pod/${name}`, `/c/pod/member/${name}`];
+    for (const group of ["/c/pod", "/c/pod/member"]) {
+      files[`${group}/cpu.stat`] = "throttled_usec 0\n";
+      files[`${group}/cpu.cfs_period_us`] = "50000\n";
+    }
+    const { readLimit } = cpuWaitReader((path) => files[path])()!;
+    const limitWith = (texts: Record<string, string>): number => {
+      Object.assign(files, texts);
+      return readLimit();
+    };
+    assert.equal(readLimit(), Number.POSITIVE_INFINITY);
+    assert.equal(limitWith({ [pod]: none, [member]: none }), Number.POSITIVE_INFINITY);
+    assert.equal(limitWith({ [member]: limited(100_000) }), 2);
+    assert.equal(limitWith({ [pod]: limited(5000) }), 0.1);
+  }
 });

@@ -3,11 +3,14 @@
  *
  * DIVERGES: etcd logs every slow request, which adds to the load, and blames the disk without measuring it.
  */
+
 import type { MetricFamilies } from "../../../api/http/metric-families.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
+import type { CpuReading } from "../../../core/health/vitals-meter.ts";
 import { type RecentWaits, SAMPLE_MS, type SlowCause } from "../../../core/latency/recent-waits.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { LogFields } from "../../../io/logger.ts";
+import type { CpuWait } from "../../../io/node/cpu-wait.ts";
 import type { Platform } from "../member-environment.ts";
 import type { Job } from "../upkeep/job.ts";
 
@@ -42,7 +45,7 @@ type Parts = Pick<Platform, "clock" | "logger" | "cpuWait"> & {
 export class SlownessLog implements Job {
   readonly #parts: Parts;
   readonly #periods: Map<string, Period> = new Map();
-  #last: { readonly queuedMs: number; readonly throttledMs: number } | undefined = undefined;
+  #last: CpuWait | undefined = undefined;
   #cpuWaitMs = 0;
   #timer: Timer | undefined = undefined;
 
@@ -65,8 +68,8 @@ export class SlownessLog implements Job {
     this.#endPeriods(Number.POSITIVE_INFINITY);
   }
 
-  /** Logs a slow event, subject to the rate limit. `message` may be a function of the diagnosed cause. */
-  warn(message: string | ((cause: SlowCause) => string), { tookMs, needsPeers, fields }: SlowEvent): void {
+  /** Logs a slow event, subject to the rate limit. */
+  warn(message: string, { tookMs, needsPeers, fields }: SlowEvent): void {
     const { clock, logger, waits } = this.#parts;
     const roundTripMs = needsPeers ? this.#parts.roundTripMs() : 0;
     const now = { atMs: clock.now(), cpuWaitMs: this.#readCpuWaitMs(), roundTripMs };
@@ -78,20 +81,25 @@ export class SlownessLog implements Job {
       "longest-wal-sync": durationText(longestSyncMs),
       "peer-round-trip": roundTripMs === 0 ? undefined : durationText(roundTripMs),
     });
-    const text = typeof message === "string" ? message : message(cause);
-    const period = this.#periods.get(text) ?? {
+    const period = this.#periods.get(message) ?? {
       endMs: now.atMs + PERIOD_MS,
       lines: 0,
       omitted: {},
       slowest: undefined,
     };
-    this.#periods.set(text, period);
+    this.#periods.set(message, period);
     if (++period.lines <= LINES_MAX) {
-      logger.warn(text, all());
+      logger.warn(message, all());
       return;
     }
     period.omitted[cause] = (period.omitted[cause] ?? 0) + 1;
     if (tookMs > (period.slowest?.tookMs ?? 0)) period.slowest = { tookMs, fields: all() };
+  }
+
+  /** Returns how long the process has waited for a CPU and has run, and its limit, if the OS reports them. */
+  readCpu(): CpuReading | undefined {
+    const waitMs = this.#readCpuWaitMs();
+    return waitMs === undefined ? undefined : { waitMs, ranMs: this.#last!.ranMs, limit: this.#last!.readLimit() };
   }
 
   families(f: MetricFamilies): void {

@@ -5,8 +5,8 @@
  */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
-import type { SlowCause } from "../../../core/latency/recent-waits.ts";
 import { quorumOf } from "../../../core/membership/reconfig-check.ts";
 import { describeLeaderChange } from "../../../core/raft/describe.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -94,16 +94,14 @@ export class Leadership {
     if (text !== undefined) logger.with({ logger: "raft" }).info(text);
   }
 
-  /** Call before each Raft tick. Returns false if this tick is late because the whole process was paused. */
-  tick(): boolean {
+  /** Call before each Raft tick. */
+  tick(): void {
     const { clock, config } = this.#member;
-    const isInTime = clock.now() - this.#driver.lastTickMs < 3 * config.heartbeatIntervalMs;
     // A leadership transfer resets Raft's election timer, so earlier ticks no longer prove anything.
     if (this.#driver.node.isTransferring) this.#ticksMs = [Number.NEGATIVE_INFINITY];
     else if (this.#ticksMs.push(clock.now()) > 2 * config.electionTicks) this.#ticksMs.shift();
     this.#confirmAfterPause();
     if (this.#member.isLeader && this.#member.state.cluster.members().length > 1) this.#checkHeartbeatInTime();
-    return isInTime;
   }
 
   /**
@@ -162,7 +160,7 @@ export class Leadership {
     try {
       await member.linearizableRead();
     } catch (error) {
-      member.logger.warn("Failed to check current member's leadership", { error: String(error) });
+      member.logger.warn("Failed to check current member's leadership", { error: reasonOf(error) });
       return false;
     }
     this.#ticksMs = [requestedMs];
@@ -207,13 +205,12 @@ export class Leadership {
       "heartbeat-interval": goDurationTextMs(heartbeatIntervalMs),
       "expected-duration": goDurationTextMs(2 * heartbeatIntervalMs),
       "exceeded-duration": goDurationTextMs(exceededMs),
+      "next-step":
+        "the field `cause` has the measured cause, which need not be the disk. `etcdctl doctor` has remedies",
     });
-    slowness.warn(lateHeartbeatText, { tookMs: exceededMs + heartbeatIntervalMs, needsPeers: false, fields });
+    slowness.warn(
+      "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
+      { tookMs: exceededMs + heartbeatIntervalMs, needsPeers: false, fields },
+    );
   }
-}
-
-function lateHeartbeatText(cause: SlowCause): string {
-  const text = "leader failed to send out heartbeat on time; took too long, leader is overloaded";
-  if (cause === "cpu") return `${text} and has waited for a core`;
-  return cause === "disk" ? `${text} likely from slow disk` : text;
 }

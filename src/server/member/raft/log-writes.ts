@@ -19,6 +19,8 @@ import type { Clock } from "../../../io/clock.ts";
 
 /** The Raft log on disk. A failed write is fatal: the member stops. */
 export interface RaftLogWriter {
+  /** True while a write is being retried because the disk is full. */
+  readonly isWaitingForSpace?: boolean;
   /**
    * Appends to the WAL. Returns a promise that resolves when the write is durable, or undefined if there is nothing to
    * wait for. `hardState` is undefined if it has not changed. A change of only `commit`, without entries, needs no
@@ -62,7 +64,36 @@ interface Installation {
   newestResponse: Message | undefined;
 }
 
+/** One write of the WAL, with all the appends that it makes durable. */
+interface UnfinishedWrite {
+  readonly write: Promise<void> | undefined;
+  /** Resolves when this write and all earlier ones are durable. */
+  readonly saved: Promise<unknown>;
+  /** The entries of each append. A later append may replace entries of an earlier one. */
+  readonly batches: (readonly Entry[])[];
+  readonly snapshot: Snapshot | undefined;
+  hardState: HardState | undefined;
+  responses: readonly Message[];
+  isCommitOnly: boolean;
+}
+
 const isStorageResponse = ({ type }: Message): boolean => type === MessageType.MsgStorageAppendResp;
+
+/** Joins two lists of responses, without those that a later response of the same kind implies. */
+function joinResponses(earlier: readonly Message[], later: readonly Message[]): Message[] {
+  const implies = (next: Message, before: Message): boolean =>
+    next.type === before.type && next.term === before.term && next.to === before.to && next.reject === before.reject;
+  const joined = earlier.slice();
+  for (const response of later) {
+    const at = joined.findIndex((before) => implies(response, before));
+    const before = at < 0 ? undefined : joined.splice(at, 1)[0];
+    // The response to a repeated append acknowledges less than an earlier response may have.
+    const isLess =
+      response.type === MessageType.MsgAppResp && !response.reject && response.index < (before?.index ?? 0);
+    joined.push(isLess ? before! : response);
+  }
+  return joined;
+}
 
 export class LogWrites {
   readonly #log: RaftLogWriter;
@@ -71,11 +102,10 @@ export class LogWrites {
   readonly #owner: LogWritesOwner;
   #stopped: boolean;
   #lastHardState: HardState;
-  /** The number of writes that are not durable yet. */
-  #writing: number;
+  /** The writes that are not durable yet, oldest first. */
+  readonly #unfinished: UnfinishedWrite[];
   /** When the oldest unfinished write reached the head of the queue. */
   #progressMs: number;
-  #lastWrite: Promise<unknown>;
   /** The unfinished write of a received snapshot. Later log writes wait for it. */
   #snapshotWrite: Promise<void> | undefined;
   /** The installation of the newest durable snapshot, while it is in progress. */
@@ -91,15 +121,14 @@ export class LogWrites {
     this.#owner = owner;
     this.#stopped = false;
     this.#lastHardState = options.hardState;
-    this.#writing = 0;
+    this.#unfinished = [];
     this.#progressMs = 0;
-    this.#lastWrite = Promise.resolve();
     this.#snapshotWrite = undefined;
     this.#installation = undefined;
   }
 
   get isWriting(): boolean {
-    return this.#writing > 0;
+    return this.#unfinished.length > 0;
   }
 
   /**
@@ -107,7 +136,7 @@ export class LogWrites {
    * write.
    */
   stallMs(): number {
-    return this.#writing === 0 ? 0 : this.#clock.now() - this.#progressMs;
+    return this.isWriting ? this.#clock.now() - this.#progressMs : 0;
   }
 
   /** Suppresses the callbacks of all unfinished writes. */
@@ -132,33 +161,61 @@ export class LogWrites {
     const isCommitOnly = !mustSync && hardState !== undefined;
     const write =
       snapshot === undefined ? this.#append(hardState, entries) : this.#saveWithSnapshot(snapshot, hardState, entries);
-    if (write === undefined && this.#writing === 0) {
+    const last = this.#unfinished.at(-1);
+    if (write === undefined && last === undefined) {
       // Everything is durable already, so Raft can continue in this event-loop iteration.
       this.#consumer.appended(entries, undefined, hardState);
       this.#respond(responses, isCommitOnly);
       return;
     }
-    if (this.#writing++ === 0) this.#progressMs = this.#clock.now();
+    // Appends that become durable together share one record, so that a long stall costs little memory per append.
+    const isShared = write === undefined ? entries.length === 0 : write === last?.write;
+    if (last !== undefined && last.snapshot === undefined && isShared) {
+      if (entries.length > 0) last.batches.push(entries);
+      last.hardState = hardState ?? last.hardState;
+      last.isCommitOnly &&= isCommitOnly;
+      last.responses = joinResponses(last.responses, responses);
+      return;
+    }
+    if (last === undefined) this.#progressMs = this.#clock.now();
     // The responses acknowledge everything appended so far, so they also wait for earlier unfinished writes. Otherwise
     // a write that was queued after a snapshot could be reported after a later write that became durable at the same
     // time.
-    const saved = this.#writing === 1 && write !== undefined ? write : Promise.all([this.#lastWrite, write]);
-    this.#lastWrite = saved;
-    saved.then(
-      () => {
-        this.#writing--;
-        this.#progressMs = this.#clock.now();
-        if (this.#stopped) return;
-        this.#consumer.appended(entries, snapshot, hardState);
-        if (snapshot === undefined) this.#respond(responses, isCommitOnly);
-        else this.#install(snapshot, responses);
-      },
-      (error: unknown) => {
-        this.#writing--;
-        this.#onError(error);
-      },
-    );
+    const saved = last === undefined ? write! : Promise.all([last.saved, write]);
+    const batches = entries.length > 0 ? [entries] : [];
+    const unfinished: UnfinishedWrite = { write, saved, batches, snapshot, hardState, responses, isCommitOnly };
+    this.#unfinished.push(unfinished);
+    saved.then(this.#onSaved, this.#onWriteError);
   }
+
+  /**
+   * Returns the write after which the log is durable up to `index`, or undefined if it is durable already. An
+   * unfinished write counts even if it only replaces entries that are on disk.
+   */
+  writeOf(index: number): Promise<unknown> | undefined {
+    return this.#unfinished.findLast(({ batches }) => batches.some((entries) => entries[0]!.index <= index))?.saved;
+  }
+
+  /** The responses that wait for the disk, oldest first. */
+  heldResponses(): Message[] {
+    return this.#unfinished.flatMap(({ responses }) => responses);
+  }
+
+  /** Writes finish in the order in which they were started. */
+  readonly #onSaved = (): void => {
+    const { batches, snapshot, hardState, responses, isCommitOnly } = this.#unfinished.shift()!;
+    this.#progressMs = this.#clock.now();
+    if (this.#stopped) return;
+    for (let i = 0; i < batches.length - 1; i++) this.#consumer.appended(batches[i]!, undefined, undefined);
+    this.#consumer.appended(batches.at(-1) ?? [], snapshot, hardState);
+    if (snapshot === undefined) this.#respond(responses, isCommitOnly);
+    else this.#install(snapshot, responses);
+  };
+
+  readonly #onWriteError = (error: unknown): void => {
+    this.#unfinished.shift();
+    this.#onError(error);
+  };
 
   #respond(responses: readonly Message[], isCommitOnly: boolean): void {
     const installation = this.#installation;

@@ -35,6 +35,10 @@ export class MemberLog implements RaftLogWriter {
     return this.#wal.outOfSpace;
   }
 
+  get isWaitingForSpace(): boolean {
+    return this.#wal.isWaitingForSpace;
+  }
+
   get bytesWritten(): number {
     return this.#wal.bytesWritten;
   }

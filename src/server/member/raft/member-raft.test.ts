@@ -10,7 +10,7 @@ test("a new single member campaigns once, when its bootstrap entries are applied
   const logger = recordingLogger(keep);
   const etcd = await startEtcd({ logger });
   await etcd.close();
-  const stands = lines.findIndex((line) => line.includes("standing for election at once"));
+  const stands = lines.findIndex((line) => line.includes("started as single-node"));
   const added = lines.findIndex((line) => line.includes("added member"));
   assert.ok(added >= 0 && stands > added, lines.join("\n"));
   assert.equal(lines.filter((line) => line.includes("cannot campaign")).length, 0);

@@ -5,28 +5,31 @@
 
 import { idHex } from "../../../base/bytes.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
-import { type Entry, type Message, MessageType, NONE, type Snapshot } from "../../../core/raft/types.ts";
+import { LostEntriesError } from "../../../core/raft/lost-entries-error.ts";
+import { type Entry, type Message, MessageType, NONE, type Snapshot, snapshotTerm } from "../../../core/raft/types.ts";
+import { RESTORE_TERM } from "../../../core/start/findings.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { requestTimeoutMs } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberParts } from "../member-parts.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
+import { holdingTimeoutNow } from "./early-timeout-now.ts";
 import { type ElectionTickAdvance, type ElectionTicksHost, electionTicksOf } from "./election-ticks.ts";
+import { FastElection } from "./fast-election.ts";
 import { Leadership, type LeadershipHost } from "./leadership.ts";
 import { LinearizableReads } from "./linearizable-reads.ts";
+import { LostProposals } from "./lost-proposals.ts";
 import { MemberLog } from "./member-log.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { Proposer } from "./proposer.ts";
 import { RaftDriver } from "./raft-driver.ts";
 import { createRaftNode } from "./raft-node.ts";
 import { RequestIdGenerator } from "./request-id.ts";
-import { UnwritableLeader, type UnwritableLeaderHost } from "./unwritable-leader.ts";
 import { WalCatchUp } from "./wal-catch-up.ts";
 
 type RaftHost = ElectionTicksHost &
   LeadershipHost &
-  UnwritableLeaderHost &
   Pick<
     MemberHost,
     "appliedIndex" | "clock" | "config" | "fail" | "follower" | "metrics" | "misplacement" | "node" | "peers" | "state"
@@ -51,13 +54,16 @@ export class MemberRaft {
   readonly reads: LinearizableReads;
   readonly pending: PendingRequests;
   readonly proposer: Proposer;
+  readonly fastElection: FastElection;
   readonly #member: RaftHost;
+  readonly #lostProposals: LostProposals;
   readonly #catchUp: WalCatchUp;
   readonly #decisions: RaftDecisions;
   readonly #soleVoter: SoleVoter;
   readonly #electionTicks: ElectionTickAdvance;
-  readonly #unwritable: UnwritableLeader;
+  readonly #step: (message: Message) => void;
   readonly #snapshotRetries: SnapshotRetries;
+  #unknownCandidate: bigint | undefined = undefined;
   #heartbeat: Timer | undefined;
 
   constructor(member: RaftHost, parts: MemberParts, decisions: RaftDecisions) {
@@ -90,8 +96,9 @@ export class MemberRaft {
         isInDoubt: () => this.leadership.isInDoubt,
         cancelIfUnwanted: (suffix) => this.proposer.cancelIfUnwanted(suffix),
         dropped: (suffix) => this.proposer.dropped(suffix),
+        submitted: (suffix, data, term) => this.pending.submitted(suffix, data, term),
         applyEntries: (entries, done) => this.#applyEntries(entries, done),
-        applySnapshot: (snapshot, done) => decisions.applySnapshot(snapshot, done),
+        applySnapshot: (snapshot, done) => this.#applySnapshot(snapshot, done),
         readState: (context, index) => this.reads.confirmed(context, index),
         softState: (state) => this.leadership.changed(state),
         appended: (entries, snapshot, state) => this.log.appended(entries, snapshot, state),
@@ -113,9 +120,11 @@ export class MemberRaft {
       applyLag: () => this.log.committedIndex - appliedIndex(),
       refusal: (field) => member.follower?.refuse(field) ?? member.misplacement,
     });
+    this.#lostProposals = new LostProposals({ clock, driver, pending: this.pending, proposer: this.proposer });
+    this.fastElection = new FastElection(member, driver);
     this.#soleVoter = new SoleVoter({ memberId, driver, logger });
     this.#electionTicks = electionTicksOf(member, driver);
-    this.#unwritable = new UnwritableLeader(member);
+    this.#step = holdingTimeoutNow(driver, clock, config.electionTicks * config.heartbeatIntervalMs);
     this.#snapshotRetries = new SnapshotRetries();
   }
 
@@ -131,6 +140,7 @@ export class MemberRaft {
   stop(): void {
     this.#heartbeat?.cancel();
     this.#electionTicks.stop();
+    this.fastElection.stop();
     this.driver.stop();
   }
 
@@ -142,9 +152,38 @@ export class MemberRaft {
 
   /** Handles a Raft message from a peer. */
   step(message: Message): void {
+    if (this.driver.node.voterCount === 1 && this.#showsLargerCluster(message)) {
+      const reason = `this member leads a cluster of one, but member ${idHex(message.from)} is part of a larger one with the same ID`;
+      this.#member.fail(new LostEntriesError(`${reason}: this member has lost its data, or is an old copy`));
+      return;
+    }
+    if (!this.fastElection.admits(message)) return;
     this.#member.metrics.catchUp.received(message);
-    this.driver.step(message);
+    this.#step(message);
     if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
+  }
+
+  /** Reports that messages to a peer were lost, or that its port refuses connections. */
+  reportUnreachable(id: bigint): void {
+    this.driver.reportUnreachable(id);
+    if (id === this.driver.node.leader) this.fastElection.check();
+  }
+
+  /**
+   * The only voter takes part in every change of the membership. So voters that it has never heard of prove that it has
+   * forgotten how its cluster grew. One candidate alone is not enough: it may be left over from before a restore.
+   *
+   * DIVERGES (ADR 0056): etcd follows their leader, and applies its entries on top of what it has written alone.
+   */
+  #showsLargerCluster({ type, from, term }: Message): boolean {
+    const { node } = this.driver;
+    const { cluster } = this.#member.state;
+    if (node.leader !== node.id || cluster.member(from) !== undefined || cluster.isRemoved(from)) return false;
+    // No leader has the term of a cluster's first entries.
+    if (type === MessageType.MsgApp || type === MessageType.MsgHeartbeat) return term > RESTORE_TERM;
+    if (type !== MessageType.MsgPreVote && type !== MessageType.MsgVote) return false;
+    this.#unknownCandidate ??= from;
+    return this.#unknownCandidate !== from;
   }
 
   /** Fails all pending and future proposals and reads with "server stopped", since Raft will confirm none of them. */
@@ -155,11 +194,10 @@ export class MemberRaft {
 
   /** Runs once per heartbeat interval. Ticks Raft, and checks the timeouts of proposals, reads and snapshot retries. */
   #tick(): void {
-    const isInTime = this.leadership.tick();
+    this.leadership.tick();
     this.#catchUp.tick();
     this.driver.tick();
-    // Skip the disk check after a pause of the whole process: writes that finished meanwhile still look stalled.
-    if (isInTime) this.#unwritable.tick(this.driver.writeStallMs(), this.driver.isBacklogFull);
+    this.fastElection.check();
     this.proposer.tick((startMs) => this.leadership.timeoutError(startMs));
     const nowMs = this.#member.clock.now();
     this.reads.tick(nowMs);
@@ -170,8 +208,17 @@ export class MemberRaft {
     this.log.committed(entries.at(-1)!.index);
     this.#decisions.applyEntries(entries, () => {
       done();
+      this.#lostProposals.applied(entries.at(-1)!.term);
       this.proposer.applied();
       this.#soleVoter.campaignIfAlone();
+    });
+  }
+
+  #applySnapshot(snapshot: Snapshot, done: () => void): void {
+    this.#lostProposals.snapshotReceived();
+    this.#decisions.applySnapshot(snapshot, () => {
+      done();
+      this.#lostProposals.applied(snapshotTerm(snapshot));
     });
   }
 
@@ -184,6 +231,7 @@ export class MemberRaft {
     for (const message of messages) {
       if (state.cluster.isRemoved(message.to)) continue;
       this.#catchUp.needed.sending(message);
+      this.fastElection.sending(message);
       if (message.type === MessageType.MsgSnap) void this.#sendSnapshot(message);
       else out.push(message);
     }
@@ -230,7 +278,7 @@ class SoleVoter {
     const { voters, votersOutgoing } = config.confState();
     if (voters.length !== 1 || voters[0] !== this.#memberId || votersOutgoing.length > 0) return;
     this.#campaigned = true;
-    this.#logger.info("started as single-node; standing for election at once", {
+    this.#logger.info("started as single-node; fast-forwarding election ticks", {
       "local-member-id": idHex(this.#memberId),
     });
     this.#driver.campaign();

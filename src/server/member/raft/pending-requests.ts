@@ -30,6 +30,8 @@ export interface PendingRequest {
    * what the log held when `call.cancelled` was last checked.
    */
   readonly goesFirst?: boolean;
+  /** If true, the request fails when its leader has lost it. Otherwise it is proposed again. */
+  readonly isProposedOnce?: boolean;
   /** The client's address, for the slow-request log. */
   readonly remoteAddress?: string | undefined;
   /** A tracing span. It gets one event when the request is proposed, and another when the result is known. */
@@ -49,7 +51,13 @@ export interface PendingSlot {
   readonly request: PendingRequest;
   /** The request's field number in InternalRaftRequest, or 0 for a membership change. */
   readonly field: number;
+  /** The only term in which the submitted proposal can commit. 0 while it is queued, and for a membership change. */
+  term: number;
+  /** The submitted proposal, if it may be proposed again. */
+  data: Uint8Array | undefined;
 }
+
+const oldestFirst = (a: PendingSlot, b: PendingSlot): number => a.startMs - b.startMs || a.id - b.id;
 
 export class PendingRequests {
   readonly #slots: IdTable<PendingSlot>;
@@ -75,7 +83,7 @@ export class PendingRequests {
   /** Registers a request. After {@link close}, the request fails immediately instead. */
   add(suffix: number, startMs: number, request: PendingRequest, field: number = 0): void {
     if (this.#closedWith !== undefined) request.settle(undefined, this.#closedWith);
-    else this.#slots.add({ id: suffix, startMs, request, field });
+    else this.#slots.add({ id: suffix, startMs, request, field, term: 0, data: undefined });
   }
 
   /** True until the request is settled. */
@@ -97,6 +105,22 @@ export class PendingRequests {
     return request !== undefined && !request.abandoned && request.call?.cancelled !== true;
   }
 
+  /** Records that the request's proposal has entered Raft in this term. */
+  submitted(suffix: number, data: Uint8Array, term: number): void {
+    const slot = this.#slots.get(suffix);
+    if (slot === undefined) return;
+    slot.term = term;
+    if (slot.request.isProposedOnce !== true) slot.data = data;
+  }
+
+  /** The requests whose proposals were submitted in a term before this one, oldest first. */
+  submittedBefore(term: number): PendingSlot[] {
+    return this.#slots
+      .all()
+      .filter((slot) => slot.term > 0 && slot.term < term)
+      .sort(oldestFirst);
+  }
+
   /** Removes the request from the table and returns it. The caller must settle it. */
   take(suffix: number): PendingSlot | undefined {
     return this.#slots.delete(suffix);
@@ -109,7 +133,7 @@ export class PendingRequests {
   expire(nowMs: number, errorFor: (startMs: number) => EtcdError): number {
     if (this.#slots.size === 0) return 0;
     const expired = this.#slots.all().filter((slot) => nowMs - slot.startMs >= this.timeoutMs);
-    expired.sort((a, b) => a.startMs - b.startMs || a.id - b.id);
+    expired.sort(oldestFirst);
     for (const { id, startMs } of expired) this.fail(id, nowMs, errorFor(startMs));
     return expired.length;
   }

@@ -2,13 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newConfChange } from "../../../core/raft/conf-change.ts";
 import type { RawNode } from "../../../core/raft/raw-node.ts";
-import { ConfChangeType, type Entry, MessageType, newMessage } from "../../../core/raft/types.ts";
-import { ProposalQueue } from "./proposal-queue.ts";
+import { ConfChangeType, type Message, MessageType, newMessage } from "../../../core/raft/types.ts";
+import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
+
+const basicStatus = () => ({ hardState: { term: 7 } });
 
 test("the callback of a cancelled request may propose another, and no proposal is lost or submitted twice", () => {
   const submitted: number[] = [];
   const node = {
-    proposeEntries(entries: Entry[]): void {
+    basicStatus,
+    step({ entries }: Message): void {
       submitted.push(...entries.map(({ data }) => data[0]!));
     },
   };
@@ -22,6 +25,7 @@ test("the callback of a cancelled request may propose another, and no proposal i
         return true;
       },
       dropped: () => assert.fail("raft takes all"),
+      submitted: (suffix, data, term) => assert.deepEqual([data[0], term], [suffix, 7]),
     },
     0,
   );
@@ -33,7 +37,8 @@ test("the callback of a cancelled request may propose another, and no proposal i
 test("a dropped proposal is reported at once, and an abandoned membership change is not proposed", () => {
   const told: string[] = [];
   const node = {
-    proposeEntries: () => "dropped",
+    basicStatus,
+    step: () => "dropped",
     proposeConfChange({ nodeId }: { nodeId: bigint }): string {
       told.push(`proposed ${nodeId}`);
       return "dropped";
@@ -42,6 +47,7 @@ test("a dropped proposal is reported at once, and an abandoned membership change
   const owner = {
     cancelIfUnwanted: (suffix: number) => suffix === 1,
     dropped: (suffix: number) => void told.push(`dropped ${suffix}`),
+    submitted: () => assert.fail("raft drops all"),
   };
   const queue = new ProposalQueue(node as unknown as RawNode, owner, 0);
   for (const id of [1, 2])
@@ -52,7 +58,7 @@ test("a dropped proposal is reported at once, and an abandoned membership change
 });
 
 test("forwarded proposals expire even if no leader is elected", () => {
-  const queue = new ProposalQueue({} as RawNode, { cancelIfUnwanted: () => false, dropped: () => undefined }, 1000);
+  const queue = new ProposalQueue({} as RawNode, {} as ProposalOwner, 1000);
   queue.hold(newMessage(MessageType.MsgProp, 1n), 0);
   assert.equal(queue.isEmpty, false);
   queue.tick(6000);

@@ -11,8 +11,10 @@ import {
   type Entry,
   EntryType,
   type Message,
+  MessageType,
   NONE,
   newEntry,
+  newMessage,
 } from "../../../core/raft/types.ts";
 import { HeldProposals } from "./held-proposals.ts";
 
@@ -30,6 +32,8 @@ export interface ProposalOwner {
   cancelIfUnwanted(suffix: number): boolean;
   /** Called when Raft has dropped the proposal. */
   dropped(suffix: number): void;
+  /** Called when Raft has appended or forwarded the proposal. It can enter a log only as an entry of this term. */
+  submitted(suffix: number, data: Uint8Array, term: number): void;
 }
 
 export class ProposalQueue {
@@ -146,8 +150,14 @@ export class ProposalQueue {
     const proposals = this.#proposals;
     if (proposals.length === 0) return;
     this.#proposals = [];
-    if (this.#node.proposeEntries(proposals.map((p) => p.entry)) !== undefined)
-      for (const p of proposals) this.#owner.dropped(p.suffix);
+    const message = newMessage(MessageType.MsgProp, NONE);
+    // Every member, etcd included, discards a message of an earlier term instead of forwarding it (ADR 0070).
+    const { term } = this.#node.basicStatus().hardState;
+    message.term = term;
+    message.from = this.#node.id;
+    message.entries = proposals.map((p) => p.entry);
+    if (this.#node.step(message) !== undefined) for (const p of proposals) this.#owner.dropped(p.suffix);
+    else for (const p of proposals) this.#owner.submitted(p.suffix, p.entry.data, term);
   }
 
   /** Proposes the queued membership changes. A new leader first has to apply the entries of earlier terms. */

@@ -178,7 +178,7 @@ export class Proposer {
       };
       for (const { field, bytes } of requests) {
         const suffix = this.#ids.next();
-        this.#pending.add(suffix, nowMs, { settle }, field);
+        this.#pending.add(suffix, nowMs, { settle, isProposedOnce: true }, field);
         this.#driver.propose(encodeRaftRequest(field, bytes, this.#ids.id(suffix), identity), suffix);
       }
     });

@@ -7,7 +7,6 @@ import type { RawNode } from "../../../core/raft/raw-node.ts";
 import {
   type ConfChange,
   ConfChangeType,
-  type Entry,
   emptyConfState,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
@@ -56,6 +55,7 @@ function driverOf(node: RawNode, log: RaftLogWriter, done: string[]) {
     consumer: {
       turn: () => undefined,
       isInDoubt: () => false,
+      submitted: () => undefined,
       cancelIfUnwanted: () => !seen.isWanted,
       dropped: () => undefined,
       applyEntries: (_entries, applied) => applied(),
@@ -280,7 +280,8 @@ function follower() {
       isNews = false;
       return { softState: { lead: node.leader }, readStates: [], messages: [] };
     },
-    proposeEntries: (entries: readonly Entry[]) => void proposed.push(entries.length),
+    basicStatus: () => ({ hardState: { term: 2 } }),
+    step: ({ type, entries }: Message) => void (type === MessageType.MsgProp && proposed.push(entries.length)),
     proposeConfChange: (change: ConfChange) => void proposed.push(change),
   });
   const elect = (leader: bigint): void => {

@@ -6,7 +6,8 @@
  *
  * Invariants:
  * - A response that depends on a write (a vote, an append response) is sent only after that write is durable.
- * - Committed entries are applied once, in order, and only when they are durable locally (Raft holds back the rest).
+ * - Committed entries are applied once and in order. Only membership changes wait until they are durable locally. While
+ *   other applied entries are not, {@link RaftDriver.gate} is closed.
  * - The leader of two voters neither applies nor announces the other voter's removal before the commit index is
  *   durable.
  * - Raft is never re-entered: work that follows from a callback is deferred with `schedule`.
@@ -28,9 +29,11 @@ import {
 import type { Clock } from "../../../io/clock.ts";
 import { Backlog } from "./backlog.ts";
 import { CommitBarrier } from "./commit-barrier.ts";
+import { LogGate } from "./log-gate.ts";
 import { type LogConsumer, LogWrites, type RaftLogWriter } from "./log-writes.ts";
 import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
 import { RaftOutbox } from "./raft-outbox.ts";
+import { RECEIPT_STALL_MS, Receipts } from "./receipts.ts";
 import { SplitVote } from "./split-vote.ts";
 
 /**
@@ -62,6 +65,8 @@ export interface RaftConsumer extends LogConsumer, ProposalOwner {
 }
 
 export class RaftDriver {
+  /** Keeps the database on disk from running ahead of the WAL. */
+  readonly gate: LogGate;
   readonly #id: bigint;
   readonly #node: RawNode;
   readonly #clock: Clock;
@@ -71,6 +76,7 @@ export class RaftDriver {
   readonly #consumer: RaftConsumer;
   readonly #proposals: ProposalQueue;
   readonly #outbox: RaftOutbox;
+  readonly #receipts: Receipts;
   readonly #splitVote: SplitVote;
   readonly #barrier: CommitBarrier;
   #scheduled: boolean;
@@ -83,6 +89,8 @@ export class RaftDriver {
   #lastTickMs: number;
   /** The newest MsgStorageAppendResp that was passed to Raft. */
   #lastStorageResponse: Message | undefined;
+  /** The newest unfinished write that applied entries wait for, and those entries. */
+  #appliedAhead: { readonly write: Promise<unknown>; readonly batches: (readonly Entry[])[] } | undefined;
 
   constructor(options: {
     id: bigint;
@@ -92,7 +100,7 @@ export class RaftDriver {
     transport: RaftTransport;
     consumer: RaftConsumer;
     hardState: HardState;
-    /** The limit on the bytes of unapplied entries. Above it, the member accepts no more entries. */
+    /** The limit on the bytes of entries that are not both applied and durable. Above it, no more are accepted. */
     backlogBytes: number;
   }) {
     this.#id = options.id;
@@ -103,17 +111,20 @@ export class RaftDriver {
       deliver: (responses, isCommitOnly) => this.#deliver(responses, isCommitOnly),
       failed: (error) => this.#fail(error),
     });
-    this.#backlog = new Backlog(options.backlogBytes, () => {
+    this.gate = new LogGate(options.log, options.backlogBytes / 2);
+    const hasWork = (): boolean => {
       const { applied, hardState } = this.#node.basicStatus();
       // Count a leader's uncommitted entries as work in progress too. They will commit without further proposals,
       // because the leader's term starts with an entry of its own.
       const last = this.#node.leader === this.#id ? this.#node.lastIndex : hardState.commit;
       return this.#writes.isWriting || applied < last;
-    });
+    };
+    this.#backlog = new Backlog(options.backlogBytes, hasWork, this.gate);
     this.#transport = options.transport;
     this.#consumer = options.consumer;
     this.#proposals = new ProposalQueue(options.node, options.consumer, options.backlogBytes / 2);
     this.#outbox = new RaftOutbox();
+    this.#receipts = new Receipts();
     this.#splitVote = new SplitVote(options.node);
     this.#barrier = new CommitBarrier(options, {
       sync: () => (this.#stopped ? Promise.resolve() : options.log.sync()),
@@ -131,6 +142,7 @@ export class RaftDriver {
     this.#leader = NONE;
     this.#lastTickMs = options.clock.now();
     this.#lastStorageResponse = undefined;
+    this.#appliedAhead = undefined;
   }
 
   get node(): RawNode {
@@ -147,9 +159,17 @@ export class RaftDriver {
     return this.#writes.stallMs();
   }
 
-  /** True while so many entries wait to be applied that no more are accepted. */
+  /** True while so many entries wait to be applied, or to become durable, that no more are accepted. */
   get isBacklogFull(): boolean {
     return this.#backlog.refuses();
+  }
+
+  /**
+   * True while this member cannot follow the cluster's commits: its backlog is full, or a membership change waits for
+   * its WAL.
+   */
+  get isHeldByDisk(): boolean {
+    return this.isBacklogFull || this.#node.isApplyWaitingForStorage;
   }
 
   /**
@@ -204,6 +224,7 @@ export class RaftDriver {
     if (this.#node.leader !== NONE || !this.#writes.isWriting) this.#node.tick();
     else this.#splitVote.waitedForDisk();
     this.#outbox.tick();
+    this.#receipts.tick();
     this.#proposals.tick(this.#lastTickMs);
     this.schedule();
   }
@@ -311,6 +332,7 @@ export class RaftDriver {
     if (ready.hardState !== undefined) this.#barrier.hardStateChanged(wasLeader && this.#leader !== this.#id);
     const work: Message[] = [];
     for (const message of ready.messages) {
+      if (message.type === MessageType.MsgHeartbeatResp) this.#addReceipt(message);
       if (message.to === LOCAL_APPEND_THREAD || message.to === LOCAL_APPLY_THREAD) work.push(message);
       else if (this.#barrier.isExempt(message)) this.#transport.send([{ ...message, commit: 0 }]);
       else this.#outbox.add(message);
@@ -323,6 +345,12 @@ export class RaftDriver {
       else this.#apply(message);
     }
     return work.some(({ to }) => to === LOCAL_APPLY_THREAD);
+  }
+
+  /** Asks the leader for further entries while the WAL is stalled, as long as there is memory for them. */
+  #addReceipt(response: Message): void {
+    if (this.#writes.stallMs() < RECEIPT_STALL_MS || this.isBacklogFull || this.#node.pendingSnapshotIndex > 0) return;
+    this.#receipts.addTo(response, this.#writes.heldResponses(), this.#node.basicStatus().hardState.commit);
   }
 
   #sendOutbox(): void {
@@ -339,13 +367,33 @@ export class RaftDriver {
 
   #apply(message: Message): void {
     assert(message.entries.length > 0, "apply request without entries");
-    this.#consumer.applyEntries(message.entries, () => {
-      this.#backlog.applied(message.entries);
+    const { entries } = message;
+    const write = this.#writes.writeOf(entries[entries.length - 1]!.index);
+    if (write !== undefined) this.gate.closeUntil(write);
+    this.#consumer.applyEntries(entries, () => {
+      if (write === undefined) this.#backlog.applied(entries);
+      else this.#releaseAfter(write, entries);
       this.#deliver(message.responses);
       // Queued proposals may have waited for this batch: for a membership change to be applied, or for fewer unapplied
       // entries.
       if (!this.#proposals.isEmpty) this.schedule();
     });
+  }
+
+  /** Subtracts applied entries from the backlog once `write` has made them durable. Until then they stay in memory. */
+  #releaseAfter(write: Promise<unknown>, entries: readonly Entry[]): void {
+    if (this.#appliedAhead?.write === write) {
+      this.#appliedAhead.batches.push(entries);
+      return;
+    }
+    const ahead = { write, batches: [entries] };
+    this.#appliedAhead = ahead;
+    const release = (): void => {
+      if (this.#appliedAhead === ahead) this.#appliedAhead = undefined;
+      for (const batch of ahead.batches) this.#backlog.applied(batch);
+      if (!this.#proposals.isEmpty) this.schedule();
+    };
+    write.then(release, release);
   }
 
   /**

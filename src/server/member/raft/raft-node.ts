@@ -38,6 +38,8 @@ export function createRaftNode(
       error: (message) => logger.error(message),
     },
     asyncStorageWrites: true,
+    // DIVERGES: etcd applies an entry only after its own WAL has it (ADR 0068).
+    applyUnstableEntries: true,
     maxSizePerMsg: MAX_SIZE_PER_MESSAGE,
     maxInflightMsgs: MAX_INFLIGHT_MESSAGES,
     // DIVERGES: etcd does not limit the in-flight bytes. An etcd-ts follower with the same memory would drop anything

@@ -23,6 +23,7 @@ export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<Databa
     if (member.state.alarms.get(AlarmType.CORRUPT).some(({ memberID }) => memberID === member.memberId))
       throw new Error("a CORRUPT alarm names this member");
   };
+  await member.damage.untilCompared();
   requireIntact();
   const { backend } = member.state;
   const snapshot = await backend.snapshot();

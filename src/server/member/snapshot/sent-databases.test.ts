@@ -22,6 +22,7 @@ function damagedLeader() {
   const close = (): void => void transfer.closings++;
   const snapshot = async () => ({ reader, sizeBytes: 0, isExhausted: transfer.isExhausted, chunks, close });
   const host = {
+    damage: { untilCompared: async () => undefined, isOutvoted: false },
     isLeader: true,
     isStopping: false,
     logger: SILENT_LOGGER,

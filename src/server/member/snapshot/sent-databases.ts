@@ -19,7 +19,7 @@ import { CountedTransfer } from "../metrics/catch-up-metrics.ts";
 import { type SuccessorHost, successorOf } from "../raft/leadership-transfer.ts";
 
 export type SentDatabasesHost = SuccessorHost &
-  Pick<MemberHost, "clock" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
+  Pick<MemberHost, "clock" | "damage" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
 
 /**
  * The limit on leadership transfers. Members with the same damage would otherwise pass the leadership around forever,
@@ -44,7 +44,15 @@ export class SentDatabases {
    * committed or read.
    */
   async send(message: Message): Promise<boolean> {
-    const { clock, logger, metrics, peers } = this.#member;
+    const { clock, damage, logger, metrics, peers } = this.#member;
+    if (await damage.untilCompared(message.to)) {
+      logger.error("this member sends no snapshot to a member whose keys contradict its own, until a majority agrees", {
+        to: idHex(message.to),
+        "next-step": "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`",
+      });
+      return false;
+    }
+    if (damage.isOutvoted || !this.#member.isLeader || this.#member.isStopping) return false;
     const database = await this.#pin();
     const { sending } = metrics.catchUp;
     const transfer = new CountedTransfer(clock.now(), database.sizeBytes);
@@ -67,6 +75,7 @@ export class SentDatabases {
       };
       logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
       if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, chunks: transfer.count(database) })) {
+        logger.info("sent merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
         this.#triedVoters = [];
         return true;
       }

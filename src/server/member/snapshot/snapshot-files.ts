@@ -2,6 +2,7 @@
  * Stores Raft snapshots on disk. The order is: write the .snap file, record the snapshot in the WAL, and only then
  * release older files (etcd server/storage/storage.go).
  */
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Entry, HardState, Snapshot } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { File, FileSystem } from "../../../io/file-system.ts";
@@ -166,7 +167,7 @@ export class SnapshotFiles {
     try {
       return this.#limits.maxWals > 0 && (await this.#wal.purge(1)).length > 0;
     } catch (error) {
-      this.#logger.warn("failed to purge old files", { error: String(error) });
+      this.#logger.warn("failed to purge wal file", { error: reasonOf(error) });
       return false;
     }
   }

@@ -9,6 +9,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { databaseFileName } from "../../../codec/snap/snapshot-file.ts";
 import { confStateOf } from "../../../core/membership/conf-state-json.ts";
 import { countV2Keys } from "../../../core/membership/v2-keys.ts";
@@ -108,7 +109,7 @@ export class SnapshotInstaller {
     const { snapshotFiles, logger } = this.#member;
     const removed = snapshotFiles.databases
       .remove(metadata!.index)
-      .catch((error: unknown) => logger.warn("failed to remove orphaned .snap.db file", { error: String(error) }));
+      .catch((error: unknown) => logger.warn("failed to remove orphaned .snap.db file", { error: reasonOf(error) }));
     this.#installed = this.#installed.then(() => removed);
   }
 }
@@ -136,7 +137,7 @@ async function installSnapshot(member: InstallerHost, snapshot: Snapshot, parts:
   member.compactions.moveTo(state.backend);
   before.backend
     .close()
-    .catch((error: unknown) => logger.warn("failed to close old backend", { error: String(error) }));
+    .catch((error: unknown) => logger.warn("failed to close old backend", { error: reasonOf(error) }));
   if (state.resumedCompaction !== undefined) parts.effects.compactionAccepted(state.resumedCompaction);
   parts.effects.advanced(index);
   metrics.snapshotApplyInProgress--;

@@ -19,7 +19,7 @@ function keptEntries(members: Partial<ConfState>, snapshotCatchupEntries: number
     confState,
     logger: SILENT_LOGGER,
     memberId: 1n,
-    state: { cluster: { snapshotData: () => new Uint8Array(0) } },
+    state: { cluster: { snapshotData: () => new Uint8Array(0) }, backend: {} },
   };
   const keeper = new SnapshotKeeper(host as unknown as MemberHost, storage);
   const data = new Uint8Array(bytes);

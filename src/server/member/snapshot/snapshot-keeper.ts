@@ -6,16 +6,25 @@
  * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before any WAL segment below
  * that index is released.
  */
+
 import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
 import { RaftError } from "../../../core/raft/raft-error.ts";
-import { type Entry, type Message, NO_LIMIT, type Snapshot, snapshotIndex } from "../../../core/raft/types.ts";
+import {
+  type ConfState,
+  type Entry,
+  type Message,
+  NO_LIMIT,
+  type Snapshot,
+  snapshotIndex,
+} from "../../../core/raft/types.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../config/memory-budget.ts";
 import type { MemberHost } from "../member-host.ts";
 import { SentDatabases, type SentDatabasesHost } from "./sent-databases.ts";
 
 export type SnapshotKeeperHost = SentDatabasesHost &
-  Pick<MemberHost, "appliedIndex" | "config" | "confState" | "snapshotFiles">;
+  Pick<MemberHost, "appliedIndex" | "config" | "confState" | "damage" | "snapshotFiles">;
 
 /** The number of applied entries between compactions of the in-memory Raft log. */
 const MEMORY_COMPACTION_ENTRIES = 100;
@@ -24,6 +33,18 @@ const MEMORY_COMPACTION_ENTRIES = 100;
  * triggers the next compaction.
  */
 const KEPT_BYTES = 4 << 20;
+
+/** The applied state at the time when a snapshot became due. */
+interface DueSnapshot {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
+  readonly data: Uint8Array;
+  readonly toDisk: boolean;
+  readonly isForced: boolean;
+  readonly bytesSinceSnapshot: number;
+  readonly newBytes: number;
+}
 
 export class SnapshotKeeper {
   readonly #member: SnapshotKeeperHost;
@@ -39,6 +60,10 @@ export class SnapshotKeeper {
   #keptBytes: number;
   /** The bytes of entry data applied since the last compaction of the in-memory log. */
   #newBytes: number;
+  /** The last entry of the last applied batch. */
+  #last: Entry | undefined;
+  /** True while a snapshot waits for the WAL. */
+  #isWaiting: boolean;
   #force: boolean;
   #saving: Promise<void>;
   /**
@@ -56,6 +81,8 @@ export class SnapshotKeeper {
     this.#lengths = [];
     this.#keptBytes = 0;
     this.#newBytes = 0;
+    this.#last = undefined;
+    this.#isWaiting = false;
     this.#force = false;
     this.#saving = Promise.resolve();
     this.#unsaved = [];
@@ -93,7 +120,6 @@ export class SnapshotKeeper {
 
   /** Takes a snapshot and compacts the log if that is due. Call after `entries` were applied. */
   snapshotIfNeeded(entries: readonly Entry[]): void {
-    const { appliedIndex: applied, config, confState, logger, memberId, state } = this.#member;
     // DIVERGES: etcd counts only entries, not bytes. A start verifies the WAL after the last snapshot, and only a
     // snapshot releases WAL segments, so ten thousand entries of a megabyte would mean ten gigabytes. Bytes are counted
     // when applied rather than when written, because a slow database may be far behind the WAL.
@@ -103,28 +129,69 @@ export class SnapshotKeeper {
       this.#keptBytes += data.length + ENTRY_OVERHEAD_BYTES;
       this.#newBytes += data.length;
     }
+    this.#last = entries.at(-1);
+    this.#snapshotIfDue();
+  }
+
+  #snapshotIfDue(): void {
+    const { appliedIndex: index, config, confState, state } = this.#member;
+    // In the middle of a batch, Raft still needs the applied entries. The end of the batch calls again.
+    if (this.#isWaiting || this.#last?.index !== index) return;
     const isLong = this.#bytesSinceSnapshot > config.snapshotBytes;
     const toDisk =
-      ((this.#force || isLong) && applied !== this.#diskIndex) || applied - this.#diskIndex > config.snapshotCount;
-    const isDue = applied > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > KEPT_BYTES;
+      ((this.#force || isLong) && index !== this.#diskIndex) || index - this.#diskIndex > config.snapshotCount;
+    const isDue = index > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > KEPT_BYTES;
     if (!toDisk && !isDue) return;
-    // Applied entries whose local WAL write is still in progress are not in Raft's storage yet.
-    if (applied > this.#storage.lastIndex()) return;
-    const snapshot = this.#storage.createSnapshot(applied, confState, state.cluster.snapshotData());
+    const due: DueSnapshot = {
+      index,
+      term: this.#last.term,
+      confState,
+      data: state.cluster.snapshotData(),
+      toDisk,
+      isForced: this.#force,
+      bytesSinceSnapshot: this.#bytesSinceSnapshot,
+      newBytes: this.#newBytes,
+    };
+    const logged = state.backend.whenLogged;
+    if (toDisk) this.#force = false;
+    if (logged === undefined) {
+      this.#take(due);
+      return;
+    }
+    // Raft's storage gets the entries only when they are durable. By then more are applied, and under steady writes a
+    // slow WAL never catches up. So the snapshot keeps its index.
+    this.#isWaiting = true;
+    logged.then(
+      () => {
+        this.#isWaiting = false;
+        if (this.#member.isStopping) return;
+        this.#take(due);
+        this.#snapshotIfDue();
+      },
+      // The member stops because its WAL has failed.
+      () => undefined,
+    );
+  }
+
+  #take(due: DueSnapshot): void {
+    const { config, logger, memberId } = this.#member;
+    const { index: applied, toDisk } = due;
+    // A snapshot from the leader has replaced the log, or Raft has stopped.
+    if (this.#storage.term(applied) !== due.term) return;
+    const snapshot = this.#storage.createSnapshot(applied, due.confState, due.data);
     if (snapshot instanceof RaftError) return;
     this.#memoryIndex = applied;
-    this.#newBytes = 0;
+    this.#newBytes -= due.newBytes;
     if (toDisk) {
       logger.info("triggering snapshot", {
         "local-member-id": idHex(memberId),
         "local-member-applied-index": applied,
         "local-member-snapshot-index": this.#diskIndex,
         "local-member-snapshot-count": config.snapshotCount,
-        "snapshot-forced": this.#force,
+        "snapshot-forced": due.isForced,
       });
-      this.#force = false;
       this.#diskIndex = applied;
-      this.#bytesSinceSnapshot = 0;
+      this.#bytesSinceSnapshot -= due.bytesSinceSnapshot;
       if (this.#unsaved.length === 2) this.#unsaved.pop();
       else this.#saving = this.#saving.then(() => this.#save());
       this.#unsaved.push(snapshot);
@@ -143,7 +210,7 @@ export class SnapshotKeeper {
       if (this.#member.isStopping) return;
       // The disk may be full, or the directory missing. Nothing was released, and a later snapshot will try again. A
       // failed WAL stops the member at its next append.
-      logger.warn("failed to save snapshot", { error: String(error) });
+      logger.warn("failed to save snapshot", { error: reasonOf(error) });
     } finally {
       this.#unsaved.shift();
     }
@@ -162,15 +229,25 @@ export class SnapshotKeeper {
     let drop = 0;
     while (lengths.length - drop > entries || this.#keptBytes > KEPT_BYTES) this.#keptBytes -= lengths[drop++]!;
     lengths.splice(0, drop);
-    this.#storage.compact(applied - lengths.length);
+    this.#storage.compact(Math.min(applied, this.#last!.index - lengths.length));
   }
 
   /** Sends the current database to a follower. Resolves to true if the follower has received it. */
   async send(message: Message): Promise<boolean> {
+    const { damage, logger, state } = this.#member;
+    // The follower would agree with this member afterwards, and give wrong data a majority. A follower that has never
+    // started has no data to lose, and may be needed for the first quorum.
+    if (damage.isOutvoted || (damage.isUnproven && state.cluster.member(message.to)?.clientURLs.length !== 0)) {
+      logger.warn("this member sends no snapshot until a majority holds the same data", {
+        to: idHex(message.to),
+        "next-step": "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`",
+      });
+      return false;
+    }
     try {
       return await this.#databases.send(message);
     } catch (error) {
-      this.#member.logger.warn("failed to send a snapshot", { to: idHex(message.to), error: String(error) });
+      logger.warn("failed to send database snapshot to writer", { to: idHex(message.to), error: reasonOf(error) });
       return false;
     }
   }

@@ -28,6 +28,10 @@ export class Defragmentation {
     this.#runs = 0;
   }
 
+  get isRunning(): boolean {
+    return this.#runs > 0;
+  }
+
   /**
    * Defragments the database after earlier runs have finished, unless `caller` cancels first. `around` wraps the run
    * itself, excluding the wait. `restRatio` makes the run pause after each batch, in favour of clients, for that

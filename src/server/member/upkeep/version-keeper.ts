@@ -3,7 +3,9 @@
  * that all members run, and every member then migrates its database to match (etcd
  * server/etcdserver/version/monitor.go).
  */
+
 import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import {
   minorVersionText,
   parseVersion,
@@ -64,7 +66,7 @@ export class VersionKeeper {
     const { isStopping, logger } = this.#member;
     if (isStopping) return;
     this.#updateClusterVersion().catch((error: unknown) => {
-      if (!this.#member.isStopping) logger.warn("failed to update cluster version", { error: String(error) });
+      if (!this.#member.isStopping) logger.warn("failed to update cluster version", { error: reasonOf(error) });
     });
     this.updateStorageVersion();
   }
@@ -76,7 +78,7 @@ export class VersionKeeper {
     const { isStopping, isLeader, isReplaying, logger, state } = this.#member;
     if (isStopping || !isLeader || isReplaying || !state.cluster.downgradeInfo.enabled) return;
     this.#endDowngrade().catch((error: unknown) => {
-      if (!this.#member.isStopping) logger.warn("failed to cancel downgrade", { error: String(error) });
+      if (!this.#member.isStopping) logger.warn("failed to cancel downgrade", { error: reasonOf(error) });
     });
   }
 

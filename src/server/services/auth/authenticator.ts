@@ -7,7 +7,7 @@
  * Source of behaviour: etcd server/etcdserver/v3_server.go (Authenticate, AuthInfoFromCtx), server/auth/store.go.
  */
 
-import { latin1 } from "../../../base/bytes.ts";
+import { EMPTY_BYTES, equalBytes, latin1 } from "../../../base/bytes.ts";
 import type { Cancellable, QueuedCaller } from "../../../base/cancellation.ts";
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import type { AuthOutcome } from "../../../core/apply/auth-requests.ts";
@@ -22,6 +22,7 @@ import type { ServerCall } from "../../../net/transport/grpc/server-call.ts";
 import { base64 } from "../../../proto/base64.ts";
 import { InternalAuthenticateRequest } from "../../../proto/generated/raft-internal.ts";
 import type { AuthenticateResponse } from "../../../proto/generated/rpc.ts";
+import type { PasswordAuthority } from "../../member/following.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 import { type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 import { VerifiedCredentials } from "./verified-credentials.ts";
@@ -32,6 +33,8 @@ export interface LoginServer {
   linearizableRead(caller: Cancellable | undefined): Promise<void>;
   /** Proposes a request without credentials. Resolves once this member has applied it. Rejects with an EtcdError. */
   propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
+  /** Set on a standby, whose password hashes are a copy. */
+  readonly authority?: PasswordAuthority | undefined;
 }
 
 export interface AuthenticatorOptions {
@@ -74,10 +77,16 @@ export class Authenticator {
     await this.#server.linearizableRead(call);
     for (;;) {
       const revision = await this.checkPassword(username, password, call);
+      const { authority } = this.#server;
+      if (authority !== undefined) {
+        // The password must match the hash that the authority is asked about.
+        if (revision !== this.#store.revision) continue;
+        if (!(await authority.confirm(username, password))) throw etcdError("AuthFailed");
+      }
       const request = InternalAuthenticateRequest.encode({ name: username, simpleToken: this.#tokens.newPrefix() });
       const outcome = await this.#server.propose(RequestField.Authenticate, request, call?.span);
       if (!outcome.ok) throw etcdError(outcome.refusal);
-      if (revision === this.#store.revision) {
+      if (revision === this.#store.revision && this.#stands(username)) {
         const { token } = outcome.response as AuthenticateResponse;
         return this.#tokens.issue(token, username, revision);
       }
@@ -134,7 +143,8 @@ export class Authenticator {
     }
     const identified = (info: AuthInfo | undefined): void => {
       if (info !== undefined) {
-        settle(info, undefined);
+        if (this.#stands(info.username)) settle(info, undefined);
+        else settle(undefined, etcdError("InvalidAuthToken"));
         return;
       }
       // Do not log for a cancelled call, whose token may never have been checked.
@@ -148,6 +158,24 @@ export class Authenticator {
   holdToken(call: ServerCall): () => void {
     const token = tokenOf(call);
     return token === undefined ? () => undefined : this.#tokens.hold(token);
+  }
+
+  /**
+   * Returns a function that tells whether the password behind the call's token is still the user's. The token itself
+   * cannot tell, because it also expires, and a JWT is outdated by a change of any user.
+   */
+  trackLogin(call: ServerCall, { username }: AuthInfo): () => boolean {
+    if (tokenOf(call) === undefined) return () => true;
+    const currentHash = (): Uint8Array => {
+      const found = this.#store.credential(username);
+      return found.ok ? found.value.hash : EMPTY_BYTES;
+    };
+    const hash = currentHash();
+    return () => !this.#store.enabled || (equalBytes(hash, currentHash()) && this.#stands(username));
+  }
+
+  #stands(username: string): boolean {
+    return this.#server.authority?.stands(username) !== false;
   }
 
   #byCertificate(call: ServerCall): AuthInfo | undefined {

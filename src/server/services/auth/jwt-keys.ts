@@ -1,6 +1,7 @@
 /** The signing methods and keys of --auth-token=jwt. Source of behaviour: etcd server/auth/options.go. */
 
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { ERRNO_TEXTS } from "../../../base/errors/errno-text.ts";
 import { isEncryptedKey, pemOf, unsupportedFormat } from "../../../tls/pem-file.ts";
 import { AuthOptionsError } from "./token-provider.ts";
 
@@ -77,4 +78,10 @@ function parsePem(family: Exclude<Family, "hmac">, kind: "private" | "public", p
   if (bits < RSA_BITS_MIN)
     throw new AuthOptionsError(`an RSA key of ${bits} bits is too short for tokens: ${RSA_BITS_MIN} are needed`);
   return key;
+}
+
+/** Says why a key file cannot be read. It omits the path, in whose place an HMAC secret may have been given. */
+export function unreadableKeyText(option: string, error: unknown): string {
+  const { code = "" } = error as NodeJS.ErrnoException;
+  return `cannot read the file in ${option}: ${ERRNO_TEXTS[code] ?? "unknown error"}`;
 }

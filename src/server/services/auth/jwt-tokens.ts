@@ -16,7 +16,7 @@ import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import { type Clock, yieldTurn } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { Semaphore } from "../../../io/semaphore.ts";
-import { type JwtKeys, loadKeys, SIGN_METHODS } from "./jwt-keys.ts";
+import { type JwtKeys, loadKeys, SIGN_METHODS, unreadableKeyText } from "./jwt-keys.ts";
 import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 
 const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
@@ -84,7 +84,7 @@ export class JwtTokens implements TokenProvider {
       try {
         return await options.readFile(path);
       } catch (error) {
-        throw invalid(reasonOf(error));
+        throw invalid(unreadableKeyText(option, error));
       }
     };
     const publicPem = await read("pub-key");
@@ -174,7 +174,8 @@ export class JwtTokens implements TokenProvider {
     });
     const info = infoOf(payload);
     if (info === undefined) {
-      this.#logger.warn("failed to obtain user and revision claims from jwt token");
+      if (typeof payload.username === "string") this.#logger.warn("failed to obtain revision claims from jwt token");
+      else this.#logger.warn("failed to obtain user claims from jwt token");
       return undefined;
     }
     if (this.#verified.size >= VERIFIED_TOKENS_MAX) {

@@ -12,6 +12,7 @@
 import { utf8, utf8Text } from "../../../base/bytes.ts";
 import type { QueuedCaller } from "../../../base/cancellation.ts";
 import { textError } from "../../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { packageRequire } from "../../../io/package-files.ts";
@@ -46,7 +47,7 @@ export function lazyBcrypt(logger: Logger): Bcrypt {
     try {
       loaded = loadNativeBcrypt();
     } catch (error) {
-      logger.warn("native bcrypt is not available; password checks will be slow", { error: String(error) });
+      logger.warn("native bcrypt is not available; password checks will be slow", { error: reasonOf(error) });
       loaded = loadPortableBcrypt();
     }
     return loaded;

@@ -24,7 +24,7 @@ const RETRY_MS = 100;
 export function readRootPassword(path: string): string | undefined {
   if (path === "") return undefined;
   const refusal = (reason: string): Error => new BootstrapError(`--auth-root-password-file: ${reason}`);
-  const [password] = readPasswordFile(path, refusal);
+  const password = readPasswordFile(path, refusal);
   if (utf8(password).length > PASSWORD_BYTES_MAX) throw refusal(`the password exceeds ${PASSWORD_BYTES_MAX} bytes`);
   return password;
 }
@@ -52,10 +52,6 @@ export async function requireAuth(
       member.logger.info("created the user root and enabled authentication", { reason: "--auth-root-password-file" });
       if (password !== password.trim())
         member.logger.warn("root's password begins or ends with a space, as the first line of its file does");
-      if (password.includes("\ufffd"))
-        member.logger.warn(
-          "root's password file is not UTF-8 or UTF-16, so only that file logs in, and no typed password",
-        );
     } catch (error) {
       if (!(error instanceof EtcdError) || member.isStopping) throw error;
       logWait(error.message);

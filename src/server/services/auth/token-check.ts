@@ -1,7 +1,7 @@
 /** Validates the value of --auth-token and its key files without creating a token provider. */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { parseGoDuration } from "../../../base/go/go-duration.ts";
-import { loadKeys, SIGN_METHODS } from "./jwt-keys.ts";
+import { loadKeys, SIGN_METHODS, unreadableKeyText } from "./jwt-keys.ts";
 
 /** Returns the reason why `createTokenProvider()` would reject `text`, or undefined if it is valid. */
 export function tokenOptionsRefusal(text: string, readFile: (path: string) => Uint8Array): string | undefined {
@@ -16,9 +16,16 @@ export function tokenOptionsRefusal(text: string, readFile: (path: string) => Ui
   if (!ttl.ok) return `ttl: ${ttl.reason}`;
   const family = SIGN_METHODS.get(values.get("sign-method") ?? "");
   if (family === undefined) return `sign-method must be one of ${[...SIGN_METHODS.keys()].join(", ")}`;
-  const read = (path: string | undefined): Uint8Array => (path ? readFile(path) : new Uint8Array(0));
+  const read = (option: string): Uint8Array => {
+    const path = values.get(option);
+    try {
+      return path ? readFile(path) : new Uint8Array(0);
+    } catch (error) {
+      throw new Error(unreadableKeyText(option, error), { cause: error });
+    }
+  };
   try {
-    loadKeys(family, read(values.get("pub-key")), read(values.get("priv-key")));
+    loadKeys(family, read("pub-key"), read("priv-key"));
     return undefined;
   } catch (error) {
     return reasonOf(error);

@@ -7,6 +7,7 @@ import { etcdError } from "../../../base/errors/etcd-error.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { Random } from "../../../io/random.ts";
+import { redactTokenOptions } from "../../config/options/secrets.ts";
 import { type AppliedIndex, SimpleTokens } from "./simple-tokens.ts";
 import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider } from "./token-provider.ts";
 
@@ -31,11 +32,11 @@ export async function createTokenProvider(options: TokenProviderOptions): Promis
   for (const pair of pairs) {
     const [name = "", value, ...more] = pair.split("=");
     if (value === undefined || more.length > 0) {
-      logger.error("invalid token option", { option: text });
+      logger.error("invalid token option", { option: redactTokenOptions(text) });
       throw new AuthOptionsError(INVALID_AUTH_OPTIONS);
     }
     if (values.has(name)) {
-      logger.error("invalid token option", { option: text, "duplicate-parameter": name });
+      logger.error("invalid token option", { option: redactTokenOptions(text), "duplicate-parameter": name });
       throw new AuthOptionsError(INVALID_AUTH_OPTIONS);
     }
     values.set(name, value);
@@ -59,7 +60,7 @@ export async function createTokenProvider(options: TokenProviderOptions): Promis
     case "":
       return NO_TOKENS;
     default:
-      logger.warn("unknown token type", { type, error: INVALID_AUTH_OPTIONS });
+      logger.warn("unknown token type", { type: redactTokenOptions(type), error: INVALID_AUTH_OPTIONS });
       throw new AuthOptionsError(INVALID_AUTH_OPTIONS);
   }
 }

@@ -36,7 +36,7 @@ export class ColdPageReader {
    */
   async read(cold: ColdPages): Promise<void> {
     const { ids } = cold;
-    for (let at = 0; at < ids.length; ) {
+    for (let at = 0; at < ids.length;) {
       const count = Math.min(STEP_PAGES_MAX, Math.ceil(STEP_BYTES / this.#pageBytes));
       const step = ids.slice(at, at + count);
       const loaded = await this.#window.load(step);

@@ -159,7 +159,7 @@ export class PageWindow {
     };
     const groups: Group[] = [];
     let at = 0;
-    for (let i = 0; i < missing.length; ) {
+    for (let i = 0; i < missing.length;) {
       const first = missing[i]!;
       const members = [first];
       let end = endOf(first);

@@ -9,12 +9,15 @@
  * Invariants: one commit runs at a time. Every write is in `buffer`, in `committing` or in the file, so a reader that
  * checks them in this order misses nothing. A disk failure is fatal: `onFatal` is called once and nothing more is
  * written. A full disk is not fatal: the commit is rolled back, its writes stay buffered, `onOutOfSpace` is called, and
- * the commit is retried.
+ * the commit is retried. A commit touches the file only after its {@link CommitGate} has opened.
  */
+
 import { assert } from "../../../base/assert.ts";
+import { deferred } from "../../../base/deferred.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { SortedEntries } from "../../../core/mvcc/backend.ts";
 import { type Timer, yieldTurn } from "../../../io/clock.ts";
-import type { BackendOptions } from "../backend-options.ts";
+import { type BackendOptions, type CommitGate, WRITE_OVERHEAD_BYTES } from "../backend-options.ts";
 import type { BoltFile } from "../bolt-file.ts";
 import { BackendClosedError, BackendFatalError, BackendOutOfSpaceError } from "../errors.ts";
 import { type BatchIntervals, commitDelayMs } from "./commit-delay.ts";
@@ -24,6 +27,8 @@ const BATCH_INTERVAL_MS = 100;
 const BATCH_LIMIT = 10000;
 const BATCH_BYTES = 16 << 20;
 const OUT_OF_SPACE_RETRY_MS = 1000;
+/** How often a commit that waits for the WAL checks whether the disk is full. */
+const GATE_CHECK_MS = 100;
 /** A commit that takes longer than this indicates a slow or busy disk. */
 const SLOW_COMMIT_MS = 1000;
 
@@ -46,6 +51,8 @@ class Waiters {
 export class GroupCommit {
   /** The number of commits that have changed the file. */
   count: number;
+  /** Undefined if the writes come from no WAL, or from one that is durable already. */
+  gate: CommitGate | undefined;
   readonly #options: BackendOptions;
   readonly #intervals: BatchIntervals;
   readonly #batchLimit: number;
@@ -69,11 +76,14 @@ export class GroupCommit {
   #held: boolean;
   #outOfSpace: boolean;
   #fatal: BackendFatalError | undefined;
+  /** True if `#fatal` is a failure of the WAL, which the WAL's owner reports. */
+  #hasLogFailed: boolean;
   #closed: boolean;
 
   /** `onCommitted` is called with each buffer that has been committed to the file. It must not keep the buffer. */
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
     this.count = 0;
+    this.gate = undefined;
     this.#options = options;
     const intervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS;
     this.#intervals = { intervalMs, intervalMaxMs: options.batchIntervalMaxMs ?? intervalMs };
@@ -94,6 +104,7 @@ export class GroupCommit {
     this.#held = false;
     this.#outOfSpace = false;
     this.#fatal = undefined;
+    this.#hasLogFailed = false;
     this.#closed = false;
   }
 
@@ -121,12 +132,35 @@ export class GroupCommit {
     return this.#fatal;
   }
 
-  /** True if the disk cannot keep up with the writers: a full buffer is waiting for a slow commit to finish. */
+  /**
+   * True if the disk cannot keep up with the writers: a full buffer is waiting for a slow commit to finish. While the
+   * WAL is behind too, the buffer may first use the gate's spare memory.
+   */
   get isBehind(): boolean {
+    if (!this.#isOverdue) return false;
+    return this.gate?.pending === undefined || this.borrowedBytes >= this.gate.spareBytes;
+  }
+
+  /** The memory that the buffers use beyond their usual limits during a slow commit, up to the gate's spare memory. */
+  get borrowedBytes(): number {
+    if (this.gate === undefined || !this.#isOverdue) return 0;
+    const { waitingWritesMax = Number.POSITIVE_INFINITY } = this.#options;
+    const excessOf = ({ bytes, writes }: WriteBuffer): number =>
+      Math.max(0, bytes - this.#batchBytes) + Math.max(0, writes - waitingWritesMax) * WRITE_OVERHEAD_BYTES;
+    return Math.min(excessOf(this.#buffer) + excessOf(this.#committing!), this.gate.spareBytes);
+  }
+
+  /** True while a commit has been running for a while, and the WAL is behind. */
+  get isWaitingForLog(): boolean {
+    if (this.#committing === undefined || this.gate?.pending === undefined) return false;
+    return this.#options.clock.now() - this.#committingSinceMs > GATE_CHECK_MS;
+  }
+
+  get #isOverdue(): boolean {
     if (this.#committing === undefined || this.#outOfSpace) return false;
     const { clock, waitingWritesMax = Number.POSITIVE_INFINITY } = this.#options;
     if (this.#buffer.bytes < this.#batchBytes && this.#buffer.writes < waitingWritesMax) return false;
-    return clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
+    return this.isWaitingForLog || clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
   }
 
   /** Buffers a put, or a delete if `value` is null. Throws if the backend is closed or has failed. */
@@ -243,10 +277,11 @@ export class GroupCommit {
   }
 
   async #commitBuffer(buffer: WriteBuffer, bothMetaPages: boolean): Promise<Error | undefined> {
-    const startMs = this.#options.clock.now();
     const observer = this.#options.observer;
     const bucketsBefore = this.#file.state.buckets;
     try {
+      if (this.gate?.pending !== undefined) await this.#passGate(this.gate, this.gate.pending);
+      const startMs = this.#options.clock.now();
       const times = await this.#file.commit(buffer.buckets, { bothMetaPages });
       this.#committing = undefined;
       this.#onCommitted(buffer);
@@ -276,6 +311,30 @@ export class GroupCommit {
     }
   }
 
+  /**
+   * Waits until the WAL has the entries of the writes that are being committed. If the WAL waits for free space, the
+   * commit fails as it would on a full disk, so that its callers use the buffered writes instead of waiting.
+   */
+  async #passGate(gate: CommitGate, pending: Promise<unknown>): Promise<void> {
+    const { clock, path } = this.#options;
+    const passed = deferred();
+    const timer = clock.setRepeating(GATE_CHECK_MS, () => {
+      if (gate.isOutOfSpace) passed.reject(new BackendOutOfSpaceError(path, undefined));
+    });
+    pending.then(
+      () => passed.resolve(),
+      (cause: Error) => {
+        this.#hasLogFailed ||= this.#fatal === undefined;
+        passed.reject(cause);
+      },
+    );
+    try {
+      await passed.promise;
+    } finally {
+      timer.cancel();
+    }
+  }
+
   /** Stops all further writes because of `cause`, and returns the fatal error. */
   fail(cause: unknown): BackendFatalError {
     if (this.#fatal !== undefined) return this.#fatal;
@@ -284,7 +343,8 @@ export class GroupCommit {
     this.#batchOpen = false;
     this.#waiters?.reject(error);
     this.#disarm();
-    this.#options.logger.error("the backend failed", { path: this.#options.path, error: String(cause) });
+    if (this.#hasLogFailed) return error;
+    this.#options.logger.error("failed to commit tx", { path: this.#options.path, error: reasonOf(cause) });
     this.#options.onFatal?.(error);
     return error;
   }
@@ -315,10 +375,15 @@ export class GroupCommit {
     this.#closed = true;
   }
 
-  /** Runs the final commit. Call after `stop`. Rejects if the commit fails. */
+  /**
+   * Runs the final commit. Call after `stop`. Rejects if the commit fails. If the WAL has failed, the buffered writes
+   * are dropped, and the next start applies their entries again.
+   */
   async finish(): Promise<void> {
     try {
       if (this.#fatal === undefined) await this.#commitAll(false);
+    } catch (error) {
+      if (!this.#hasLogFailed) throw error;
     } finally {
       this.#disarm();
       await this.#running;

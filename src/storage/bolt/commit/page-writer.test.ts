@@ -30,7 +30,8 @@ test("a commit that fills many gaps issues its writes together, not one per even
   clearImmediate(next);
   disk.onOperation = undefined;
   assert.ok(turns.length > 10, `${turns.length} writes`);
-  assert.equal(new Set(turns).size, 2, "the pages, then the meta page");
+  assert.equal(new Set(turns).size, 3, "the first write, the other pages, then the meta page");
+  assert.notEqual(turns[0], turns[1], "a stalled file system holds only one thread");
   await checked(backend);
   await backend.close();
 });

@@ -3,9 +3,10 @@
  * that are also adjacent in memory form one buffer of it. Pages are written directly from the cache, without a copy,
  * and stay pinned until they are written.
  *
- * All calls are issued at once. Each is a short copy into the OS page cache, but a busy event loop notices its
+ * The calls are issued at once. Each is a short copy into the OS page cache, but a busy event loop notices its
  * completion 25 ms later. Issued sequentially, the writes into the 50 gaps that a compaction leaves for a commit to
- * fill took over a second.
+ * fill took over a second. Only a commit's first call goes alone. If the file system is stalled, it then blocks one of
+ * the pool's four threads instead of all, which logins and large reads need too.
  */
 import type { File } from "../../../io/file-system.ts";
 import type { CachedPage } from "../cache/cached-page.ts";
@@ -28,6 +29,7 @@ export class PageWriter {
   readonly #pageSize: number;
   #pages: CachedPage[];
   #waitingBytes: number;
+  #hasWritten: boolean;
 
   constructor(pager: Pager) {
     this.#pager = pager;
@@ -35,6 +37,7 @@ export class PageWriter {
     this.#pageSize = pager.pageSize;
     this.#pages = [];
     this.#waitingBytes = 0;
+    this.#hasWritten = false;
   }
 
   /** The size of the pages that are waiting for {@link flush}. */
@@ -55,6 +58,9 @@ export class PageWriter {
     // Keep the last large page cached: the next commit appends after it and needs to read its key.
     const last = pages.findLast(isLarge);
     const runs = this.#runs(pages.sort((a, b) => a.id - b.id));
+    const first = this.#hasWritten ? undefined : runs.shift();
+    if (first !== undefined) await this.#file.writev(first.parts, first.position);
+    this.#hasWritten ||= first !== undefined;
     const written = await Promise.allSettled(runs.map((run) => this.#file.writev(run.parts, run.position)));
     const failed = written.find((outcome) => outcome.status === "rejected");
     // Keep the pages pinned until the commit is rolled back. If they were reread from the file, they would look
@@ -72,7 +78,7 @@ export class PageWriter {
     const runs: WriteRun[] = [];
     let run: WriteRun | undefined;
     let nextId = -1;
-    for (let i = 0; i < pages.length; ) {
+    for (let i = 0; i < pages.length;) {
       const first = pages[i++]!;
       let end = first.at + first.length;
       let afterId = first.id + first.length / this.#pageSize;

@@ -2,6 +2,7 @@
  * Runs a backend's defragmentations, one at a time: makes the copy (`defragment.ts`), and then switches commits to the
  * new file.
  */
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { BackendOptions } from "../backend-options.ts";
 import type { BoltFile } from "../bolt-file.ts";
 import type { GroupCommit } from "../commit/group-commit.ts";
@@ -84,7 +85,7 @@ export class Defragmenter {
     } catch (error) {
       // Only log a cleanup failure, so that the first error is thrown. The next startup removes a leftover copy.
       await defragmentation.abandon().catch((left: unknown) => {
-        logger.warn("failed to remove the copy of a defragmentation", { path, error: String(left) });
+        logger.warn("failed to remove db.tmp after defragmentation completed", { path, error: reasonOf(left) });
       });
       throw error;
     } finally {

@@ -51,7 +51,7 @@ export class KeyLog {
     for (const { bucket, keys } of this.#long)
       for (let i = 0; i < keys.length; i++) yield { bucket, key: bytesOfKey(keys.at(i)!) };
     for (const [bucket, { bytes, length }] of this.#buckets) {
-      for (let at = 0; at < length; ) {
+      for (let at = 0; at < length;) {
         const size = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
         at += PREFIX_BYTES;
         yield { bucket, key: bytes.subarray(at, at + size) };

@@ -136,7 +136,7 @@ export class PendingPages {
     };
     for (let i = 0; i < runs.length; i += 2) {
       const end = runs[i]! + runs[i + 1]!;
-      for (let first = runs[i]!; first < end; ) {
+      for (let first = runs[i]!; first < end;) {
         const holder = holderOf(first);
         let next = earlier.length === 0 ? end : first + 1;
         while (next < end && holderOf(next) === holder) next++;

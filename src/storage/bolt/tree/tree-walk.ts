@@ -100,7 +100,7 @@ export class TreeWalk {
     let { ahead, reading } = started;
     let seen = this.#takeWindow();
     let next: StartedBranch | undefined;
-    for (let i = 0; i < children.length; ) {
+    for (let i = 0; i < children.length;) {
       const end = await reading;
       [seen, ahead] = [ahead, seen];
       reading = this.#readAhead(ahead, children, end);

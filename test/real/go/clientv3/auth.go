@@ -64,9 +64,13 @@ func authChanges(endpoints []string) {
 		got(root.Put(background, "/app/key", name))
 		fmt.Println(nextValue(entitled))
 	}
+	// The client drops the reason for a watch's end unless it is read within 250 ms.
+	strangerEnd, anonymousEnd := make(chan string), make(chan string)
+	go func() { strangerEnd <- nextValue(stranger) }()
+	go func() { anonymousEnd <- nextValue(anonymous) }()
 	step("enabled", func() { got(root.AuthEnable(background)) })
-	fmt.Println("stranger:", nextValue(stranger))
-	fmt.Println("anonymous:", nextValue(anonymous))
+	fmt.Println("stranger:", <-strangerEnd)
+	fmt.Println("anonymous:", <-anonymousEnd)
 	step("user deleted", func() { got(root.UserDelete(background, "stranger")) })
 	step("password set", func() { got(root.UserChangePassword(background, "app", "secret")) })
 	step("token expired", func() { time.Sleep(6 * time.Second) })

@@ -2,6 +2,7 @@
 // usage: clientv3 situations ENDPOINT     on an empty member; says what each step came to, the same on every server that behaves alike
 //
 //	clientv3 restarts ENDPOINT...    works on while members restart, until its input ends (restarts.go)
+//	clientv3 moves ENDPOINT...       works on while the first member sends its clients away, until its input ends (moves.go)
 //	clientv3 auth ENDPOINT           changes authentication under open calls, on an empty member (auth.go)
 package main
 
@@ -68,6 +69,10 @@ func present(client *clientv3.Client, prefix string, keys int64) {
 func main() {
 	if os.Args[1] == "restarts" {
 		restarts(os.Args[2:])
+		return
+	}
+	if os.Args[1] == "moves" {
+		moves(os.Args[2:])
 		return
 	}
 	if os.Args[1] == "auth" {

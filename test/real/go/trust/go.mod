@@ -1,3 +1,3 @@
 module etcd-ts.test/trust
 
-go 1.26
+go 1.27.0

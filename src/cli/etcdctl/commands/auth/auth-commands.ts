@@ -11,16 +11,19 @@ const AUTH: CommandSpec = {
   commands: [
     {
       use: "enable",
+      args: { max: 0, error: "auth enable command does not accept any arguments" },
       short: "Enables authentication",
       run: async (invocation) => (await import("./auth.ts")).runAuthEnable(invocation),
     },
     {
       use: "disable",
+      args: { max: 0, error: "auth disable command does not accept any arguments" },
       short: "Disables authentication",
       run: async (invocation) => (await import("./auth.ts")).runAuthDisable(invocation),
     },
     {
       use: "status",
+      args: { max: 0, error: "auth status command does not accept any arguments" },
       short: "Returns authentication status",
       run: async (invocation) => (await import("./auth.ts")).runAuthStatus(invocation),
     },
@@ -35,6 +38,7 @@ const USER: CommandSpec = {
   commands: [
     {
       use: "add <user name or user:password> [options]",
+      args: { min: 1, max: 1, error: "user add command requires user name as its argument" },
       short: "Adds a new user",
       flags: [
         {
@@ -60,11 +64,13 @@ const USER: CommandSpec = {
     },
     {
       use: "delete <user name>",
+      args: { min: 1, max: 1, error: "user delete command requires user name as its argument" },
       short: "Deletes a user",
       run: async (invocation) => (await import("./user.ts")).runUserDelete(invocation),
     },
     {
       use: "get <user name> [options]",
+      args: { min: 1, max: 1, error: "user get command requires user name as its argument" },
       short: "Gets detailed information of a user",
       flags: [
         {
@@ -78,11 +84,13 @@ const USER: CommandSpec = {
     },
     {
       use: "list",
+      args: { max: 0, error: "user list command requires no arguments" },
       short: "Lists all users",
       run: async (invocation) => (await import("./user.ts")).runUserList(invocation),
     },
     {
       use: "passwd <user name> [options]",
+      args: { min: 1, max: 1, error: "user passwd command requires user name as its argument" },
       short: "Changes password of user",
       flags: [
         {
@@ -96,11 +104,13 @@ const USER: CommandSpec = {
     },
     {
       use: "grant-role <user name> <role name>",
+      args: { min: 2, max: 2, error: "user grant command requires user name and role name as its argument" },
       short: "Grants a role to a user",
       run: async (invocation) => (await import("./user.ts")).runUserGrantRole(invocation),
     },
     {
       use: "revoke-role <user name> <role name>",
+      args: { min: 2, max: 2, error: "user revoke-role requires user name and role name as its argument" },
       short: "Revokes a role from a user",
       run: async (invocation) => (await import("./user.ts")).runUserRevokeRole(invocation),
     },
@@ -115,26 +125,35 @@ const ROLE: CommandSpec = {
   commands: [
     {
       use: "add <role name>",
+      args: { min: 1, max: 1, error: "role add command requires role name as its argument" },
       short: "Adds a new role",
       run: async (invocation) => (await import("./role.ts")).runRoleAdd(invocation),
     },
     {
       use: "delete <role name>",
+      args: { min: 1, max: 1, error: "role delete command requires role name as its argument" },
       short: "Deletes a role",
       run: async (invocation) => (await import("./role.ts")).runRoleDelete(invocation),
     },
     {
       use: "get <role name>",
+      args: { min: 1, max: 1, error: "role get command requires role name as its argument" },
       short: "Gets detailed information of a role",
       run: async (invocation) => (await import("./role.ts")).runRoleGet(invocation),
     },
     {
       use: "list",
+      args: { max: 0, error: "role list command requires no arguments" },
       short: "Lists all roles",
       run: async (invocation) => (await import("./role.ts")).runRoleList(invocation),
     },
     {
       use: "grant-permission [options] <role name> <permission type> <key> [endkey]",
+      args: {
+        min: 3,
+        max: 4,
+        error: "role grant command requires role name, permission type, and key [endkey] as its argument",
+      },
       short: "Grants a key to a role",
       flags: [
         { name: "prefix", kind: "bool", default: "false", usage: "grant a prefix permission" },
@@ -149,6 +168,11 @@ const ROLE: CommandSpec = {
     },
     {
       use: "revoke-permission <role name> <key> [endkey]",
+      args: {
+        min: 2,
+        max: 3,
+        error: "role revoke-permission command requires role name and key [endkey] as its argument",
+      },
       short: "Revokes a key from a role",
       flags: [
         { name: "prefix", kind: "bool", default: "false", usage: "revoke a prefix permission" },

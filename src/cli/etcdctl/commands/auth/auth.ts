@@ -3,20 +3,11 @@ import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { writeOut } from "../../../print/output.ts";
 import { isKind } from "../../connection/client-error.ts";
-import { badArgs, type Session, withSession } from "../../connection/session.ts";
-
-async function withoutArguments(
-  invocation: Invocation,
-  name: string,
-  work: (session: Session) => Promise<void>,
-): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs(`auth ${name} command does not accept any arguments`);
-  await withSession(invocation, work);
-}
+import { withSession } from "../../connection/session.ts";
 
 /** If the user `root` lacks the role `root`, creates and grants that role first. */
 export async function runAuthEnable(invocation: Invocation): Promise<void> {
-  await withoutArguments(invocation, "enable", async ({ connection, deadline }) => {
+  await withSession(invocation, async ({ connection, deadline }) => {
     try {
       await connection.call(AuthService.authEnable, {}, deadline);
     } catch (error) {
@@ -30,14 +21,14 @@ export async function runAuthEnable(invocation: Invocation): Promise<void> {
 }
 
 export async function runAuthDisable(invocation: Invocation): Promise<void> {
-  await withoutArguments(invocation, "disable", async ({ connection, deadline }) => {
+  await withSession(invocation, async ({ connection, deadline }) => {
     await connection.call(AuthService.authDisable, {}, deadline);
     writeOut("Authentication Disabled\n");
   });
 }
 
 export async function runAuthStatus(invocation: Invocation): Promise<void> {
-  await withoutArguments(invocation, "status", async ({ connection, deadline, printer }) => {
+  await withSession(invocation, async ({ connection, deadline, printer }) => {
     printer.authStatus(await connection.call(AuthService.authStatus, {}, deadline));
   });
 }

@@ -1,4 +1,4 @@
-/** `etcdctl role *`. Source of behaviour: etcdctl/ctlv3/command/role_command.go. These calls have no deadline. */
+/** `etcdctl role *`. Source of behaviour: etcdctl/ctlv3/command/role_command.go. */
 
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
 import { rawBytes, rawText } from "../../../../base/text/raw-text.ts";
@@ -6,45 +6,39 @@ import { type PermissionType, PermissionTypeInfo } from "../../../../proto/gener
 import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
-import { badArgs, withSession } from "../../connection/session.ts";
-
-function roleName(invocation: Invocation, verb: string): string {
-  if (invocation.args.length !== 1) throw badArgs(`role ${verb} command requires role name as its argument`);
-  return invocation.args[0]!;
-}
+import { writeError } from "../../../print/output.ts";
+import { starNote } from "../../arguments/operations.ts";
+import { badArgs, givenDeadline, withSession } from "../../connection/session.ts";
 
 export async function runRoleAdd(invocation: Invocation): Promise<void> {
-  const name = roleName(invocation, "add");
+  const name = invocation.args[0]!;
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.roleAdd(name, await connection.call(AuthService.roleAdd, { name }, undefined));
+    printer.roleAdd(name, await connection.call(AuthService.roleAdd, { name }, givenDeadline(invocation)));
   });
 }
 
 export async function runRoleDelete(invocation: Invocation): Promise<void> {
-  const role = roleName(invocation, "delete");
+  const role = invocation.args[0]!;
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.roleDelete(role, await connection.call(AuthService.roleDelete, { role }, undefined));
+    printer.roleDelete(role, await connection.call(AuthService.roleDelete, { role }, givenDeadline(invocation)));
   });
 }
 
 export async function runRoleGet(invocation: Invocation): Promise<void> {
-  const role = roleName(invocation, "get");
+  const role = invocation.args[0]!;
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.roleGet(role, await connection.call(AuthService.roleGet, { role }, undefined));
+    printer.roleGet(role, await connection.call(AuthService.roleGet, { role }, givenDeadline(invocation)));
   });
 }
 
 export async function runRoleList(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs("role list command requires no arguments");
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.roleList(await connection.call(AuthService.roleList, {}, undefined));
+    printer.roleList(await connection.call(AuthService.roleList, {}, givenDeadline(invocation)));
   });
 }
 
 export async function runRoleGrantPermission(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length < 3)
-    throw badArgs("role grant command requires role name, permission type, and key [endkey] as its argument");
   const permType = PermissionTypeInfo.valueByName.get(args[1]!.toUpperCase());
   if (permType === undefined) throw badArgs(`invalid permission type: ${args[1]}`);
   const name = args[0]!;
@@ -53,20 +47,21 @@ export async function runRoleGrantPermission(invocation: Invocation): Promise<vo
   await withSession(invocation, async ({ connection, printer }) => {
     printer.roleGrantPermission(
       name,
-      await connection.call(AuthService.roleGrantPermission, { name, perm }, undefined),
+      await connection.call(AuthService.roleGrantPermission, { name, perm }, givenDeadline(invocation)),
     );
   });
+  // A warning, because keys such as the wildcard records of CoreDNS do contain a star.
+  const note = starNote(key);
+  if (note !== undefined) writeError(`Warning: ${note}\n`);
 }
 
 export async function runRoleRevokePermission(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length < 2)
-    throw badArgs("role revoke-permission command requires role name and key [endkey] as its argument");
   const role = args[0]!;
   const { key, rangeEnd } = permissionRange(flags, args.slice(1));
   await withSession(invocation, async ({ connection, printer }) => {
     const request = { role, key: rawBytes(key), rangeEnd };
-    const reply = await connection.call(AuthService.roleRevokePermission, request, undefined);
+    const reply = await connection.call(AuthService.roleRevokePermission, request, givenDeadline(invocation));
     printer.roleRevokePermission({ role, key: args[1]!, rangeEnd: rawText(rangeEnd) }, reply);
   });
 }
@@ -81,6 +76,8 @@ function permissionRange(flags: FlagSet, args: readonly string[]): { key: string
   const isFromKey = flags.bool("from-key");
   const exclusive = "--from-key and --prefix flags are mutually exclusive";
   if (key === "") {
+    // DIVERGES: etcdctl drops the end key, so with --prefix an unset variable grants every key (ADR 0071).
+    if ((args[1] ?? "") !== "") throw badArgs("unexpected endkey argument with an empty key");
     if (isPrefix && isFromKey) throw badArgs(exclusive);
     return { key: "\0", rangeEnd: isPrefix || isFromKey ? OPEN_END : EMPTY };
   }

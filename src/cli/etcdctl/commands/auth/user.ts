@@ -1,23 +1,29 @@
-/** `etcdctl user *`. Source of behaviour: etcdctl/ctlv3/command/user_command.go. These calls have no deadline. */
+/** `etcdctl user *`. Source of behaviour: etcdctl/ctlv3/command/user_command.go. */
 
-import { firstWord, trimmedLine, withoutByteOrderMark } from "../../../../base/text/saved-password.ts";
+import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { writeError, writeOut } from "../../../print/output.ts";
-import { badArgs, withSession } from "../../connection/session.ts";
-import { askPassword, readPipedLine } from "../../terminal/stdin.ts";
+import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { writeOut } from "../../../print/output.ts";
+import { ClientError } from "../../connection/client-error.ts";
+import { Connection } from "../../connection/connection.ts";
+import { badArgs, givenDeadline, withSession } from "../../connection/session.ts";
+import { askPassword, readPipedPassword } from "../../terminal/stdin.ts";
 
 export async function runUserAdd(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length !== 1) throw badArgs("user add command requires user name as its argument");
   const noPassword = flags.bool("no-password");
-  const { name, password, warnings } = noPassword
-    ? { name: args[0]!, password: "", warnings: [] }
-    : await newUser(invocation);
+  // DIVERGES: etcdctl drops the password (ADR 0071).
+  if (noPassword && flags.text("new-user-password") !== "")
+    throw badArgs("`--no-password` and `--new-user-password` cannot be set at the same time, choose one");
+  const { name, password } = noPassword ? { name: args[0]!, password: "" } : await newUser(invocation);
   await withSession(invocation, async ({ connection, printer }) => {
-    const reply = await connection.call(AuthService.userAdd, { name, password, options: { noPassword } }, undefined);
+    const reply = await connection.call(
+      AuthService.userAdd,
+      { name, password, options: { noPassword } },
+      givenDeadline(invocation),
+    );
     printer.userAdd(name, reply);
-    warn(warnings);
   });
 }
 
@@ -25,33 +31,30 @@ export async function runUserAdd(invocation: Invocation): Promise<void> {
  * Returns the name and password for `user add`. The password comes from --new-user-password, from `name:password`, from
  * stdin or from a prompt.
  */
-async function newUser({ args, flags }: Invocation): Promise<NewPassword & { name: string }> {
+async function newUser({ args, flags }: Invocation): Promise<{ name: string; password: string }> {
   const given = args[0]!;
   const fromFlag = flags.text("new-user-password");
-  if (fromFlag !== "") return { name: given, password: fromFlag, warnings: [] };
+  if (fromFlag !== "") return { name: given, password: fromFlag };
   const colon = given.indexOf(":");
-  if (colon < 0) return { name: given, ...(await readNewPassword(given, flags.bool("interactive"))) };
+  if (colon < 0) return { name: given, password: await readNewPassword(given, flags.bool("interactive")) };
   if (colon === 0) throw badArgs("empty user name is not allowed");
-  return { name: given.slice(0, colon), password: given.slice(colon + 1), warnings: [] };
-}
-
-function warn(warnings: readonly string[]): void {
-  for (const warning of warnings) writeError(`Warning: ${warning}\n`);
+  return { name: given.slice(0, colon), password: nonEmpty(given.slice(colon + 1)) };
 }
 
 export async function runUserDelete(invocation: Invocation): Promise<void> {
   const [name] = invocation.args;
-  if (invocation.args.length !== 1) throw badArgs("user delete command requires user name as its argument");
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.userDelete(name!, await connection.call(AuthService.userDelete, { name: name! }, undefined));
+    printer.userDelete(
+      name!,
+      await connection.call(AuthService.userDelete, { name: name! }, givenDeadline(invocation)),
+    );
   });
 }
 
 export async function runUserGet(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("user get command requires user name as its argument");
   const name = invocation.args[0]!;
   await withSession(invocation, async ({ connection, printer }) => {
-    const reply = await connection.call(AuthService.userGet, { name }, undefined);
+    const reply = await connection.call(AuthService.userGet, { name }, givenDeadline(invocation));
     if (!invocation.flags.bool("detail")) {
       printer.userGet(name, reply);
       return;
@@ -59,88 +62,79 @@ export async function runUserGet(invocation: Invocation): Promise<void> {
     writeOut(`User: ${name}\n`);
     for (const role of reply.roles) {
       writeOut("\n");
-      printer.roleGet(role, await connection.call(AuthService.roleGet, { role }, undefined));
+      printer.roleGet(role, await connection.call(AuthService.roleGet, { role }, givenDeadline(invocation)));
     }
   });
 }
 
 export async function runUserList(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs("user list command requires no arguments");
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.userList(await connection.call(AuthService.userList, {}, undefined));
+    printer.userList(await connection.call(AuthService.userList, {}, givenDeadline(invocation)));
   });
 }
 
 export async function runUserPasswd(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("user passwd command requires user name as its argument");
   const name = invocation.args[0]!;
-  const { password, warnings } = await readNewPassword(name, invocation.flags.bool("interactive"));
+  const password = await readNewPassword(name, invocation.flags.bool("interactive"));
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.userChangePassword(await connection.call(AuthService.userChangePassword, { name, password }, undefined));
-    warn(warnings);
+    const reply = await connection.call(AuthService.userChangePassword, { name, password }, givenDeadline(invocation));
+    await requirePasswordStored(connection, { name, password });
+    printer.userChangePassword(reply);
   });
+}
+
+/**
+ * For a user that was added with --no-password, the server reports success but stores no password. Only a login shows
+ * that, and only while authentication is enabled. DIVERGES: etcdctl prints "Password updated" (ADR 0071).
+ */
+async function requirePasswordStored(
+  { config, clock }: Connection,
+  { name, password }: Record<"name" | "password", string>,
+): Promise<void> {
+  try {
+    const login = { username: name, password, token: "", onNoResponse: (): void => undefined };
+    (await Connection.open({ ...config, ...login }, clock)).close();
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error;
+    if (!error.message.includes(etcdError("AuthNoPasswordUser").message)) return;
+    const hint = "to give it a password, delete the user, add it again and grant its roles.";
+    throw new CommandExit(ExitCode.Error, "no password was stored: the user was added with --no-password", hint);
+  }
 }
 
 export async function runUserGrantRole(invocation: Invocation): Promise<void> {
   const [user, role] = invocation.args;
-  if (invocation.args.length !== 2)
-    throw badArgs("user grant command requires user name and role name as its argument");
   const granted = { user: user!, role: role! };
   await withSession(invocation, async ({ connection, printer }) => {
-    printer.userGrantRole(granted, await connection.call(AuthService.userGrantRole, granted, undefined));
+    printer.userGrantRole(
+      granted,
+      await connection.call(AuthService.userGrantRole, granted, givenDeadline(invocation)),
+    );
   });
 }
 
 export async function runUserRevokeRole(invocation: Invocation): Promise<void> {
   const [user, role] = invocation.args;
-  if (invocation.args.length !== 2) throw badArgs("user revoke-role requires user name and role name as its argument");
   const revoked = { user: user!, role: role! };
   await withSession(invocation, async ({ connection, printer }) => {
     const request = { name: revoked.user, role: revoked.role };
-    printer.userRevokeRole(revoked, await connection.call(AuthService.userRevokeRole, request, undefined));
+    printer.userRevokeRole(
+      revoked,
+      await connection.call(AuthService.userRevokeRole, request, givenDeadline(invocation)),
+    );
   });
 }
 
-/**
- * A password that `user add` or `user passwd` read from stdin. It is exactly what etcd's etcdctl would store, with
- * warnings if that differs from what the user probably meant.
- */
-interface NewPassword {
-  readonly password: string;
-  /** Warnings to print after the password is stored. They never contain the password. */
-  readonly warnings: readonly string[];
-}
-
-const FIRST_WORD_WARNING =
-  "only the first word of the line was stored as the password: --interactive=false stops at a space, as in etcd. " +
-  "To store the whole line, type or pipe it twice to `etcdctl user passwd`, without that flag.";
-const BOM_WARNING =
-  "the input begins with a byte order mark, which was stored as part of the password, as in etcd. The same file " +
-  "logs in, but the typed password does not. Save the file without the mark, and set it with `etcdctl user passwd`.";
-const ENCODING_WARNING =
-  "the input is not UTF-8, so U+FFFD was stored in place of some characters, as in etcd. The same file logs in, but " +
-  "the typed password does not. Save the file as UTF-8, and set it with `etcdctl user passwd`.";
-const EMPTY_WARNING = "the first line of the input is empty, so an empty password was stored.";
-
-async function readNewPassword(name: string, isInteractive: boolean): Promise<NewPassword> {
-  const line = isInteractive ? await askTwice(name) : readPipedLine()[0];
-  const password = isInteractive ? line : firstWord(line);
-  const warnings = [
-    ...(password === "" ? [EMPTY_WARNING] : []),
-    ...(password === trimmedLine(line) ? [] : [FIRST_WORD_WARNING]),
-    ...(password === withoutByteOrderMark(password) ? [] : [BOM_WARNING]),
-    ...(password.includes("\ufffd") ? [ENCODING_WARNING] : []),
-  ];
-  return { password, warnings };
-}
-
-async function askTwice(name: string): Promise<string> {
-  const [first] = await askPassword(`Password of ${name}: `);
-  if (first === "") throw badArgs("empty password");
-  const [second] = await askPassword(`Type password of ${name} again for confirmation: `);
-  // If both lines are piped from a file, only the first has the file's byte order mark.
-  if (second !== first && second !== trimmedLine(withoutByteOrderMark(first)))
+async function readNewPassword(name: string, isInteractive: boolean): Promise<string> {
+  if (!isInteractive) return nonEmpty(readPipedPassword());
+  const password = nonEmpty(await askPassword(`Password of ${name}: `));
+  if (password !== (await askPassword(`Type password of ${name} again for confirmation: `)))
     throw badArgs("given passwords are different");
-  if (second === "") throw badArgs("empty password");
-  return second;
+  return password;
+}
+
+/** DIVERGES: etcd's etcdctl checks this only at the prompt, so an unset variable creates a login for anybody. */
+function nonEmpty(password: string): string {
+  if (password === "") throw badArgs("empty password");
+  return password;
 }

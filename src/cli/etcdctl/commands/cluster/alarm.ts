@@ -1,10 +1,9 @@
 /** `etcdctl alarm list` and `alarm disarm`. */
 import { AlarmAction, type AlarmResponse, AlarmType, MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { badArgs, type Session, withSession } from "../../connection/session.ts";
+import { type Session, withSession } from "../../connection/session.ts";
 
 export async function runAlarmList(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs("alarm list command accepts no arguments");
   await withAlarms(invocation, ({ connection, deadline }) =>
     connection.call(MaintenanceService.alarm, { action: AlarmAction.GET }, deadline),
   );
@@ -12,7 +11,6 @@ export async function runAlarmList(invocation: Invocation): Promise<void> {
 
 /** Lists all alarms, then disarms each one. */
 export async function runAlarmDisarm(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs("alarm disarm command accepts no arguments");
   await withAlarms(invocation, async ({ connection, deadline }) => {
     const { alarms } = await connection.call(MaintenanceService.alarm, { action: AlarmAction.GET }, deadline);
     const disarmed: AlarmResponse = { header: undefined, alarms: [] };

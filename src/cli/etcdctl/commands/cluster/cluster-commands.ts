@@ -19,11 +19,13 @@ const ALARM: CommandSpec = {
   commands: [
     {
       use: "disarm",
+      args: { max: 0, error: "alarm disarm command accepts no arguments" },
       short: "Disarms all alarms",
       run: async (invocation) => (await import("./alarm.ts")).runAlarmDisarm(invocation),
     },
     {
       use: "list",
+      args: { max: 0, error: "alarm list command accepts no arguments" },
       short: "Lists all alarms",
       run: async (invocation) => (await import("./alarm.ts")).runAlarmList(invocation),
     },
@@ -71,10 +73,13 @@ The items in the lists are endpoint, ID, version, db size, is leader, is learner
 
 const MOVE_LEADER: CommandSpec = {
   use: "move-leader <transferee-member-id>",
+  args: { min: 1, max: 1, error: "move-leader command needs 1 argument" },
   short: "Transfers leadership to another etcd cluster member.",
   group: CLUSTER_GROUP.id,
   run: async (invocation) => (await import("./move-leader.ts")).runMoveLeader(invocation),
 };
+
+const MEMBER_ID = { min: 1, max: 1, error: "member ID is not provided" };
 
 const MEMBER: CommandSpec = {
   use: "member <subcommand>",
@@ -84,10 +89,12 @@ const MEMBER: CommandSpec = {
   commands: [
     {
       use: "add <memberName> [options]",
+      args: { max: Infinity },
       short: "Adds a member into the cluster",
       flags: [
         {
           name: "peer-urls",
+          aliases: [],
           kind: "string",
           default: "",
           usage: "comma separated peer URLs for the new member.",
@@ -98,15 +105,18 @@ const MEMBER: CommandSpec = {
     },
     {
       use: "remove <memberID>",
+      args: MEMBER_ID,
       short: "Removes a member from the cluster",
       run: async (invocation) => (await import("./member.ts")).runMemberRemove(invocation),
     },
     {
       use: "update <memberID> [options]",
+      args: MEMBER_ID,
       short: "Updates a member in the cluster",
       flags: [
         {
           name: "peer-urls",
+          aliases: [],
           kind: "string",
           default: "",
           usage: "comma separated peer URLs for the updated member.",
@@ -125,6 +135,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
     },
     {
       use: "promote <memberID>",
+      args: MEMBER_ID,
       short: "Promotes a non-voting member in the cluster",
       long: "Promotes a non-voting learner member to a voting one in the cluster.\n",
       run: async (invocation) => (await import("./member.ts")).runMemberPromote(invocation),
@@ -158,6 +169,7 @@ const SNAPSHOT: CommandSpec = {
   commands: [
     {
       use: "save <filename>",
+      args: { min: 1, max: 1, error: "snapshot save expects one argument <filename>" },
       short: "Stores an etcd node backend snapshot to a given file",
       example: SNAPSHOT_EXAMPLE,
       run: async (invocation) => (await import("./snapshot.ts")).runSnapshotSave(invocation),
@@ -173,11 +185,13 @@ const DOWNGRADE: CommandSpec = {
   commands: [
     {
       use: "validate <TARGET_VERSION>",
+      args: { max: 1, error: "too many arguments" },
       short: "Validate downgrade capability before starting downgrade",
       run: async (invocation) => (await import("./downgrade.ts")).runDowngradeValidate(invocation),
     },
     {
       use: "enable <TARGET_VERSION>",
+      args: { max: 1, error: "too many arguments" },
       short: "Start a downgrade action to cluster",
       run: async (invocation) => (await import("./downgrade.ts")).runDowngradeEnable(invocation),
     },

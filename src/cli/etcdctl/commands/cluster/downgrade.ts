@@ -26,7 +26,6 @@ export async function runDowngradeCancel(invocation: Invocation): Promise<void> 
 
 function targetVersion({ args }: Invocation): string {
   if (args.length < 1) throw badArgs("TARGET_VERSION not provided");
-  if (args.length > 1) throw badArgs("too many arguments");
   if (args[0] === "") throw badArgs("target version not provided");
   return args[0]!;
 }

@@ -88,7 +88,6 @@ function checkedUrls(text: string): string[] {
 }
 
 function memberId(invocation: Invocation): bigint {
-  if (invocation.args.length !== 1) throw badArgs("member ID is not provided");
   const id = parseUint64(invocation.args[0]!, 16);
   if (!id.ok) throw badArgs(`bad member ID arg (${id.reason}), expecting ID in Hex`);
   return id.value;

@@ -6,7 +6,6 @@ import { badArgs, clientSettings, commandDeadline, connect, failed } from "../..
 
 export async function runMoveLeader(invocation: Invocation): Promise<void> {
   const { args } = invocation;
-  if (args.length !== 1) throw badArgs("move-leader command needs 1 argument");
   const target = parseUint64(args[0]!, 16);
   if (!target.ok) throw badArgs(target.reason);
   const settings = await clientSettings(invocation);

@@ -42,8 +42,7 @@ export async function runShrink(invocation: Invocation): Promise<void> {
   await withClosing(clients, () => shrink(clients, goal, clock.now() + flags.durationMs("wait")));
 }
 
-function goalOf({ flags, args }: Invocation): ShrinkGoal {
-  if (args.length > 0) throw badArgs("member shrink takes no arguments: use --keep and --remove");
+function goalOf({ flags }: Invocation): ShrinkGoal {
   const urlsOf = (flag: string): readonly string[] => {
     const parsed = parseUrls(cleanUrlList(flags.text(flag)));
     if (!parsed.ok) throw badArgs(`--${flag} needs peer URLs such as http://10.0.0.1:2380 (${parsed.reason})`);

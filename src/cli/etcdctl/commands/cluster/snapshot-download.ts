@@ -7,6 +7,7 @@ import { equalBytes } from "../../../../base/bytes.ts";
 import { deferred } from "../../../../base/deferred.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
+import { SnapshotCurrency } from "../../../../client/admin/member-currency.ts";
 import { sleep } from "../../../../io/clock.ts";
 import type { IncrementalSync } from "../../../../io/incremental-sync.ts";
 import { fileErrorText } from "../../../../io/node/file-error.ts";
@@ -75,6 +76,7 @@ export class SnapshotDownload {
   #tail: Uint8Array;
   bytes: number;
   version: string;
+  currency: SnapshotCurrency;
 
   /**
    * `syncs` fsyncs the file at intervals during the download. It must report its failures as a {@link snapshotError}.
@@ -96,6 +98,7 @@ export class SnapshotDownload {
     this.#tail = new Uint8Array(0);
     this.bytes = 0;
     this.version = "";
+    this.currency = new SnapshotCurrency();
   }
 
   /**
@@ -132,6 +135,7 @@ export class SnapshotDownload {
     this.#tail = new Uint8Array(0);
     this.#paused = false;
     this.bytes = this.#writtenBytes = 0;
+    this.currency = new SnapshotCurrency();
   }
 
   /**
@@ -191,6 +195,7 @@ export class SnapshotDownload {
     const { blob } = reply;
     if (blob.length === 0) return;
     this.bytes += blob.length;
+    this.currency.take(blob);
     this.#remainingBytes = Number(reply.remainingBytes);
     this.#queue.push(blob);
     this.#queueBytes += blob.length;
@@ -249,7 +254,7 @@ export async function writeAll(file: DownloadTarget, chunks: readonly Uint8Array
   const { bytesWritten } = await file.writev(chunks, start);
   let offset = 0;
   for (const chunk of chunks) {
-    for (let at = Math.max(0, bytesWritten - offset); at < chunk.length; )
+    for (let at = Math.max(0, bytesWritten - offset); at < chunk.length;)
       at += (await file.writev([chunk.subarray(at)], start + offset + at)).bytesWritten;
     offset += chunk.length;
   }

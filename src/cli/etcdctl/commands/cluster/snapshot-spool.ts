@@ -4,9 +4,10 @@
  * may be piping to keep plaintext off the disk.
  */
 import { createCipheriv, randomBytes, randomUUID } from "node:crypto";
-import { type FileHandle, open, rm, statfs } from "node:fs/promises";
+import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { spaceOf } from "../../../../io/node/free-space.ts";
 import { type DownloadTarget, writeAll } from "./snapshot-download.ts";
 
 /** The file system type that Linux's statfs(2) reports for tmpfs. */
@@ -32,8 +33,8 @@ export class SnapshotSpool implements DownloadTarget {
   static async open(sizeBytes: number): Promise<SnapshotSpool | undefined> {
     const path = join(tmpdir(), `etcd-ts-${randomUUID()}`);
     try {
-      const { type, bavail, bsize } = await statfs(tmpdir());
-      if (2 * sizeBytes > bavail * bsize || (type === TMPFS_MAGIC && 4 * sizeBytes > process.availableMemory()))
+      const { type, availableBytes } = await spaceOf(tmpdir());
+      if (2 * sizeBytes > availableBytes || (type === TMPFS_MAGIC && 4 * sizeBytes > process.availableMemory()))
         return undefined;
       const file = await open(path, "wx+", 0o600);
       await rm(path);
@@ -57,7 +58,7 @@ export class SnapshotSpool implements DownloadTarget {
   async *chunks(): AsyncGenerator<Uint8Array> {
     const cipher = createCipheriv(CIPHER, this.#key, this.#counter);
     const buffer = new Uint8Array(CHUNK_BYTES);
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const { bytesRead } = await this.file.read(buffer, 0, buffer.length, at);
       if (bytesRead === 0) return;
       at += bytesRead;

@@ -1,6 +1,8 @@
 /**
  * `etcdctl snapshot save`: streams the database to `<file>.part`, fsyncs it and renames it. The directory is fsynced
  * too. etcd's etcdctl omits that, so a power failure can lose a file that it reported as saved.
+ * If the member is not confirmed to be up to date, the snapshot is still written, because that is how a cluster without
+ * a quorum is rescued, but the command fails.
  * Source of behaviour: client/v3/snapshot.
  */
 import { constants } from "node:fs";
@@ -8,6 +10,7 @@ import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isatty } from "node:tty";
+import { CURRENCY_TIMEOUT_MS, checkCurrency, type MemberCalls } from "../../../../client/admin/member-currency.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-sync.ts";
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
@@ -51,6 +54,7 @@ const SECTOR_BYTES = 512;
 /** The file system type that Linux's statfs(2) reports for FUSE. */
 const FUSE_SUPER_MAGIC = 0x65735546;
 const STATUS_TIMEOUT_MS = 2000;
+const LEARNER_READ_PATH = "/readyz/linearizable_read";
 
 interface Source extends DownloadLimits {
   readonly connection: Connection;
@@ -62,7 +66,6 @@ interface Source extends DownloadLimits {
 }
 
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("snapshot save expects one argument <filename>");
   const path = invocation.args[0]!;
   const isPiped = path === "-";
   if (!isPiped) await refuseDevice(path);
@@ -76,12 +79,18 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
       `snapshot must be requested to one selected node, not multiple [${config.endpoints.join(" ")}]`,
       "give --endpoints one member; each has all the data.",
     );
-  const version = await withPauseAfterFailures(clock, config.endpoints, (begin) =>
+  const { version, doubt } = await withPauseAfterFailures(clock, config.endpoints, (begin) =>
     withConnection(invocation, config, (connection, limits) => {
       const source = { ...limits, connection, begin };
       return isPiped ? pipe(source) : save(source, path);
     }),
   );
+  if (doubt !== undefined)
+    throw new CommandExit(
+      ExitCode.Error,
+      `the snapshot was written to ${isPiped ? "stdout" : path}, but may lack acknowledged writes: ${doubt}`,
+      "for a backup, ask another member. To rescue a cluster that has lost its quorum, this snapshot can be restored.",
+    );
   const report = isPiped ? writeError : writeOut;
   report(isPiped ? "Snapshot written to stdout\n" : `Snapshot saved at ${path}\n`);
   if (version !== "") report(`Server version ${version}\n`);
@@ -90,8 +99,8 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
 async function withConnection(
   invocation: Invocation,
   config: ConnectionConfig,
-  use: (connection: Connection, limits: DownloadLimits) => Promise<string>,
-): Promise<string> {
+  use: (connection: Connection, limits: DownloadLimits) => Promise<SnapshotDownload>,
+): Promise<{ readonly version: string; readonly doubt: string | undefined }> {
   // Without an explicit --command-timeout, the download has no deadline.
   const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
   let connection: Connection;
@@ -102,12 +111,31 @@ async function withConnection(
   }
   try {
     const restartBy = () => deadline ?? connectDeadline(invocation);
-    return await use(connection, { deadline, startBy: restartBy(), restartBy });
+    await connection.ready(restartBy());
+    // Leave at least half of --command-timeout for the download.
+    const checkMs = Math.min(CURRENCY_TIMEOUT_MS, ((deadline ?? Number.POSITIVE_INFINITY) - clock.now()) / 2);
+    const checked = await checkCurrency(memberCalls(connection), checkMs);
+    const { version, currency } = await use(connection, { deadline, startBy: restartBy(), restartBy });
+    return { version, doubt: currency.doubt(checked) };
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
   } finally {
     connection.close();
   }
+}
+
+function memberCalls(connection: Connection): MemberCalls {
+  return {
+    clock,
+    call: (method, request, timeoutMs) => connection.call(method, request, clock.now() + timeoutMs),
+    async readAsLearner(dialTimeoutMs) {
+      const { fetchPage } = await import("../../../../doctor/socket-probes.ts");
+      const { endpoints, tls = connection.schemeTls } = connection.config;
+      const page = await fetchPage(endpoints[0]!, LEARNER_READ_PATH, { tls, dialTimeoutMs });
+      if (page.ok && page.value.status === 200) return undefined;
+      return `${LEARNER_READ_PATH}: ${page.ok ? `status ${page.value.status}` : page.reason}`;
+    },
+  };
 }
 
 /**
@@ -162,7 +190,7 @@ function requireChecksum(download: SnapshotDownload): void {
  * Writes the snapshot to stdout, through a temporary file if there is space. DIVERGES: etcdctl saves to a file named
  * "-".
  */
-async function pipe(source: Source): Promise<string> {
+async function pipe(source: Source): Promise<SnapshotDownload> {
   const sizeBytes = await databaseBytes(source);
   const spool = sizeBytes === undefined ? undefined : await SnapshotSpool.open(sizeBytes);
   source.begin();
@@ -177,12 +205,12 @@ async function pipe(source: Source): Promise<string> {
     } catch (error) {
       throw writeFailure("stdout", error);
     }
-    return download.version;
+    return download;
   });
 }
 
 /** Streams the snapshot straight to stdout. Written output cannot be taken back, so there is only one attempt. */
-async function pipeDirectly(source: Source, sizeBytes: number | undefined): Promise<string> {
+async function pipeDirectly(source: Source, sizeBytes: number | undefined): Promise<SnapshotDownload> {
   let giveUp = (): void => undefined;
   let hasStalled = false;
   // Write one chunk at a time, so that a slow reader that makes progress does not hit the stall timeout.
@@ -213,10 +241,10 @@ async function pipeDirectly(source: Source, sizeBytes: number | undefined): Prom
         : error;
     });
   requireChecksum(download);
-  return download.version;
+  return download;
 }
 
-async function save(source: Source, path: string): Promise<string> {
+async function save(source: Source, path: string): Promise<SnapshotDownload> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
   const syncs = new IncrementalSync(() => file.datasync().catch(throwSyncError), await syncStepBytes(partPath));
@@ -245,7 +273,7 @@ async function save(source: Source, path: string): Promise<string> {
   await file.close().catch((error: unknown) => {
     throw snapshotError(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
   });
-  return download.version;
+  return download;
 }
 
 /**

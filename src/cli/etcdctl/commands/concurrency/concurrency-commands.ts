@@ -5,6 +5,7 @@ export const CONCURRENCY_GROUP = { id: "concurrency", title: "Concurrency comman
 
 const ELECT: CommandSpec = {
   use: "elect <election-name> [proposal]",
+  args: { min: 1, max: 2, error: "elect takes one election name argument and an optional proposal argument" },
   short: "Observes and participates in leader election",
   group: CONCURRENCY_GROUP.id,
   flags: [{ name: "listen", shorthand: "l", kind: "bool", default: "false", usage: "observation mode" }],
@@ -13,6 +14,7 @@ const ELECT: CommandSpec = {
 
 const LOCK: CommandSpec = {
   use: "lock <lockname> [exec-command arg1 arg2 ...]",
+  args: { max: Infinity },
   short: "Acquires a named lock",
   group: CONCURRENCY_GROUP.id,
   flags: [{ name: "ttl", kind: "int", default: "10", usage: "timeout for session" }],

@@ -31,7 +31,7 @@ export interface LeaseSession {
   readonly lease: bigint;
   readonly ttlMs: number;
   /** Resolves when the lease has expired or been revoked. */
-  readonly expired: Promise<void>;
+  readonly expired: Promise<unknown>;
 }
 
 export async function newLeaseSession(connection: Connection, ttlSeconds: number): Promise<LeaseSession> {

@@ -3,7 +3,6 @@
  * etcdctl/ctlv3/command/elect_command.go.
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
-import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
 import {
@@ -28,8 +27,6 @@ const SESSION_TTL_SECONDS = 60;
 
 export async function runElect(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length !== 1 && args.length !== 2)
-    throw badArgs("elect takes one election name argument and an optional proposal argument");
   await withSession(invocation, async (session) => {
     const listen = flags.bool("listen");
     if (args.length === 1 && !listen) throw badArgs("no proposal argument but -l not set");
@@ -72,6 +69,8 @@ async function resign(connection: Connection, contender: Contender): Promise<voi
 export async function observe({ connection, printer }: Session, name: string): Promise<void> {
   await newLeaseSession(connection, SESSION_TTL_SECONDS);
   const signal = firstSignal();
+  let isInterrupted = false;
+  void signal.then(() => (isInterrupted = true));
   const watches = new WatchStream(connection);
   const key = rawBytes(`${name}/`);
   const rangeEnd = prefixRangeEnd(key);
@@ -105,7 +104,7 @@ export async function observe({ connection, printer }: Session, name: string): P
       });
     }
   } catch (error) {
-    if (error instanceof ClientError && error.code === GrpcCode.Canceled) return;
+    if (error instanceof ClientError && isInterrupted) return;
     if (error instanceof ClientError) throw new CommandExit(ExitCode.Error, "elect: observer lost");
     throw error;
   }

@@ -5,17 +5,26 @@
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { printInBackground } from "../../../print/background-output.ts";
+import { writeError } from "../../../print/output.ts";
 import { badArgs, failed, openSession } from "../../connection/session.ts";
 import { processFailure, runUntilExit } from "../../terminal/process-failure.ts";
 import { Contender, firstSignal, newLeaseSession } from "./concurrency.ts";
 import { Tenure } from "./tenure.ts";
 
+/** The TTL that Go's client uses for a session unless it is given a positive one. */
+const FALLBACK_TTL_SECONDS = 60;
+
 export async function runLock(invocation: Invocation): Promise<void> {
   const [name, ...command] = invocation.args;
   if (name === undefined) throw badArgs("lock takes a lock name argument and an optional command to execute");
+  if (hasFlagWithin(command))
+    writeError(
+      "Hint: etcdctl has taken a flag after the command's name for itself. If it is the command's, put -- before the command.\n",
+    );
+  const ttl = invocation.flags.number("ttl");
   const { connection, printer } = await openSession(invocation);
   try {
-    const session = await newLeaseSession(connection, invocation.flags.number("ttl"));
+    const session = await newLeaseSession(connection, ttl > 0 ? ttl : FALLBACK_TTL_SECONDS);
     const signal = firstSignal();
     const mutex = new Contender(connection, name, session, signal);
     let isExpired = false;
@@ -40,6 +49,13 @@ export async function runLock(invocation: Invocation): Promise<void> {
   } finally {
     connection.close();
   }
+}
+
+/** True if the command line does not end in the command's words, as in `lock db pg_dump --user=app`. */
+function hasFlagWithin(command: readonly string[]): boolean {
+  const separator = process.argv.indexOf("--");
+  const words = process.argv.filter((_, at) => at !== separator);
+  return command.some((word, at) => word !== words.at(at - command.length));
 }
 
 async function waitForLock(mutex: Contender): Promise<void> {

@@ -5,15 +5,17 @@ import { absoluteArchiveUrl, isArchiveUrl } from "../../../../backup/store/archi
 import type { BackendOptions } from "../../../../console/backend.ts";
 import { startConsole } from "../../../../console/start-console.ts";
 import type { Survey } from "../../../../doctor/survey.ts";
+import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
+import { pinnedSource } from "../../../../inspect/source/pinned-source.ts";
 import { SILENT_LOGGER } from "../../../../io/logger.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { SERVER_OPTIONS } from "../../../config/given-form.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processContext } from "../../../etcdutl/process-context.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
 import { surveyBackup } from "../doctor/archive-age.ts";
+import { revisionFlag } from "../inspect/inspect-arguments.ts";
 import { Inspection } from "../inspect/inspection.ts";
 
 /** The same value as the default of `etcdctl doctor --backup-max-age`. */
@@ -25,6 +27,8 @@ export async function runConsole(invocation: Invocation): Promise<void> {
   const settings = consoleSettings(flags);
   if (settings.allowWrites && flags.changed("from"))
     throw badArgs("--from is read-only: to undelete from a backup into the cluster, use --backup-url instead");
+  if (settings.allowWrites && (flags.changed("at") || revisionFlag(flags) !== undefined))
+    throw badArgs("an earlier state is read-only: leave out --allow-writes, or choose the moment in the console");
   await Inspection.run(invocation, async (inspection) => {
     const { url } = await startConsole({
       ...settings,
@@ -45,15 +49,24 @@ export async function runConsole(invocation: Invocation): Promise<void> {
 
 async function targetOf(invocation: Invocation, inspection: Inspection): Promise<BackendOptions["target"]> {
   const { flags } = invocation;
-  if (!flags.changed("from") && !flags.changed("at"))
+  const revision = revisionFlag(flags);
+  if (!flags.changed("from") && !flags.changed("at") && revision === undefined)
     return {
       cluster: await clientOptions(invocation),
       etcdctl: pastedEtcdctl(invocation),
-      serverOptions: SERVER_OPTIONS,
       surveyArchive: (survey) => surveyArchive(invocation, survey),
     };
-  const label = flags.text("from") + (flags.changed("at") ? ` at ${flags.text("at")}` : "");
-  return { source: await inspection.source(), label };
+  const opened = await inspection.source({ revision, usesBackup: true });
+  const name = flags.text("from") || "the cluster";
+  // Read once, so that a future or compacted revision fails at startup rather than in the browser.
+  if (revision !== undefined) await opened.count((await opened.view(ALL_KEYS)).spans[0]!, { revision });
+  const source = revision === undefined ? opened : pinnedSource(opened, revision);
+  const moment = revision === undefined ? flags.text("at") : `revision ${revision}`;
+  // The console shows a cluster's past as it shows a snapshot, without the live views.
+  return {
+    source: source.kind === "cluster" ? { ...source, kind: "snapshot" } : source,
+    label: moment === "" ? name : `${name} at ${moment}`,
+  };
 }
 
 async function surveyArchive({ flags }: Invocation, { clusterId }: Survey): Promise<Survey["archive"]> {

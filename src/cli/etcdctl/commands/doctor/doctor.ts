@@ -10,7 +10,6 @@ import { Surveyor } from "../../../../doctor/surveyor.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { SERVER_OPTIONS } from "../../../config/given-form.ts";
 import { refusedFlags } from "../../../flags/refused-flags.ts";
 import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
@@ -41,7 +40,7 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
     ageMsMax: flags.durationMs("backup-max-age"),
   };
   const etcdctl = pastedEtcdctl(invocation);
-  const report = diagnose({ ...survey, archive }, etcdctl, SERVER_OPTIONS);
+  const report = diagnose({ ...survey, archive }, etcdctl);
   const migration = setups && assessMigration({ survey, setups, report }, etcdctl);
   const whole = { ...report, migration };
   writeOut(format === "json" ? reportJson(whole) : reportText(report) + (migration ? migrationText(migration) : ""));

@@ -69,7 +69,6 @@ function requireCopy({ state }: FollowStatus): void {
 }
 
 function withFollower(invocation: Invocation, use: (target: Target) => Promise<void>): Promise<void> {
-  if (invocation.args.length > 0) throw badArgs("follow takes no arguments: name the standby with --endpoints");
   return withClient(invocation, async ({ maintenance }, { endpoints }) => {
     if (endpoints.length > 1) throw badArgs("--endpoints must name only the standby, and not its source");
     const endpoint = endpoints[0]!;

@@ -3,7 +3,7 @@ import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import type { FileSpace } from "../../../../doctor/file-space.ts";
 import { type SpaceUsage, spaceUsage, type Usage } from "../../../../inspect/space-usage.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { groupOptions, outputFormat, revisionFlag } from "./inspect-arguments.ts";
+import { checkBackupFlag, groupOptions, outputFormat, revisionFlag } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { columns, jsonLine } from "./report-text.ts";
 
@@ -12,6 +12,7 @@ const RESOURCES_SHOWN = 10;
 export async function runDu(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const groups = groupOptions(invocation);
+  checkBackupFlag(flags);
   const revision = revisionFlag(flags);
   const format = outputFormat(invocation);
   await Inspection.run(invocation, async (inspection) => {
@@ -23,7 +24,7 @@ export async function runDu(invocation: Invocation): Promise<void> {
       onProgress: inspection.onProgress,
     });
     inspection.warnIfPartial(usage);
-    const isWhole = !groups.prefix?.length && revision === undefined && !usage.isPartial;
+    const isWhole = !groups.prefix?.length && revision === undefined && !flags.changed("at") && !usage.isPartial;
     const file = isWhole ? await inspection.fileSpace(usage.total.bytes) : undefined;
     if (format === "json") inspection.print(jsonLine({ ...usage, file }));
     else inspection.print(usageText(usage, { format, by: groups.by }) + (file ? fileText(file, format) : ""));

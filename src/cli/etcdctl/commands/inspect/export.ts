@@ -1,15 +1,16 @@
 /** `etcdctl export`: prints the keys and values of one revision as JSON Lines or YAML. */
 import { exportKeys } from "../../../../inspect/transfer/export.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
+import { checkBackupFlag, outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 
 export async function runExport(invocation: Invocation): Promise<void> {
   const prefix = soleArgument(invocation, "prefix");
   const format = outputFormat(invocation) === "yaml" ? "yaml" : "json";
+  checkBackupFlag(invocation.flags);
   const revision = revisionFlag(invocation.flags);
   await Inspection.run(invocation, async (inspection) => {
-    const source = await inspection.source({ revision });
+    const source = await inspection.source({ revision, usesBackup: true });
     const exported = await exportKeys(source, { prefix, format, revision, onProgress: inspection.onProgress });
     for await (const chunk of exported.chunks) inspection.print(chunk);
     inspection.warnIfPartial(exported);

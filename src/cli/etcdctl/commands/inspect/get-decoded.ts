@@ -20,7 +20,7 @@ import { rangeRequest } from "../../arguments/operations.ts";
 import { badArgs } from "../../connection/session.ts";
 import { printRange, runGet } from "../key-value/get.ts";
 import { decodedText, entryJson, heading, valueJson } from "./entry-text.ts";
-import { outputFormat } from "./inspect-arguments.ts";
+import { checkBackupFlag, checkSourceFlags, outputFormat } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { jsonLine } from "./report-text.ts";
 
@@ -36,6 +36,8 @@ interface Query {
 
 export async function runDecodedGet(invocation: Invocation): Promise<void> {
   const { flags, args } = invocation;
+  checkSourceFlags(flags);
+  checkBackupFlag(flags);
   const decodes = flags.bool("decode");
   if (!decodes && !flags.changed("from") && !flags.changed("at")) return runGet(invocation);
   const request = RangeRequest.create(rangeRequest(flags, args));

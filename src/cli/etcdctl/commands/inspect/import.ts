@@ -16,7 +16,6 @@ import { PlanPrinter } from "./write-plan.ts";
 
 export async function runImport(invocation: Invocation): Promise<void> {
   const { flags, args } = invocation;
-  if (args.length !== 1) throw badArgs("import needs one argument: a file, or - for standard input");
   const format = outputFormat(invocation);
   const leases = LEASE_POLICIES.find((each) => each === flags.text("leases"));
   if (leases === undefined) throw badArgs(`--leases must be one of: ${LEASE_POLICIES.join(" | ")}`);

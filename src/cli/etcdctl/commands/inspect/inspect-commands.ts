@@ -2,12 +2,13 @@
  * Specs of the inspection commands (`du`, `diff`, `history` and others that etcd lacks), and of the inspection flags
  * that are added to `get` and `watch`.
  */
-import { ARCHIVE_FLAGS } from "../../../backup/archive-flags.ts";
+import { ARCHIVE_FLAGS, MOMENT_FORMS } from "../../../backup/archive-flags.ts";
 import type { CommandSpec } from "../../../cobra/command.ts";
 import type { Extension } from "../../../cobra/extension.ts";
 import type { FlagSpec } from "../../../cobra/flag-set.ts";
 import { SALVAGE_FLAGS } from "../../../etcdutl/salvage-flags.ts";
 import { bool, int64 } from "../key-value/flag-specs.ts";
+import { OBJECT_FLAGS } from "./object-flags.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
 const count = (name: string, value: number, usage: string): FlagSpec => ({
@@ -18,15 +19,21 @@ const count = (name: string, value: number, usage: string): FlagSpec => ({
 });
 
 export const SOURCE_FLAGS: readonly FlagSpec[] = [
-  text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
-  text("at", "With a backup URL: the moment to read (default: the newest)"),
+  {
+    ...text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
+    aliases: [],
+  },
+  { ...text("at", `The moment to read, from the cluster or a backup URL: ${MOMENT_FORMS}`), aliases: [] },
   text("wal-dir", "With a data directory: the member's --wal-dir, if it had one"),
   ...SALVAGE_FLAGS,
   ...ARCHIVE_FLAGS,
 ];
+const BACKUP_URL = text("backup-url", "The cluster's backup (default: the one that its members name)");
 const DECODE = bool("decode", "Show values as kubectl does: YAML, or JSON with -w json");
 const MANAGED_FIELDS = bool("show-managed-fields", "Keep metadata.managedFields in YAML; JSON always has them");
 const KUBERNETES_PREFIX = text("kubernetes-prefix", "The API server's --etcd-prefix (default: detected)");
+const SELECTION_FLAGS: readonly FlagSpec[] = [...OBJECT_FLAGS, KUBERNETES_PREFIX];
+const PREFIX = bool("prefix", "Select all keys with this prefix");
 const IMPLIED_PREFIX = bool("prefix", "Accepted as in get; the argument is always a prefix");
 const KEYS_ONLY = bool("keys-only", "List the keys without their values");
 const DIFF_FLAGS: readonly FlagSpec[] = [
@@ -53,10 +60,14 @@ const GROUP_FLAGS: readonly FlagSpec[] = [
 ];
 
 const HISTORY: CommandSpec = {
-  use: "history [options] <key>",
-  short: "Shows the versions and deletions of a key as diffs",
-  example: "etcdctl history /registry/deployments/shop/web --from s3://backups/etcd",
+  use: "history [options] (<key> | --prefix <prefix> | --namespace <name> | --kind <kind>)",
+  args: { max: 1 },
+  short: "Shows the versions and deletions of keys or Kubernetes objects as diffs",
+  example:
+    "etcdctl history /config/app\netcdctl history --namespace shop --kind deploy --name web --from s3://backups/etcd",
   flags: [
+    PREFIX,
+    ...SELECTION_FLAGS,
     count("limit", 100, "Show only the newest so many versions; 0 shows all"),
     int64("rev", "End at this revision"),
     text("backup-url", "The cluster's continuous backup, which tells the time of each version"),
@@ -68,22 +79,26 @@ const HISTORY: CommandSpec = {
 };
 
 const DIFF: CommandSpec = {
-  use: "diff [options] <prefix>",
+  use: "diff [options] (<prefix> | --namespace <name> | --kind <kind>)",
+  args: { max: 1 },
   short: "Shows what was added, changed and removed between two revisions, moments or sources",
   long: `Shows what was added, changed and removed between two states.
 
 --from, --at and --rev name the older state; --to, --to-at and --to-rev name the newer one.
 Without any of the latter, the newer state is the cluster as it is now.`,
-  example: "etcdctl diff /registry/ --rev 1200\netcdctl diff /registry/ --from monday.db --to tuesday.db --keys-only",
+  example:
+    "etcdctl diff --namespace shop --selector app=web --rev 1200\netcdctl diff /registry/ --from monday.db --to tuesday.db --keys-only",
   flags: [
     int64("rev", "Revision of the older state"),
     text("to", "Source of the newer state (default with --to-rev or --to-at: that of the older state)"),
-    text("to-at", "Moment of the newer state"),
-    int64("to-rev", "Revision of the newer state"),
+    { ...text("to-at", "Moment of the newer state"), aliases: ["to-time"] },
+    { ...int64("to-rev", "Revision of the newer state"), aliases: ["to-revision"] },
     IMPLIED_PREFIX,
+    ...SELECTION_FLAGS,
     KEYS_ONLY,
     ...DIFF_FLAGS,
     ...SOURCE_FLAGS,
+    BACKUP_URL,
   ],
   formats: () => ["simple", "json"],
   run: async (invocation) => (await import("./diff.ts")).runDiff(invocation),
@@ -91,6 +106,7 @@ Without any of the latter, the newer state is the cluster as it is now.`,
 
 const DU: CommandSpec = {
   use: "du [options] [prefix]",
+  args: { max: 1 },
   short: "Shows keys and bytes by prefix, or by Kubernetes resource and namespace",
   example: "etcdctl du --by resource,namespace\netcdctl du /registry/ --from snapshot.db",
   flags: [
@@ -99,6 +115,7 @@ const DU: CommandSpec = {
     count("largest", 10, "Largest keys to show"),
     int64("rev", "Revision to measure"),
     ...SOURCE_FLAGS,
+    BACKUP_URL,
   ],
   formats: () => ["simple", "table", "json"],
   run: async (invocation) => (await import("./du.ts")).runDu(invocation),
@@ -106,6 +123,7 @@ const DU: CommandSpec = {
 
 const TOP: CommandSpec = {
   use: "top [options] [prefix]",
+  args: { max: 1 },
   short: "Shows live writes and bytes per second by prefix, and the hottest keys",
   flags: [
     ...GROUP_FLAGS,
@@ -118,20 +136,23 @@ const TOP: CommandSpec = {
 };
 
 const UNDELETE: CommandSpec = {
-  use: "undelete [options] (<key> | --prefix <prefix> | --namespace <name>)",
-  short: "Brings back deleted keys or a Kubernetes namespace",
-  long: `Brings back deleted keys from the cluster's history, or from the source that --from names.
+  use: "undelete [options] (<key> | --prefix <prefix> | --namespace <name> | --kind <kind>)",
+  args: { max: 1 },
+  short: "Undoes a deletion of keys or Kubernetes objects",
+  long: `Finds the whole deletion that the selected keys were part of, in the cluster's history and its backup,
+or in the source that --from names. If history allows several readings, it shows them and fails.
 
-By default it only shows a plan. -w yaml exports the objects for kubectl.
---yes writes the original bytes to the cluster. A key that exists is never changed.`,
-  example: "etcdctl undelete --namespace shop --from s3://backups/etcd\netcdctl undelete --prefix /config/ --yes",
+By default it only shows a plan. --yes writes it to the cluster, and -w yaml exports the objects for kubectl.
+A key that exists is not changed, except to bind a retained volume again.`,
+  example:
+    "etcdctl undelete --namespace shop\netcdctl undelete --kind crd --name cakes.example.com --yes\netcdctl undelete --prefix /config/ --from s3://backups/etcd --yes",
   flags: [
-    bool("prefix", "Select all keys with this prefix"),
-    text("namespace", "Select a Kubernetes namespace and its objects"),
+    PREFIX,
+    ...SELECTION_FLAGS,
     int64("rev", "Revision to restore from (default: the last before the most recent deletion began)"),
     bool("yes", "Write the plan to the cluster"),
     bool("skip-refused", "Go on without the keys that are unsafe to restore"),
-    KUBERNETES_PREFIX,
+    BACKUP_URL,
     ...SOURCE_FLAGS,
   ],
   formats: () => ["simple", "json", "yaml"],
@@ -139,21 +160,23 @@ By default it only shows a plan. -w yaml exports the objects for kubectl.
 };
 
 const REVERT: CommandSpec = {
-  use: "revert [options] (<key> | --prefix <prefix>)",
-  short: "Sets keys back to their values at an earlier revision or moment",
-  long: `Sets keys back to their values at a revision, or in the source that --from names.
+  use: "revert [options] (<key> | --prefix <prefix> | --namespace <name> | --kind <kind>)",
+  args: { max: 1 },
+  short: "Sets keys or Kubernetes objects back to an earlier revision or moment",
+  long: `Sets keys or Kubernetes objects back to their values at a revision or moment, or in the source that --from names.
 
 By default it only shows a plan. --yes writes it, and stops at a key that has changed meanwhile.`,
   example:
-    'etcdctl revert /config/app --rev 1200\netcdctl revert --prefix /config/ --from s3://backups/etcd --at "10m ago" --yes',
+    'etcdctl revert /config/app --rev 1200\netcdctl revert --namespace shop --kind deployment --at "10m ago" --yes',
   flags: [
-    bool("prefix", "Select all keys with this prefix"),
+    PREFIX,
+    ...SELECTION_FLAGS,
     int64("rev", "Revision to go back to"),
     bool("delete-new", "Also delete the keys that did not exist then"),
     bool("skip-refused", "Go on without the keys that are unsafe to revert"),
     ...PLAN_FLAGS,
-    KUBERNETES_PREFIX,
     ...SOURCE_FLAGS,
+    BACKUP_URL,
   ],
   formats: () => ["simple", "json"],
   run: async (invocation) => (await import("./revert.ts")).runRevert(invocation),
@@ -161,15 +184,17 @@ By default it only shows a plan. --yes writes it, and stops at a key that has ch
 
 const EXPORT: CommandSpec = {
   use: "export [options] <prefix>",
+  args: { max: 1 },
   short: "Prints the keys and values of one revision as JSON Lines, or as YAML with -w yaml",
   example: 'etcdctl export /config/ > config.jsonl\netcdctl export "" --from snapshot.db -w yaml',
-  flags: [IMPLIED_PREFIX, int64("rev", "Revision to export"), ...SOURCE_FLAGS],
+  flags: [IMPLIED_PREFIX, int64("rev", "Revision to export"), ...SOURCE_FLAGS, BACKUP_URL],
   formats: () => ["simple", "json", "yaml"],
   run: async (invocation) => (await import("./export.ts")).runExport(invocation),
 };
 
 const IMPORT: CommandSpec = {
   use: "import [options] <file>",
+  args: { min: 1, max: 1, error: "import needs one argument: a file, or - for standard input" },
   short: "Compares a file of keys with the cluster, and writes it with --yes",
   long: `Reads the output of export or of get -w json from a file, or from standard input for "-".
 
@@ -194,7 +219,7 @@ export const INSPECTION: readonly Extension[] = [
   { commands: [HISTORY, DIFF, DU, TOP, UNDELETE, REVERT, EXPORT, IMPORT] },
   {
     under: "get",
-    flags: [DECODE, MANAGED_FIELDS, ...SOURCE_FLAGS],
+    flags: [DECODE, MANAGED_FIELDS, ...SOURCE_FLAGS, BACKUP_URL],
     formats: (flags) => {
       if (flags.bool("decode")) return DECODED_FORMATS;
       return flags.changed("from") || flags.changed("at") ? ["simple", "json", "fields", "protobuf"] : undefined;

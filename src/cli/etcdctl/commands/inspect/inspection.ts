@@ -7,10 +7,15 @@ import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../../../../doctor/file-space.ts";
+import { findOwnBackup } from "../../../../doctor/own-backup.ts";
+import { BackedSource } from "../../../../inspect/source/backed-source.ts";
 import { ClusterSource } from "../../../../inspect/source/cluster-source.ts";
+import { historyLimit, OLDER_SOURCE_HINT } from "../../../../inspect/source/history-limit.ts";
 import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
-import type { Source } from "../../../../inspect/source/source.ts";
+import { pinnedSource } from "../../../../inspect/source/pinned-source.ts";
+import type { HistoryLimit, Source } from "../../../../inspect/source/source.ts";
 import { SILENT_LOGGER } from "../../../../io/logger.ts";
+import type { ToolEnvironment } from "../../../../offline/tool-environment.ts";
 import { historyOf } from "../../../backup/archive-flags.ts";
 import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
@@ -22,16 +27,19 @@ import { writeError, writeOut } from "../../../print/output.ts";
 import { clientOptions, type FlagClientOptions, unreachableHint } from "../../connection/flag-client.ts";
 import { badArgs, clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
+import { checkSourceFlags } from "./inspect-arguments.ts";
 
 export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCompactions"> {
   /** The names of the flags that give the source's location and point in time. Default: `from` and `at`. */
   readonly locationFlag?: string;
   readonly timeFlag?: string;
   readonly serializable?: boolean | undefined;
+  /** If true, the cluster's compacted history is read from its backup. Otherwise errors only name the backup. */
+  readonly usesBackup?: boolean | undefined;
 }
 
 const HINTS: Partial<Record<EtcdError["kind"], string>> = {
-  Compacted: "older revisions may still be in a snapshot or a backup: give it with --from.",
+  Compacted: OLDER_SOURCE_HINT,
   CallTimeout: "check --endpoints, or raise --command-timeout. --from reads a snapshot or a backup without a cluster.",
 };
 
@@ -40,6 +48,9 @@ export class Inspection {
   readonly #progress = new Progress(clock);
   readonly #opened: { close(): Promise<void> }[] = [];
   #cluster: ClusterSource | undefined;
+  #backed: BackedSource | undefined;
+  /** The sources that {@link source} has returned. */
+  readonly #sources = new Set<Source>();
   #clientOptions: FlagClientOptions | undefined;
 
   private constructor(invocation: Invocation) {
@@ -48,11 +59,12 @@ export class Inspection {
 
   /** Runs a command, and closes the sources that it opened. */
   static async run(invocation: Invocation, work: (inspection: Inspection) => Promise<void>): Promise<void> {
+    checkSourceFlags(invocation.flags);
     const inspection = new Inspection(invocation);
     try {
       await work(inspection);
     } catch (error) {
-      throw await exitFor(error, inspection.#clientOptions);
+      throw (await inspection.#compactedExit(error)) ?? (await exitFor(error, inspection.#clientOptions));
     } finally {
       inspection.#progress.end();
       for (const opened of inspection.#opened) await opened.close();
@@ -89,45 +101,96 @@ export class Inspection {
     return this.#cluster;
   }
 
+  /** Returns the cluster, continued into its backup. */
+  async backed(choice: SourceChoice = {}): Promise<BackedSource> {
+    const cluster = await this.cluster(choice);
+    const { flags } = this.#invocation;
+    if (this.#backed === undefined) {
+      this.#backed = new BackedSource(cluster, {
+        ...this.#readOptions(),
+        environment: quietEnvironment(),
+        url: flags.lookup("backup-url")?.changed ? flags.text("backup-url") : undefined,
+        findBackup: () => findOwnBackup({ ...this.#clientOptions, endpoints: cluster.client.endpoints }),
+      });
+      this.#opened.unshift(this.#backed);
+    }
+    return this.#backed;
+  }
+
+  /** Says where a source's history ends. For the cluster without its backup, the hint names the backup. */
+  async historyLimit(source: Source): Promise<HistoryLimit | undefined> {
+    const limit = await historyLimit(source);
+    if (limit === undefined || source !== this.#cluster) return limit;
+    const backup = await findOwnBackup({ ...this.#clientOptions, endpoints: this.#cluster.client.endpoints });
+    if (backup === undefined) return limit;
+    return { ...limit, hint: `the cluster backs up to ${backup.url}: give that with --from.`, backupUrl: backup.url };
+  }
+
   /** Returns how the database file's space is used. Undefined if the command has not connected to the cluster. */
   async fileSpace(scannedBytes: number): Promise<FileSpace | undefined> {
     return this.#cluster && (await fileSpace(this.#cluster.client, { ...this.#clientOptions, scannedBytes }));
   }
 
-  /** Opens the snapshot, data directory or backup that the flags name, or the cluster if they name none. */
+  /**
+   * Opens the snapshot, data directory or backup that the flags name, or the cluster if they name none. With a time,
+   * the source ends at that moment.
+   */
   async source(choice: SourceChoice = {}): Promise<Source> {
+    const source = await this.#open(choice);
+    this.#sources.add(source);
+    return source;
+  }
+
+  async #open(choice: SourceChoice): Promise<Source> {
     const { locationFlag = "from", timeFlag = "at" } = choice;
     const { flags } = this.#invocation;
     const timeMs = flags.changed(timeFlag) ? parseMoment(flags.text(timeFlag), clock.wallNow()) : undefined;
     if (timeMs !== undefined && choice.revision !== undefined)
       throw badArgs(`give --${timeFlag} or a revision, not both`);
     if (!flags.changed(locationFlag)) {
-      if (timeMs !== undefined)
-        throw badArgs(`--${timeFlag} needs --from with a backup URL: a cluster records no times`);
-      return this.cluster(choice);
+      if (timeMs === undefined) return choice.usesBackup ? this.backed(choice) : this.cluster(choice);
+      const backed = await this.backed(choice);
+      return pinnedSource(backed, await backed.revisionAt(timeMs));
     }
     if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
     const { openSource } = await import("../../../../inspect/source/open-source.ts");
-    const environment = { ...processContext().environment, logger: SILENT_LOGGER };
     const url = flags.text(locationFlag);
     const options = {
       ...choice,
+      ...this.#readOptions(),
       timeMs,
       walDir: locationFlag === "from" ? flags.text("wal-dir") : undefined,
       salvage: await salvageOptions(flags, locationFlag),
-      identityFiles: flags.list("identity"),
       history: historyOf(flags),
-      onProgress: this.onProgress,
-      onReplay: (text: string) => this.#progress.show(text),
     };
     const fixed = timeMs === undefined ? {} : { [timeFlag]: momentText(timeMs) };
     const source = await withHistoryCommands(this.#invocation, { url, fixed }, () =>
-      openSource(environment, url, options),
+      openSource(quietEnvironment(), url, options),
     );
     this.#opened.push(source);
-    for (const warning of source.warnings) this.warn(warning);
     return source;
   }
+
+  #readOptions(): Pick<OpenOptions, "identityFiles" | "onProgress" | "onReplay" | "onWarning"> {
+    return {
+      identityFiles: this.#invocation.flags.list("identity"),
+      onProgress: this.onProgress,
+      onReplay: (text) => this.#progress.show(text),
+      onWarning: (text) => this.warn(text),
+    };
+  }
+
+  /** Adds to a compaction error where the history of the command's first source ends, and the way to older history. */
+  async #compactedExit(error: unknown): Promise<CommandExit | undefined> {
+    const [source = this.#cluster] = this.#sources;
+    if (!(error instanceof EtcdError) || error.kind !== "Compacted" || source === undefined) return undefined;
+    const limit = await this.historyLimit(source).catch(() => undefined);
+    return limit && new CommandExit(ExitCode.Error, error.message, terminalText(`${limit.message}; ${limit.hint}`));
+  }
+}
+
+function quietEnvironment(): ToolEnvironment {
+  return { ...processContext().environment, logger: SILENT_LOGGER };
 }
 
 async function salvageOptions(flags: Invocation["flags"], locationFlag: string): Promise<OpenOptions["salvage"]> {

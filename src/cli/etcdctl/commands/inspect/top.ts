@@ -6,6 +6,7 @@ import { type Activity, ActivityMeter, followChanges, type Rate } from "../../..
 import { groupingOf } from "../../../../inspect/grouping.ts";
 import { prefixSpan } from "../../../../inspect/source/key-span.ts";
 import type { Invocation } from "../../../cobra/command.ts";
+import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs, clock } from "../../connection/session.ts";
 import { groupOptions, outputFormat } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
@@ -49,6 +50,7 @@ export async function runTop(invocation: Invocation): Promise<void> {
         };
         inspection.print(format === "json" ? jsonLine(report) : reportText(report, { format, by: groups.by }));
       }
+      if (!isConnected) throw new CommandExit(ExitCode.Error, "the connection is lost, so the report lacks writes");
     };
     const following = followChanges(source, view, {
       signal,

@@ -1,25 +1,29 @@
-/** `etcdctl undelete`: restores deleted keys or a deleted Kubernetes namespace. */
+/** `etcdctl undelete`: undoes the deletion that the selected keys or Kubernetes objects were part of. */
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
+import { EtcdError } from "../../../../client/errors.ts";
+import { type Selection, selectionText } from "../../../../inspect/selection/selection.ts";
 import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
-import { undefinedOnError } from "../../../../inspect/source/scan.ts";
 import type { Source } from "../../../../inspect/source/source.ts";
 import { applyUndelete } from "../../../../inspect/undelete/apply.ts";
 import { manifestsOf } from "../../../../inspect/undelete/manifests.ts";
-import { planUndelete, type Selection, type UndeletePlan } from "../../../../inspect/undelete/plan.ts";
+import { planUndelete, type UndeletePlan } from "../../../../inspect/undelete/plan.ts";
+import { readingText } from "../../../../inspect/undelete/readings.ts";
 import type { Verdict } from "../../../../inspect/undelete/rules.ts";
+import { parseObjectKey } from "../../../../kubernetes/object-key.ts";
 import { toYaml } from "../../../../kubernetes/render.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { writeError } from "../../../print/output.ts";
 import { badArgs } from "../../connection/session.ts";
-import { outputFormat, revisionFlag, rootsFlag, soleArgument } from "./inspect-arguments.ts";
+import { outputFormat, revisionFlag, rootsFlag, selectionOf } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine, originText } from "./report-text.ts";
+import { readingCommand } from "./undelete-readings.ts";
 
-const OLDER_STATE_HINT =
-  "choose an older state with --rev or --at. If the deletion was compacted, give a snapshot or a backup URL with --from.";
+const OLDER_STATE_HINT = "choose an older state with --rev or --at.";
 
 export async function runUndelete(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
@@ -28,51 +32,39 @@ export async function runUndelete(invocation: Invocation): Promise<void> {
   if (format === "yaml" && flags.bool("yes")) throw badArgs("-w yaml exports and --yes writes: choose one");
   await Inspection.run(invocation, async (inspection) => {
     const plan = await makePlan(inspection, flags, selection);
+    if (plan.outcome === "ambiguous") throw showReadings(inspection, invocation, plan, format);
     if (format === "yaml") return printManifests(inspection, plan);
-    inspection.print(format === "json" ? planJson(plan) : planText(plan));
+    inspection.print(format === "json" ? planJson(plan) : widening(selection, plan) + planText(plan));
     for (const warning of plan.warnings) inspection.warn(warning);
-    const skipRefused = flags.bool("skip-refused");
-    if (countOf(plan, "refuse") > 0 && !skipRefused) {
-      const hint = "remove the causes, export the objects with -w yaml, or add --skip-refused to restore the others.";
+    if (countOf(plan, "refuse") > 0 && !flags.bool("skip-refused")) {
+      const orExport = manifestsOf(plan).failures.length === 0 ? " export the objects with -w yaml," : "";
+      const hint = `remove the causes,${orExport} or add --skip-refused to restore the others.`;
       throw new CommandExit(
         ExitCode.Error,
-        `${countOf(plan, "refuse")} key(s) are unsafe to restore; nothing was written`,
+        `${countOf(plan, "refuse")} key(s) are refused, and would still be missing; nothing was written`,
         hint,
       );
     }
-    if (flags.bool("yes")) {
-      const { restored, transactions, appeared } = await applyUndelete((await inspection.cluster()).client, plan, {
-        skipRefused,
-      });
-      for (const key of appeared) inspection.warn(`${rawText(key)} was created meanwhile, and was left alone`);
-      inspection.print(
-        format === "json"
-          ? jsonLine({ restored, transactions })
-          : `Restored ${restored} key(s) in ${transactions} transaction(s).\n`,
+    if (plan.items.length > 0 && plan.items.every(({ object }) => object.entry.lease !== 0n))
+      throw new CommandExit(
+        ExitCode.Error,
+        "keys that had a lease are not restored",
+        "`etcdctl history KEY` shows their values.",
       );
-    } else if (format === "simple") inspection.print(nextStep(plan));
+    if (flags.bool("yes")) await write(inspection, plan, format);
+    else if (format === "simple") inspection.print(nextStep(plan));
   });
 }
 
-function selectionOf(invocation: Invocation): Selection {
-  const { flags, args } = invocation;
-  if (!flags.changed("namespace"))
-    return flags.bool("prefix")
-      ? { prefix: soleArgument(invocation, "prefix") }
-      : { key: soleArgument(invocation, "key") };
-  const namespace = flags.text("namespace");
-  if (args.length > 0 || flags.bool("prefix")) throw badArgs("--namespace takes no key and no --prefix");
-  if (!/^[a-z0-9-]{1,63}$/.test(namespace))
-    throw badArgs(`"${terminalText(namespace)}" is not the name of a namespace`);
-  return { namespace };
-}
-
 async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selection): Promise<UndeletePlan> {
-  const source = await inspection.source({ revision: revisionFlag(flags) });
+  const source = await inspection.source({ revision: revisionFlag(flags), usesBackup: true });
   const revision = flags.changed("at") ? (await source.view(ALL_KEYS)).revision : revisionFlag(flags);
   let cluster: Source | undefined = await inspection.cluster();
-  if (source !== cluster && !flags.bool("yes") && !(await isReachable(cluster))) {
-    inspection.warn("the cluster does not respond, so all keys count as absent and nothing is checked against it");
+  const failure = source.kind === "cluster" || flags.bool("yes") ? undefined : await connectionFailure(cluster);
+  if (failure !== undefined) {
+    inspection.warn(
+      `the cluster does not respond, so all keys count as absent and nothing is checked against it: ${failure}`,
+    );
     cluster = undefined;
   }
   const plan = await planUndelete({
@@ -83,16 +75,61 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
     roots: rootsFlag(flags),
     onProgress: inspection.onProgress,
   });
-  if (plan.items.length + plan.existing > 0) return plan;
+  if (plan.outcome === "found" || plan.outcome === "ambiguous") {
+    const limit = plan.needsEarlier ? await inspection.historyLimit(source) : undefined;
+    if (limit?.backupUrl === undefined) return plan;
+    return { ...plan, warnings: [...plan.warnings, `${limit.message}; ${limit.hint}`] };
+  }
+  const limit =
+    plan.outcome === "compacted" || revision === undefined ? await inspection.historyLimit(source) : undefined;
+  // What exists proves that nothing is missing only if it is a single plain key, or the history is complete.
+  const isPlainKey = "key" in selection && parseObjectKey(rawText(selection.key), rootsFlag(flags)) === undefined;
+  if (plan.existing > 0 && (isPlainKey || limit === undefined)) return { ...plan, outcome: "nothing" };
   const needsPrefix = "key" in selection && (await isKeyPrefix(source, selection.key));
-  const hint = needsPrefix ? `${ADD_PREFIX_HINT} For this key alone, ${OLDER_STATE_HINT}` : OLDER_STATE_HINT;
-  throw new CommandExit(ExitCode.Error, `found nothing to undelete at revision ${plan.revision}`, hint);
+  const older = terminalText(limit?.hint ?? `check the selection, or ${OLDER_STATE_HINT}`);
+  const where = revision === undefined ? "" : ` at revision ${revision}`;
+  throw new CommandExit(
+    ExitCode.Error,
+    `found nothing to undelete for ${selectionText(selection) || "any key"}${where}${limit ? `: ${terminalText(limit.message)}` : ""}`,
+    needsPrefix ? `${ADD_PREFIX_HINT} For this key alone, ${older}` : older,
+  );
 }
 
-async function isReachable(cluster: Source): Promise<boolean> {
-  return (
-    (await undefinedOnError("NotConnected", undefinedOnError("CallTimeout", cluster.view(ALL_KEYS)))) !== undefined
+function showReadings(inspection: Inspection, invocation: Invocation, plan: UndeletePlan, format: string): CommandExit {
+  const readings = plan.readings.map((each) => ({ ...each, command: readingCommand(invocation, each, format) }));
+  const text = readings.map((each) => `${readingText(each)}\n  ${each.command}\n`).join("");
+  inspection.endProgress();
+  if (format === "json")
+    inspection.print(jsonLine({ outcome: plan.outcome, readings: readings.map(({ selection: _, ...rest }) => rest) }));
+  else if (format === "yaml") writeError(text);
+  else inspection.print(text);
+  for (const warning of plan.warnings) inspection.warn(warning);
+  const [reason, hint] =
+    readings.length === 1
+      ? ["this may not be the whole deletion that you mean", "if it is, run the command above."]
+      : ["history does not show which of these deletions belong together", "run the command of the one that you mean."];
+  return new CommandExit(ExitCode.Error, `${reason}; nothing was written`, hint);
+}
+
+async function write(inspection: Inspection, plan: UndeletePlan, format: string): Promise<void> {
+  const { client } = await inspection.cluster();
+  const { restored, transactions, appeared } = await applyUndelete(client, plan, { skipRefused: true });
+  for (const key of appeared) inspection.warn(`${rawText(key)} was created meanwhile, and was left alone`);
+  inspection.print(
+    format === "json"
+      ? jsonLine({ restored, transactions })
+      : `Restored ${restored} key(s) in ${transactions} transaction(s).\n`,
   );
+}
+
+async function connectionFailure(cluster: Source): Promise<string | undefined> {
+  try {
+    await cluster.view(ALL_KEYS);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof EtcdError) || (error.kind !== "NotConnected" && error.kind !== "CallTimeout")) throw error;
+    return (error.cause instanceof EtcdError ? error.cause : error).message;
+  }
 }
 
 function printManifests(inspection: Inspection, plan: UndeletePlan): void {
@@ -101,12 +138,9 @@ function printManifests(inspection: Inspection, plan: UndeletePlan): void {
   for (const object of objects) inspection.print(`---\n${toYaml(object)}`);
   for (const warning of warnings) inspection.warn(warning);
   for (const { key, reason } of failures) inspection.warn(`${key} was not exported: ${reason}`);
-  if (failures.length > 0)
-    throw new CommandExit(
-      ExitCode.Error,
-      `the export lacks ${failures.length} key(s)`,
-      "--yes writes their original bytes.",
-    );
+  if (failures.length === 0) return;
+  const hint = countOf(plan, "refuse") === 0 ? "--yes writes their original bytes." : undefined;
+  throw new CommandExit(ExitCode.Error, `the export lacks ${failures.length} key(s)`, hint);
 }
 
 function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
@@ -115,22 +149,34 @@ function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
 
 function planText(plan: UndeletePlan): string {
   const lines = plan.items.map(
-    ({ action, object, reason }) =>
+    ({ action, object, newOwners, reason = newOwners && "with the UID of its new owner" }) =>
       `  ${action.padEnd(7)}  ${terminalText(reason ? `${object.key}: ${reason}` : object.key)}\n`,
   );
+  for (const { volume, claimKey } of rebound(plan))
+    lines.push(`  rebind   ${terminalText(`${volume.key}: to ${claimKey}`)}\n`);
   const counts = `${countOf(plan, "restore")} to restore, ${countOf(plan, "skip")} skipped, ${countOf(plan, "refuse")} refused`;
   return `${originText(plan)}:\n${lines.join("")}${counts}, ${plan.existing} already there.\n`;
 }
 
+function rebound({ volumes }: UndeletePlan): UndeletePlan["volumes"] {
+  return volumes.filter(({ value }) => value !== undefined);
+}
+
+function widening(asked: Selection, { selection }: UndeletePlan): string {
+  const [named, whole] = [selectionText(asked), selectionText(selection)];
+  return named === whole ? "" : `The deletion of ${named} was part of that of ${whole || "all keys"}.\n`;
+}
+
 function planJson(plan: UndeletePlan): string {
-  return jsonLine({
-    ...plan,
-    items: plan.items.map(({ action, object, reason }) => ({ key: object.key, action, reason })),
-  });
+  const { outcome, revision, timeMs, existing, warnings } = plan;
+  const items = plan.items.map(({ action, object, reason }) => ({ key: object.key, action, reason }));
+  const volumes = rebound(plan).map(({ volume, claimKey }) => ({ key: volume.key, claimKey }));
+  return jsonLine({ outcome, revision, timeMs, items, volumes, existing, warnings });
 }
 
 function nextStep(plan: UndeletePlan): string {
-  if (countOf(plan, "restore") === 0) return `Nothing to restore. If keys are missing, ${OLDER_STATE_HINT}\n`;
+  if (countOf(plan, "restore") + rebound(plan).length === 0)
+    return `Nothing to restore. If keys are missing, ${OLDER_STATE_HINT}\n`;
   const hasObjects = plan.items.some(({ object }) => object.isReadable);
-  return `Nothing was written. Add ${hasObjects ? "-w yaml to export for kubectl, or " : ""}--yes to write the original bytes.\n`;
+  return `Nothing was written. Add --yes to restore them${hasObjects ? ", or -w yaml to export them for kubectl" : ""}.\n`;
 }

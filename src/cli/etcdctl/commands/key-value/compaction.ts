@@ -4,11 +4,10 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
-import { badArgs, withSession } from "../../connection/session.ts";
+import { withSession } from "../../connection/session.ts";
 
 export async function runCompaction(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length !== 1) throw badArgs("compaction command needs 1 argument");
   const revision = parseInt64(args[0]!, 10);
   if (!revision.ok) throw new CommandExit(ExitCode.Error, revision.reason);
   await withSession(invocation, async ({ connection, deadline }) => {

@@ -9,6 +9,7 @@ import type { Invocation } from "../../../cobra/command.ts";
 import { writeError } from "../../../print/output.ts";
 import { deleteRequest } from "../../arguments/operations.ts";
 import { clock, withSession } from "../../connection/session.ts";
+import { hintAtStar } from "./get.ts";
 
 const WARNING_MS = 2000;
 
@@ -16,7 +17,9 @@ export async function runDel(invocation: Invocation): Promise<void> {
   const { request, needsWarning } = deleteRequest(invocation.flags, invocation.args);
   if (needsWarning) await warnOfRange(invocation.args);
   await withSession(invocation, async ({ connection, deadline, printer }) => {
-    printer.del(await connection.call(KVDeleteRangeMethod, request, deadline));
+    const reply = await connection.call(KVDeleteRangeMethod, request, deadline);
+    printer.del(reply);
+    if (reply.deleted === 0) hintAtStar(invocation.args[0]!);
   });
 }
 

@@ -11,8 +11,9 @@ import {
 import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { writeError } from "../../../print/output.ts";
 import type { Printer } from "../../../print/printer.ts";
-import { rangeRequest } from "../../arguments/operations.ts";
+import { rangeRequest, starNote } from "../../arguments/operations.ts";
 import { clientError } from "../../connection/client-error.ts";
 import { badArgs, type Session, withSession } from "../../connection/session.ts";
 
@@ -25,7 +26,14 @@ export async function runGet(invocation: Invocation): Promise<void> {
       ? await rangeByStream(session, request)
       : await connection.call(KVRangeMethod, request, deadline);
     printRange(printer, flags, reply);
+    if (reply.count === 0) hintAtStar(args[0]!);
   });
+}
+
+/** Explains why nothing was found, if the key has a star. */
+export function hintAtStar(key: string): void {
+  const note = starNote(key);
+  if (note !== undefined) writeError(`Hint: ${note}\n`);
 }
 
 export function printRange(printer: Printer, flags: FlagSet, reply: RangeResponse): void {

@@ -8,6 +8,7 @@ import { DEL, GET, KEY_VALUE_GROUP, PUT } from "./single-key-commands.ts";
 
 const TXN: CommandSpec = {
   use: "txn [options]",
+  args: { max: 0, error: "txn command does not accept argument" },
   short: "Txn processes all the requests in one transaction",
   long: `Txn reads multiple etcd requests from standard input and applies them as a single atomic transaction.
 
@@ -39,6 +40,7 @@ Refer to https://github.com/etcd-io/etcd/blob/main/etcdctl/README.md#txn-options
 
 const COMPACTION: CommandSpec = {
   use: "compaction [options] <revision>",
+  args: { min: 1, max: 1, error: "compaction command needs 1 argument" },
   short: "Compacts the event history in etcd",
   group: KEY_VALUE_GROUP.id,
   flags: [bool("physical", "'true' to wait for compaction to physically remove all old revisions")],
@@ -47,6 +49,7 @@ const COMPACTION: CommandSpec = {
 
 const WATCH: CommandSpec = {
   use: "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
+  args: { max: Infinity },
   short: "Watches events stream on keys or prefixes",
   group: KEY_VALUE_GROUP.id,
   flags: WATCH_FLAGS,
@@ -61,16 +64,19 @@ const LEASE: CommandSpec = {
   commands: [
     {
       use: "grant <ttl>",
+      args: { min: 1, max: 1, error: "lease grant command needs TTL argument" },
       short: "Creates leases",
       run: async (invocation) => (await import("./lease.ts")).runLeaseGrant(invocation),
     },
     {
       use: "revoke <leaseID>",
+      args: { min: 1, max: 1, error: "lease revoke command needs 1 argument" },
       short: "Revokes leases",
       run: async (invocation) => (await import("./lease.ts")).runLeaseRevoke(invocation),
     },
     {
       use: "timetolive <leaseID> [options]",
+      args: { min: 1, max: 1, error: "lease timetolive command needs lease ID as argument" },
       short: "Get lease information",
       flags: [bool("keys", "Get keys attached to this lease")],
       run: async (invocation) => (await import("./lease.ts")).runLeaseTimeToLive(invocation),
@@ -82,6 +88,7 @@ const LEASE: CommandSpec = {
     },
     {
       use: "keep-alive [options] <leaseID>",
+      args: { min: 1, max: 1, error: "lease keep-alive command needs lease ID as argument" },
       short: "Keeps leases alive (renew)",
       flags: [bool("once", "Resets the keep-alive time to its original value and cobrautl.Exits immediately")],
       run: async (invocation) => (await import("./lease.ts")).runLeaseKeepAlive(invocation),

@@ -15,13 +15,13 @@ import { writeOut } from "../../../print/output.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
 import { clientError, isTransient } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
+import { type Deadline, hasPassed } from "../../connection/deadline.ts";
 import { keepLease } from "../../connection/lease-keeper.ts";
-import { badArgs, failed, type Session, withSession } from "../../connection/session.ts";
+import { badArgs, failed, givenDeadline, type Session, withSession } from "../../connection/session.ts";
 
 const RETRY_MS = 100;
 
 export async function runLeaseGrant(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("lease grant command needs TTL argument");
   const ttl = parseInt64(invocation.args[0]!, 10);
   if (!ttl.ok) throw badArgs(`bad TTL (${ttl.reason})`);
   await withSession(
@@ -34,7 +34,6 @@ export async function runLeaseGrant(invocation: Invocation): Promise<void> {
 }
 
 export async function runLeaseRevoke(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("lease revoke command needs 1 argument");
   const id = leaseId(invocation);
   await withSession(
     invocation,
@@ -46,32 +45,35 @@ export async function runLeaseRevoke(invocation: Invocation): Promise<void> {
 }
 
 export async function runLeaseTimeToLive(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("lease timetolive command needs lease ID as argument");
   const keys = invocation.flags.bool("keys");
   await withoutDeadline(invocation, async ({ connection, printer }) => {
     // As in etcdctl, the lease ID is parsed only after connecting.
     const id = leaseId(invocation);
-    printer.leaseTimeToLive(await connection.call(LeaseService.leaseTimeToLive, { id, keys }, undefined), keys);
+    printer.leaseTimeToLive(
+      await connection.call(LeaseService.leaseTimeToLive, { id, keys }, givenDeadline(invocation)),
+      keys,
+    );
   });
 }
 
 export async function runLeaseList(invocation: Invocation): Promise<void> {
   await withoutDeadline(invocation, async ({ connection, printer }) => {
-    printer.leases(await connection.call(LeaseService.leaseLeases, {}, undefined));
+    printer.leases(await connection.call(LeaseService.leaseLeases, {}, givenDeadline(invocation)));
   });
 }
 
 export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 1) throw badArgs("lease keep-alive command needs lease ID as argument");
   const id = leaseId(invocation);
   await withoutDeadline(invocation, async ({ connection, printer }) => {
     if (invocation.flags.bool("once")) {
-      printer.leaseKeepAlive(await keepAliveOnce(connection, id));
+      printer.leaseKeepAlive(await keepAliveOnce(connection, id, givenDeadline(invocation)));
       return;
     }
     const output = new BackgroundOutput();
-    const refused = deferred<void>();
+    const refused = deferred<never>();
+    let wasRenewed = false;
     const onReply = (reply: LeaseKeepAliveResponse): void => {
+      wasRenewed = true;
       try {
         if (!output.isFull) printer.to(output.write).leaseKeepAlive(reply);
       } catch (error) {
@@ -79,13 +81,16 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
         refused.reject(error);
       }
     };
-    await Promise.race([keepLease(connection, id, onReply), refused.promise]);
+    const end = await Promise.race([keepLease(connection, id, onReply), refused.promise]);
     await output.flush();
     if (printer.format === "simple") writeOut(`lease ${leaseHex(id)} expired or revoked.\n`);
+    // DIVERGES: etcdctl exits with 0 in both cases. Only a revocation is the ordinary end of this command (ADR 0071).
+    if (end === "unanswered") throw new CommandExit(ExitCode.BadConnection, "the lease could not be renewed in time");
+    if (!wasRenewed) throw new CommandExit(ExitCode.BadConnection, etcdError("LeaseNotFound").message);
   });
 }
 
-/** Runs a command that has no deadline. Any failure exits with the "bad connection" code. */
+/** Runs a command that has no deadline by default. Any failure exits with the "bad connection" code. */
 function withoutDeadline(invocation: Invocation, work: (session: Session) => Promise<void>): Promise<void> {
   return withSession(invocation, work, (error) => failed(error, ExitCode.BadConnection));
 }
@@ -94,10 +99,10 @@ function withoutDeadline(invocation: Invocation, work: (session: Session) => Pro
  * Renews the lease once. Retries after a broken connection or a missing leader, because giving up would let the lease
  * expire.
  */
-async function keepAliveOnce(connection: Connection, id: bigint): Promise<LeaseKeepAliveResponse> {
+async function keepAliveOnce(connection: Connection, id: bigint, deadline: Deadline): Promise<LeaseKeepAliveResponse> {
   for (;;) {
     try {
-      const reply = await renewal(connection, id);
+      const reply = await renewal(connection, id, deadline);
       if (reply.ttl <= 0) throw new CommandExit(ExitCode.BadConnection, etcdError("LeaseNotFound").message);
       return reply;
     } catch (error) {
@@ -107,15 +112,15 @@ async function keepAliveOnce(connection: Connection, id: bigint): Promise<LeaseK
   }
 }
 
-async function renewal(connection: Connection, id: bigint): Promise<LeaseKeepAliveResponse> {
+async function renewal(connection: Connection, id: bigint, deadline: Deadline): Promise<LeaseKeepAliveResponse> {
   const { promise, resolve, reject } = deferred<LeaseKeepAliveResponse>();
   const call = await connection.open(
     LeaseService.leaseKeepAlive.path,
     {
       onMessage: (bytes) => resolve(LeaseKeepAliveResponse.decode(bytes)),
-      onEnd: (status) => reject(clientError(new GrpcError(status), false)),
+      onEnd: (status) => reject(clientError(new GrpcError(status), hasPassed(deadline, connection.clock))),
     },
-    undefined,
+    deadline,
   );
   call.send(LeaseKeepAliveRequest.encode({ id }));
   return promise;

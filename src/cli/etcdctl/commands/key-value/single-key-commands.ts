@@ -6,6 +6,7 @@ export const KEY_VALUE_GROUP = { id: "kv", title: "Key-value commands" } as cons
 
 export const GET: CommandSpec = {
   use: "get [options] <key> [range_end]",
+  args: { max: 2 },
   short: "Gets the key or a range of keys",
   group: KEY_VALUE_GROUP.id,
   flags: [
@@ -48,6 +49,7 @@ export const GET: CommandSpec = {
 
 export const PUT: CommandSpec = {
   use: "put [options] <key> <value> (<value> can also be given from stdin)",
+  args: { max: 2 },
   short: "Puts the given key into the store",
   long: `
 Puts the given key into the store.
@@ -80,6 +82,7 @@ will store the content of the file to <key>.
 
 export const DEL: CommandSpec = {
   use: "del [options] <key> [range_end]",
+  args: { min: 1, max: 2, error: "del command needs one argument as key and an optional argument as range_end" },
   short: "Removes the specified key or range of keys [key, range_end)",
   group: KEY_VALUE_GROUP.id,
   flags: [

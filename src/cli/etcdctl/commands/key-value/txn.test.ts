@@ -23,6 +23,11 @@ describe("parseCompare()", () => {
       assert.deepEqual(Compare.encode(parseCompare(line)), Compare.encode({ key, ...expected }), line);
   });
 
+  it("rejects text after the value", () => {
+    for (const line of ['mod("a") > "0" && mod("b") = "1"', 'value("k") = "{"a":1}"', 'value("k") = "a" "b"'])
+      assert.throws(() => parseCompare(line), /text after the value/, line);
+  });
+
   it("rejects an unknown operator, which the server would treat as =", () => {
     assert.throws(() => parseCompare('mod("k") >= "12"'), /unknown operator >=/);
   });

@@ -5,6 +5,7 @@
  */
 
 import { isatty } from "node:tty";
+import { EMPTY_BYTES } from "../../../../base/bytes.ts";
 import { goQuote } from "../../../../base/go/go-quote.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import {
@@ -16,19 +17,18 @@ import {
 } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "../../../cobra/command.ts";
-import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { CommandExit, checkArgumentCount, ExitCode } from "../../../cobra/program.ts";
 import { usageText } from "../../../cobra/usage-text.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
-import { argumentText, splitArguments, unquote } from "../../arguments/argument-text.ts";
+import { argumentText, QUOTING_HINT, splitArguments, unquote } from "../../arguments/argument-text.ts";
 import { parseInt64 } from "../../arguments/integers.ts";
 import { deleteRequest, putRequest, rangeRequest } from "../../arguments/operations.ts";
-import { badArgs, connectDeadline, withSession } from "../../connection/session.ts";
+import { connectDeadline, givenDeadline, withSession } from "../../connection/session.ts";
 import { StdinLines } from "../../terminal/stdin.ts";
 import { warnOfRange } from "./del.ts";
 import { DEL, GET, PUT } from "./single-key-commands.ts";
 
 export async function runTxn(invocation: Invocation): Promise<void> {
-  if (invocation.args.length !== 0) throw badArgs("txn command does not accept argument");
   await withSession(invocation, async ({ connection, printer }) => {
     const lines = new StdinLines();
     const prompt = (text: string): void => {
@@ -40,9 +40,17 @@ export async function runTxn(invocation: Invocation): Promise<void> {
     const success = await readOperations(lines, 1);
     prompt("failure requests (get, put, del):");
     const failure = await readOperations(lines, 0);
+    // DIVERGES: etcdctl ignores what follows the third block, and prints SUCCESS for requests that cannot run. One
+    // empty line too many causes either (ADR 0071).
+    if (!isatty(0) && (await lines.hasMoreText()))
+      throw invalid("the input goes on after the requests for failure", BLOCKS_HINT);
+    if (compare.length === 0 && failure.length > 0)
+      throw invalid("there are requests for failure, but no comparison that could fail", BLOCKS_HINT);
     const repeatable = [...success, ...failure].every((op) => op.requestRange !== undefined);
     await connection.ready(connectDeadline(invocation));
-    printer.txn(await connection.call(KVService.txn, { compare, success, failure }, undefined, { repeatable }));
+    printer.txn(
+      await connection.call(KVService.txn, { compare, success, failure }, givenDeadline(invocation), { repeatable }),
+    );
   });
 }
 
@@ -50,9 +58,10 @@ function invalid(reason: string, hint?: string): CommandExit {
   return new CommandExit(ExitCode.InvalidInput, reason, hint);
 }
 
-const EOF_HINT =
-  "the input ended early, and nothing was sent. txn reads comparisons, an empty line, the requests for success, " +
-  "an empty line, and the requests for failure. Lines end in LF or CRLF, not in CR alone.";
+const BLOCKS_HINT =
+  "nothing was sent. txn reads comparisons, one empty line, the requests for success, one empty line, and the " +
+  "requests for failure.";
+const EOF_HINT = `the input ended early, and ${BLOCKS_HINT} Lines end in LF or CRLF, not in CR alone.`;
 
 /**
  * Yields the lines up to the next empty line. After `linesMin` lines, the end of a file or pipe also closes the block.
@@ -91,7 +100,7 @@ function lineCommand(spec: CommandSpec): CommandSpec {
 /** Parses one request line: `put`, `get` or `del`, with the same flags as on the command line. */
 async function parseOperation(line: string): Promise<Init<RequestOp>> {
   const words = splitArguments(line);
-  if (words === undefined) throw invalid("invalid syntax");
+  if (words === undefined) throw invalid("invalid syntax", QUOTING_HINT);
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);
   const program: ProgramSpec = {
     use: "",
@@ -109,9 +118,11 @@ async function parseOperation(line: string): Promise<Init<RequestOp>> {
     writeError(`${usageText(command)}\n`);
     throw refused;
   }
+  checkArgumentCount({ command, flags, args: parsed.args });
   switch (command.name) {
     case "put":
-      return { requestPut: putRequest(flags, parsed.args) };
+      // DIVERGES: for a missing value, etcdctl stores what is left of a long script (ADR 0071).
+      return { requestPut: putRequest(flags, parsed.args, isatty(0) ? undefined : () => EMPTY_BYTES) };
     case "get":
       return { requestRange: rangeRequest(flags, parsed.args) };
     default: {
@@ -121,6 +132,8 @@ async function parseOperation(line: string): Promise<Init<RequestOp>> {
     }
   }
 }
+
+const COMPARISON_HINT = `write one comparison on each line, as in mod("key") > "0": ${QUOTING_HINT}`;
 
 const RESULTS: Readonly<Record<string, CompareResult>> = {
   "=": CompareResult.EQUAL,
@@ -138,11 +151,13 @@ export function parseCompare(line: string): Init<Compare> {
   if (paren < 0) throw invalid(`malformed comparison: ${line}`);
   const target = line.slice(0, paren);
   const parts = scanComparison(line.slice(paren + 1));
-  const { key, operator, value } = parts;
+  const { key, operator, value, rest = "" } = parts;
   if (key === undefined || operator === undefined || value === undefined) {
     const shown = `${target}(${goQuote(argumentText(key ?? ""))}) ${operator ?? ""} ${goQuote(value ?? "")}`;
-    throw invalid(`malformed comparison: ${line}; got ${shown}`);
+    throw invalid(`malformed comparison: ${line}; got ${shown}`, COMPARISON_HINT);
   }
+  // DIVERGES: etcdctl ignores the rest of the line, such as a second condition (ADR 0071).
+  if (rest.trim() !== "") throw invalid(`malformed comparison: ${line} (text after the value)`, COMPARISON_HINT);
   const number = (base: 10 | 16): bigint => {
     const parsed = parseInt64(value, base);
     if (!parsed.ok) throw invalid(`invalid txn compare request: ${line}`);
@@ -180,6 +195,8 @@ interface Scanned {
   readonly key: string | undefined;
   readonly operator: string | undefined;
   readonly value: string | undefined;
+  /** The text after the value. */
+  readonly rest?: string;
 }
 
 const QUOTED = /^(?:"(?:[^"\\]|\\.)*"|`[^`]*`)/;
@@ -193,6 +210,8 @@ function scanComparison(text: string): Scanned {
   const operatorMatch = /^\)\s+(\S+)/.exec(afterKey);
   if (operatorMatch === null) return { key, operator: undefined, value: undefined };
   const operator = operatorMatch[1]!;
-  const valueMatch = QUOTED.exec(afterKey.slice(operatorMatch[0].length).trimStart());
-  return { key, operator, value: valueMatch === null ? undefined : unquote(valueMatch[0]) };
+  const afterOperator = afterKey.slice(operatorMatch[0].length).trimStart();
+  const valueMatch = QUOTED.exec(afterOperator);
+  if (valueMatch === null) return { key, operator, value: undefined };
+  return { key, operator, value: unquote(valueMatch[0]), rest: afterOperator.slice(valueMatch[0].length) };
 }

@@ -1,6 +1,7 @@
 /**
  * Determines the keys to watch and the command to run per event, from the arguments, the environment and the `--`
- * separator. Follows etcdctl's rules exactly, including their quirks.
+ * separator. DIVERGES: etcdctl watches only the first of three keys, and takes words of the command for keys
+ * if the program's name occurs among its arguments (ADR 0071).
  * Source of behaviour: etcdctl/ctlv3/command/watch_command.go (parseWatchArgs).
  */
 import { Flag, FlagSet } from "../../../cobra/flag-set.ts";
@@ -9,6 +10,7 @@ import { WATCH_FLAGS } from "./flag-specs.ts";
 const BAD_NUMBER = "bad number of arguments";
 const CONFLICT = "bad number of arguments (found conflicting environment key)";
 const NO_COMMANDS = "bad number of arguments (found separator --, but no commands)";
+const TOO_MANY = "bad number of arguments (give a key, an optional range end, and a command only after --)";
 const NOT_WATCH = "args[0] must be 'watch' for interactive calls";
 
 export interface WatchInput {
@@ -48,19 +50,7 @@ function commandArguments({ processArgs, args, envKey, envRangeEnd }: WatchInput
   const hasCommand = separator >= 0;
   if (hasCommand && separator === raw.length - 1) return refuse(NO_COMMANDS);
   if (!hasCommand && raw.length < 1 && envKey === "") return refuse(BAD_NUMBER);
-  if (hasCommand && envKey !== "" && hasKeyBeforeSeparator(args, raw, separator)) return refuse(CONFLICT);
-  if (!hasCommand && args.length > 0 && envKey !== "") return refuse(CONFLICT);
   return assemble(args, raw, { envKey, envRangeEnd }, undefined);
-}
-
-/** True if a key argument precedes the `--` separator, which conflicts with a key from the environment. */
-function hasKeyBeforeSeparator(args: readonly string[], raw: readonly string[], separator: number): boolean {
-  let rawAt = raw.length - 1;
-  for (let at = args.length - 1; at >= 0; at--) {
-    if (args[at] === raw[rawAt]) rawAt--;
-    else if (rawAt === separator) return true;
-  }
-  return false;
 }
 
 function interactiveArguments({ args: line, envKey, envRangeEnd }: WatchInput): WatchArguments {
@@ -73,7 +63,6 @@ function interactiveArguments({ args: line, envKey, envRangeEnd }: WatchInput): 
   const parsed = flags.parse(args);
   if (!parsed.ok) return refuse(parsed.reason);
   if (!hasCommand && envKey === "" && parsed.args.length < 1) return refuse(BAD_NUMBER);
-  if (!hasCommand && parsed.args.length > 0 && envKey !== "") return refuse(CONFLICT);
   return assemble(parsed.args, args, { envKey, envRangeEnd }, flags);
 }
 
@@ -84,11 +73,11 @@ function assemble(
   flags: FlagSet | undefined,
 ): WatchArguments {
   const fromEnv = env.envKey === "" ? [] : env.envRangeEnd === "" ? [env.envKey] : [env.envKey, env.envRangeEnd];
-  const keys = [...fromEnv, ...args];
   const separator = withSeparator.indexOf("--");
-  if (separator < 0) return { ok: true, keys, command: [], flags };
-  const command = withSeparator.slice(separator + 1);
-  // The program to run and its arguments, which follow `--`, are also among the positional arguments. Remove them by
-  // cutting at the last argument that equals the program's name.
-  return { ok: true, keys: keys.slice(0, Math.max(0, keys.lastIndexOf(command[0]!))), command, flags };
+  const command = separator < 0 ? [] : withSeparator.slice(separator + 1);
+  // The words after `--` are also the last positional arguments.
+  const given = args.slice(0, Math.max(0, args.length - command.length));
+  if (given.length > 0 && fromEnv.length > 0) return refuse(CONFLICT);
+  if (given.length > 2) return refuse(TOO_MANY);
+  return { ok: true, keys: [...fromEnv, ...given], command, flags };
 }

@@ -16,12 +16,13 @@ import { environmentVariable } from "../../../exact-process.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
 import type { Printer } from "../../../print/printer.ts";
 import type { WatchResult } from "../../../print/results.ts";
-import { splitArguments } from "../../arguments/argument-text.ts";
-import { prefixRange } from "../../arguments/operations.ts";
+import { QUOTING_HINT, splitArguments } from "../../arguments/argument-text.ts";
+import { prefixRange, starNote } from "../../arguments/operations.ts";
 import { badArgs, openSession } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
 import { processFailure, runUntilExit } from "../../terminal/process-failure.ts";
 import { streamLines } from "../../terminal/stdin.ts";
+import { WATCH_FLAGS } from "./flag-specs.ts";
 import { type WatchArguments, watchArguments } from "./watch-arguments.ts";
 
 type WatchPrinter = Pick<Printer, "watch">;
@@ -35,6 +36,10 @@ export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter
   const parse = (args: readonly string[], interactive: boolean): WatchArguments =>
     watchArguments({ processArgs: process.argv.slice(1), args, envKey, envRangeEnd, interactive });
   if (invocation.flags.bool("interactive")) {
+    // DIVERGES: etcdctl ignores these arguments and flags (ADR 0071).
+    const hasLineFlag = WATCH_FLAGS.some(({ name }) => name !== "interactive" && invocation.flags.changed(name));
+    if (invocation.args.length > 0 || hasLineFlag)
+      throw badArgs("watch -i reads keys and their flags from its input lines, such as `watch KEY --prefix`");
     await runInteractive(invocation, envKey, parse, ownPrinter);
     return;
   }
@@ -46,6 +51,8 @@ export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter
     throw badArgs(request);
   }
   const { connection, printer } = await openSession(invocation);
+  const note = starNote(parsed.keys[0]!);
+  if (note !== undefined) writeError(`Hint: ${note}\n`);
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
   const { promise, resolve, reject } = deferred<void>();
   stream.watch(
@@ -68,9 +75,9 @@ async function runInteractive(
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
   for await (const line of streamLines()) {
     const words = splitArguments(line);
-    if (words === undefined) throw new CommandExit(ExitCode.InvalidInput, "invalid syntax");
+    if (words === undefined) throw new CommandExit(ExitCode.InvalidInput, "invalid syntax", QUOTING_HINT);
     if (words.length < 1) writeError(`Invalid command: ${line} (watch and progress supported)\n`);
-    else if (words[0] === "progress") stream.requestProgress();
+    else if (words[0] === "progress" && words.length === 1) stream.requestProgress();
     else if (words[0] !== "watch") writeError(`Invalid command ${line} (only support watch)\n`);
     else if (words.length < 2 && envKey === "")
       writeError(`Invalid command ${line} (command type or key is not provided)\n`);

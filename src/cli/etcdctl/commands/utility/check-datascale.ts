@@ -57,7 +57,7 @@ export async function runCheckDatascale(invocation: Invocation): Promise<void> {
     const after = await memoryBytes(endpoint, connection!.schemeTls, "after");
     const revision = await deleteKeys(connection!, prefix);
     if (flags.bool("auto-compact")) await compactAfterCheck(connection!, revision);
-    if (flags.bool("auto-defrag")) await defragAfterCheck(connection!, endpoint);
+    if (flags.bool("auto-defrag")) await defragAfterCheck(settings);
     if (printErrors(report)) throw new CommandExit(ExitCode.Error, undefined);
     const usedMB = (after - before) / (1024 * 1024);
     writeOut(`PASS: Approximate system memory used : ${usedMB.toFixed(2)} MB.\n`);

@@ -12,7 +12,7 @@ import { writeOut } from "../../../print/output.ts";
 import { prefixRange } from "../../arguments/operations.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
-import { clock, failed } from "../../connection/session.ts";
+import { type ClientSettings, clock, connect, failed } from "../../connection/session.ts";
 
 const MAINTENANCE_MS = 30_000;
 const LOADS: Readonly<Record<string, "s" | "m" | "l" | "xl">> = {
@@ -145,14 +145,19 @@ export async function compactAfterCheck(connection: Connection, revision: number
   writeOut(`Compacted with revision ${revision}\n`);
 }
 
-export async function defragAfterCheck(connection: Connection, endpoint: string): Promise<void> {
-  writeOut(`Defragmenting ${goQuote(endpoint)}\n`);
-  try {
-    await connection.call(MaintenanceService.defragment, {}, clock.now() + MAINTENANCE_MS);
-  } catch (error) {
-    throw failed(error);
+export async function defragAfterCheck(settings: ClientSettings): Promise<void> {
+  for (const endpoint of settings.endpoints) {
+    const connection = await connect(settings.config([endpoint]));
+    writeOut(`Defragmenting ${goQuote(endpoint)}\n`);
+    try {
+      await connection.call(MaintenanceService.defragment, {}, clock.now() + MAINTENANCE_MS);
+    } catch (error) {
+      throw failed(error);
+    } finally {
+      connection.close();
+    }
+    writeOut(`Defragmented ${goQuote(endpoint)}\n`);
   }
-  writeOut(`Defragmented ${goQuote(endpoint)}\n`);
 }
 
 /** Prints the report's errors. Returns true if there were any. */

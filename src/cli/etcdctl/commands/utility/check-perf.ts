@@ -8,7 +8,7 @@ import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
-import { clientSettings, clock, connect, connectAll } from "../../connection/session.ts";
+import { clientSettings, clock, connectAll } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 import {
   compactAfterCheck,
@@ -37,22 +37,23 @@ export async function runCheckPerf(invocation: Invocation): Promise<void> {
   const connections = await connectAll(settings.config(), clients);
   try {
     await requireEmpty(connections[0]!, prefix, "'");
-    const report = await putAtRate(connections, prefix, writesPerSecond);
+    const { report, interrupted } = await putAtRate(connections, prefix, writesPerSecond);
     const perSecond = report.perSecond;
-    await cleanUp(connections[0]!, prefix, flags.bool("auto-compact"));
-    if (flags.bool("auto-defrag"))
-      for (const endpoint of settings.endpoints) {
-        const connection = await connect(settings.config([endpoint]));
-        await defragAfterCheck(connection, endpoint);
-        connection.close();
-      }
-    printVerdict(report, perSecond, writesPerSecond);
+    const isClean = await cleanUp(connections[0]!, prefix, flags.bool("auto-compact"));
+    if (flags.bool("auto-defrag")) await defragAfterCheck(settings);
+    // DIVERGES: etcdctl prints PASS and exits with 0, although its keys are left (ADR 0071).
+    if (!isClean) throw new CommandExit(ExitCode.Error, `the check's keys may be left under ${prefix}`);
+    printVerdict(report, { perSecond, limit: writesPerSecond, interrupted });
   } finally {
     for (const connection of connections) connection.close();
   }
 }
 
-async function putAtRate(connections: readonly Connection[], prefix: string, perSecond: number): Promise<LoadReport> {
+async function putAtRate(
+  connections: readonly Connection[],
+  prefix: string,
+  perSecond: number,
+): Promise<{ report: LoadReport; interrupted: boolean }> {
   const report = new LoadReport();
   const progress = new Progress(clock);
   const start = clock.now();
@@ -71,20 +72,25 @@ async function putAtRate(connections: readonly Connection[], prefix: string, per
   };
   await putInParallel(connections, { prefix, keyBytes: 256, valueBytes: 1024 }, next, report);
   progress.end();
-  return report;
+  return { report, interrupted };
 }
 
-async function cleanUp(connection: Connection, prefix: string, autoCompact: boolean): Promise<void> {
+async function cleanUp(connection: Connection, prefix: string, autoCompact: boolean): Promise<boolean> {
   try {
     const revision = await deleteKeys(connection, prefix);
     if (autoCompact) await compactAfterCheck(connection, revision);
+    return true;
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     writeOut(`FAIL: Cleanup failed during key deletion: ERROR(${error.message})\n`);
+    return false;
   }
 }
 
-function printVerdict(report: LoadReport, perSecond: number, limit: number): void {
+function printVerdict(
+  report: LoadReport,
+  { perSecond, limit, interrupted }: { perSecond: number; limit: number; interrupted: boolean },
+): void {
   let ok = !printErrors(report);
   const rate = Math.trunc(perSecond) + 1;
   if (perSecond / limit <= 0.9) {
@@ -99,9 +105,10 @@ function printVerdict(report: LoadReport, perSecond: number, limit: number): voi
     writeOut(`Stddev too high: ${report.deviation.toFixed(6)}s\n`);
     ok = false;
   } else writeOut(`PASS: Stddev is ${report.deviation.toFixed(6)}s\n`);
-  if (!ok) {
+  // DIVERGES: etcdctl can print PASS after a second of load (ADR 0071).
+  if (!ok || interrupted) {
     writeOut("FAIL\n");
-    throw new CommandExit(ExitCode.Error, undefined);
+    throw new CommandExit(ExitCode.Error, interrupted ? "the check was interrupted" : undefined);
   }
   writeOut("PASS\n");
 }

@@ -4,18 +4,21 @@
  * Source of behaviour: etcdctl/ctlv3/command/make_mirror_command.go, client/v3/mirror.
  */
 
-import { concatBytes } from "../../../../base/bytes.ts";
+import { compareBytes, concatBytes, keyAfter } from "../../../../base/bytes.ts";
 import { deferred } from "../../../../base/deferred.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
-import { type Event, EventType } from "../../../../proto/generated/kv.ts";
-import { KVService, type RequestOp } from "../../../../proto/generated/rpc.ts";
+import { terminalText } from "../../../../base/text/terminal-text.ts";
+import { bareEndpoint } from "../../../../base/text/url-list.ts";
+import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
+import { KVService, type RangeRequest, type RequestOp } from "../../../../proto/generated/rpc.ts";
 import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { BackgroundOutput } from "../../../print/background-output.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { prefixRange } from "../../arguments/operations.ts";
+import { isKind } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";
 import { badArgs, clientSettings, clock, connect, failed, userAndPassword, usesTls } from "../../connection/session.ts";
 import { WatchStream } from "../../connection/watch-stream.ts";
@@ -29,10 +32,17 @@ const PAGE_KEYS = 1000;
 const REPORT_MS = 30_000;
 /** The number of watch responses that may queue for the destination before the watch is paused. */
 const QUEUED_RESPONSES_MAX = 4;
+const DEST_ONLY_POLICIES = ["refuse", "delete", "keep"] as const;
+const KEYS_SHOWN = 3;
 
 export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length !== 1) throw badArgs("make-mirror takes one destination argument");
+  // The program without etcd-ts's flags also runs this command.
+  const policy = flags.lookup("dest-only-keys")?.value ?? "refuse";
+  const destOnlyKeys = DEST_ONLY_POLICIES.find((each) => each === policy);
+  if (destOnlyKeys === undefined) throw badArgs(`--dest-only-keys must be one of: ${DEST_ONLY_POLICIES.join(" | ")}`);
+  if (destOnlyKeys === "delete" && flags.number("rev") > 1)
+    throw badArgs("--dest-only-keys=delete belongs to the first copy, which --rev skips");
   const secure = {
     cert: flags.text("dest-cert"),
     key: flags.text("dest-key"),
@@ -45,7 +55,7 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const settings = await clientSettings(invocation);
   const config = settings.config();
   const tls = usesTls(secure) ? (await import("../../connection/tls-files.ts")).tlsFromFlags(secure) : undefined;
-  const to = await connect({ ...config, endpoints: [args[0]!], tls, ...auth });
+  const to = await connect({ ...config, endpoints: [bareEndpoint(args[0]!)], tls, ...auth });
   const from = await connect(config);
   const noDestPrefix = flags.bool("no-dest-prefix");
   if (noDestPrefix && flags.text("dest-prefix") !== "")
@@ -58,6 +68,7 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
     destPrefix: noDestPrefix ? "" : flags.text("dest-prefix") || prefix,
     startRevision: Math.max(0, flags.number("rev") - 1),
     txnOpsMax: flags.number("max-txn-ops"),
+    destOnlyKeys,
   });
   const output = new BackgroundOutput();
   const report = clock.setRepeating(REPORT_MS, () => {
@@ -84,6 +95,19 @@ interface MirrorOptions {
   /** Changes after this revision are mirrored. 0 means that all current keys are copied first. */
   readonly startRevision: number;
   readonly txnOpsMax: number;
+  /** What the first copy does about keys under `destPrefix` that the source lacks. */
+  readonly destOnlyKeys: (typeof DEST_ONLY_POLICIES)[number];
+}
+
+/** Yields the keys of a range in ascending order, reading page by page. */
+async function* scan(connection: Connection, range: Init<RangeRequest>): AsyncGenerator<KeyValue, undefined> {
+  for (let { key } = range; ;) {
+    const page = await connection.call(KVService.range, { ...range, key, limit: PAGE_KEYS }, undefined);
+    yield* page.kvs;
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return;
+    key = keyAfter(last.key);
+  }
 }
 
 class Mirror {
@@ -102,32 +126,85 @@ class Mirror {
 
   /** Mirrors until an error occurs or the watch is canceled. Resolves to the watch's cancel reason. */
   async run(): Promise<string | undefined> {
-    let revision = this.#options.startRevision;
-    if (revision === 0) revision = await this.#copyAll();
-    return await this.#follow(revision + 1);
-  }
-
-  /** Copies all keys at one revision, page by page, and returns that revision. */
-  async #copyAll(): Promise<number> {
-    const { prefix } = this.#options;
+    const { prefix, startRevision } = this.#options;
     const { header } = await this.#from.call(
       KVService.range,
       { key: rawBytes(prefix === "" ? ANY_KEY : prefix) },
       undefined,
     );
     const revision = header?.revision ?? 0;
-    let { key } = prefixRange(prefix);
-    const { rangeEnd } = prefixRange(prefix);
-    for (;;) {
-      const page = await this.#from.call(KVService.range, { key, rangeEnd, revision, limit: PAGE_KEYS }, undefined);
-      for (const kv of page.kvs) {
-        await this.#to.call(KVService.put, { key: this.#destKey(kv.key), value: kv.value }, undefined);
-        this.total++;
-      }
-      const last = page.kvs.at(-1);
-      if (!page.more || last === undefined) return revision;
-      key = concatBytes([last.key, new Uint8Array(1)]);
+    // DIVERGES: etcdctl waits for that revision, and skips all changes until then (ADR 0071).
+    if (startRevision > revision)
+      throw new CommandExit(
+        ExitCode.Error,
+        `--rev ${startRevision + 1} is in the future: the source is at revision ${revision}`,
+        "if the source was rebuilt or restored, start the mirror without --rev.",
+      );
+    if (startRevision === 0) await this.#copyAll(revision);
+    return await this.#follow((startRevision || revision) + 1);
+  }
+
+  /** Copies all keys at one revision, page by page. */
+  async #copyAll(revision: number): Promise<void> {
+    const { prefix } = this.#options;
+    if (this.#options.destOnlyKeys !== "keep") await this.#settleDestOnlyKeys(revision);
+    for await (const kv of scan(this.#from, { ...prefixRange(prefix), revision })) {
+      await this.#to.call(KVService.put, { key: this.#destKey(kv.key), value: kv.value }, undefined);
+      this.total++;
     }
+  }
+
+  /**
+   * Deletes the keys that only the destination has, or refuses them. They may have been deleted at the source while no
+   * mirror ran, or belong to another writer, and only the user knows which.
+   * DIVERGES: etcdctl keeps them, so a restarted mirror differs from its source for ever (ADR 0071).
+   */
+  async #settleDestOnlyKeys(revision: number): Promise<void> {
+    const shown: string[] = [];
+    let count = 0;
+    for await (const key of this.#destOnlyKeys(revision)) {
+      if (this.#options.destOnlyKeys === "delete") await this.#to.call(KVService.deleteRange, { key }, undefined);
+      else if (count++ < KEYS_SHOWN) shown.push(terminalText(key));
+    }
+    if (count === 0) return;
+    throw new CommandExit(
+      ExitCode.Error,
+      `${count} key(s) are only in the destination, such as ${shown.join(", ")}; nothing was copied`,
+      "if all were deleted at the source while no mirror ran, add --dest-only-keys=delete. " +
+        "If the destination has keys of its own, add --dest-only-keys=keep.",
+    );
+  }
+
+  async *#destOnlyKeys(revision: number): AsyncGenerator<Uint8Array> {
+    const source = scan(this.#from, { ...prefixRange(this.#options.prefix), revision, keysOnly: true });
+    const nextKey = async (): Promise<Uint8Array | undefined> => {
+      const { value } = await source.next();
+      return value && this.#destKey(value.key);
+    };
+    let mirrored = await nextKey();
+    try {
+      for await (const kv of scan(this.#to, { ...prefixRange(this.#options.destPrefix), keysOnly: true })) {
+        const { key } = kv;
+        while (mirrored !== undefined && compareBytes(mirrored, key) < 0) mirrored = await nextKey();
+        const isMirrored = mirrored !== undefined && compareBytes(mirrored, key) === 0;
+        if (!isMirrored && !(await this.#isSourceKey(kv))) yield key;
+      }
+    } catch (error) {
+      if (!isKind(error, "PermissionDenied")) throw error;
+      const hint = "the destination's user may not read the whole prefix. --dest-only-keys=keep only writes.";
+      throw new CommandExit(ExitCode.Error, (error as Error).message, hint);
+    }
+  }
+
+  /**
+   * True if a key of the destination is one of the source's own, as in a mirror within one cluster. Cluster IDs cannot
+   * tell, because clusters with default settings share theirs.
+   */
+  async #isSourceKey({ key, createRevision }: KeyValue): Promise<boolean> {
+    const prefix = rawBytes(this.#options.prefix);
+    if (compareBytes(key.subarray(0, prefix.length), prefix) !== 0) return false;
+    const { kvs } = await this.#from.call(KVService.range, { key, keysOnly: true }, undefined);
+    return kvs[0]?.createRevision === createRevision;
   }
 
   async #follow(startRevision: number): Promise<string | undefined> {

@@ -113,10 +113,11 @@ PowerShell:
 
 const MAKE_MIRROR: CommandSpec = {
   use: "make-mirror [options] <destination>",
+  args: { min: 1, max: 1, error: "make-mirror takes one destination argument" },
   short: "Makes a mirror at the destination etcd cluster",
   group: UTILITY_GROUP.id,
   flags: [
-    { name: "prefix", kind: "string", default: "", usage: "Key-value prefix to mirror" },
+    { name: "prefix", aliases: [], kind: "string", default: "", usage: "Key-value prefix to mirror" },
     { name: "rev", kind: "int64", default: "0", usage: "Specify the kv revision to start to mirror" },
     {
       name: "max-txn-ops",

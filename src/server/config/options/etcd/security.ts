@@ -150,8 +150,8 @@ export const SECURITY_OPTIONS: EtcdOptions = {
   cors: {
     name: "cors",
     kind: "origins",
-    default: "*",
-    help: "Origins for cross-origin requests (empty or * allows all).",
+    default: "",
+    help: "Origins whose web pages may send requests (* allows all).",
   },
   hostWhitelist: {
     name: "host-whitelist",

@@ -1,0 +1,33 @@
+/** Gives each reading of an ambiguous undelete the command that chooses it. */
+import { changing } from "../../../../base/text/printed-command.ts";
+import { rawText } from "../../../../base/text/raw-text.ts";
+import { shellCommand } from "../../../../base/text/shell-quote.ts";
+import type { Reading } from "../../../../inspect/undelete/readings.ts";
+import { repeatedCommand } from "../../../backup/history-commands.ts";
+import type { Invocation } from "../../../cobra/command.ts";
+
+/** The flags that a reading may widen. Labels and exclusions stay as the user gave them. */
+const WIDENED = /^--(prefix|all-namespaces|namespace|kind|name)(=|$)/;
+
+/** Repeats the user's command, including `--yes`, with the reading's selection and revision. */
+export function readingCommand(invocation: Invocation, { selection, revision }: Reading, format: string): string {
+  // `outputFormat()` has changed the flag's value.
+  const fixed = invocation.flags.changed("write-out") ? { "write-out": format } : {};
+  const [program, command, ...flags] = repeatedCommand(
+    { ...invocation, args: [] },
+    { ...fixed, rev: String(revision) },
+  );
+  const kept = flags.filter((word) => !WIDENED.test(word));
+  let words: readonly string[];
+  if ("objects" in selection) {
+    const { namespaces, kinds, names } = selection.objects;
+    const lists = Object.entries({ namespace: namespaces, kind: kinds, name: names });
+    const given = lists.flatMap(([name, values]) => (values === undefined ? [] : `--${name}=${values.join()}`));
+    words = [...(given.length > 0 ? given : ["--all-namespaces"]), ...kept];
+  } else {
+    const key = rawText("key" in selection ? selection.key : selection.prefix);
+    const options = "prefix" in selection ? ["--prefix", ...kept] : kept;
+    words = key.startsWith("-") ? [...options, "--", key] : [key, ...options];
+  }
+  return shellCommand(changing`${[program!, command!, ...words]}`);
+}

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Link, NO_VITALS, PLAIN_FACTS } from "./health-report.ts";
+import { LinkMeter } from "./link-meter.ts";
+
+const UP: Link = { silentMs: 0, upMs: 0, delayMs: 0, slowSamples: 0, slowSpells: 0, echoMs: 0, heldMs: 0 };
+
+/** Returns the slow samples, the newest last, of a link on which round trips complete at these intervals. */
+function slowSamplesAfter(intervalsMs: readonly number[]): string {
+  const meter = new LinkMeter(1n, 100);
+  const ownDelay = { lateMs: 0, waitMs: 0, waitShareMax: 0 };
+  let nowMs = 1000;
+  let link = UP;
+  for (const intervalMs of intervalsMs) {
+    const links = new Map([[1n, { ...UP, echoMs: nowMs, heldMs: 99 }]]);
+    const endMs = nowMs + intervalMs;
+    while (nowMs < endMs) {
+      nowMs += 100;
+      if (nowMs === endMs)
+        meter.received({ sentMs: nowMs, periodMs: 100, facts: PLAIN_FACTS, vitals: NO_VITALS, links }, nowMs);
+      link = meter.sample({ nowMs, ownDelay, activeSinceMs: 0 });
+    }
+  }
+  return link.slowSamples.toString(2);
+}
+
+test("a wait for retransmissions is slow for as long as it lasts", () => {
+  assert.equal(slowSamplesAfter([100, 700, 100]), "1111110");
+});
+
+test("an outage of any length is one slow sample, and the earlier samples are kept", () => {
+  for (const outageMs of [1100, 1500, 60_000])
+    assert.equal(slowSamplesAfter([100, 300, 100, outageMs, 100, outageMs, 100]), "1101010");
+});

@@ -1,0 +1,43 @@
+/**
+ * Decides which doubts a member starts with: about its Raft log, which restrict its votes (`core/raft/doubt.ts`), and
+ * about its state, which it must prove before it serves. No doubt ends with time.
+ */
+import type { DoubtOptions } from "../raft/doubt.ts";
+import { copySign } from "./copy-sign.ts";
+import { type Facts, isFaulty } from "./facts.ts";
+import { type Findings, RESTORE_TERM } from "./findings.ts";
+import type { NewcomerRecord, RecordValues } from "./markers.ts";
+
+export interface LogEvidence {
+  /** Set if the member began without a log of its cluster, and no peer has confirmed that it is new. */
+  readonly newcomer: NewcomerRecord | undefined;
+  /** The last index that the backup has of this Raft log, if the WAL ends before it. Otherwise 0. */
+  readonly archivedIndex: number;
+}
+
+/** Returns the restrictions on the votes of a member that has other voters, or undefined if there are none. */
+export function voteDoubt(
+  { database: { index, term } }: Pick<Facts, "database">,
+  { log, origin }: Pick<Findings, "log" | "origin">,
+  { newcomer, archivedIndex }: LogEvidence,
+): DoubtOptions | undefined {
+  // A copy may be older than its original, even if it looks complete.
+  const isCopy = origin === "copied";
+  const formerVoters = newcomer?.formerVoters ?? [];
+  const doubt = { applied: { index, term }, isCopy, committedIndex: archivedIndex, formerVoters };
+  if (log === "doubtful" || isCopy || formerVoters.length > 0) return doubt;
+  // In a cluster's first election no log has an entry of any leader, so no write can be lost.
+  if (newcomer !== undefined) return { ...doubt, firstTerm: RESTORE_TERM };
+  return archivedIndex > 0 ? { ...doubt, isLogComplete: true } : undefined;
+}
+
+/** Returns why the member's state may differ from that of its peers, or undefined if nothing suggests it. */
+export function proofCause(
+  { markers, database }: Pick<Facts, "markers" | "database">,
+  { origin }: Pick<Findings, "origin">,
+): RecordValues["unproven"] | undefined {
+  if (origin === "restored" || origin === "copied") return origin;
+  const recorded = markers.claim.value?.database ?? "";
+  const isReplaced = recorded !== "" && copySign({ recorded, present: database.identity }) !== undefined;
+  return markers.unproven.value ?? (isReplaced || isFaulty(markers.claim) ? "replaced" : undefined);
+}

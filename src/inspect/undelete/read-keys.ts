@@ -1,0 +1,42 @@
+/** Reads many known keys with few requests, and few other values. */
+import { compareBytes, keyAfter } from "../../base/bytes.ts";
+import { rawBytes, rawText } from "../../base/text/raw-text.ts";
+import { coveredParts, type KeySpan } from "../source/key-span.ts";
+import type { Entry, ReadOptions, Source } from "../source/source.ts";
+import { folderOf, groupBy } from "./timeline.ts";
+
+const RANGES_MAX = 2000;
+const CONCURRENT_READS = 8;
+
+export interface KeysOptions extends ReadOptions {
+  /** The ranges that the user may read. */
+  readonly spans: readonly KeySpan[];
+}
+
+/** Visits those of the keys that exist, in no particular order. It reads one range for each folder. */
+export async function readKeys(
+  source: Source,
+  keys: Iterable<string>,
+  { spans, revision, signal }: KeysOptions,
+  visit: (entry: Entry, key: string) => void,
+): Promise<void> {
+  const wanted = new Set(keys);
+  let folders = groupBy(wanted, folderOf);
+  while (folders.size > RANGES_MAX) {
+    const parents = groupBy(folders, ([folder]) => folderOf(folder.slice(0, -1)));
+    folders = new Map(Array.from(parents, ([parent, children]) => [parent, children.flatMap(([, each]) => each)]));
+  }
+  const ranges = [...folders.values()].flatMap((each) => {
+    const sorted = each.map(rawBytes).sort(compareBytes);
+    return coveredParts({ from: sorted[0]!, to: keyAfter(sorted.at(-1)!) }, spans);
+  });
+  const read = async (): Promise<void> => {
+    for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
+      for await (const entry of source.entries(range, { revision, signal })) {
+        const key = rawText(entry.key);
+        if (wanted.delete(key)) visit(entry, key);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_READS }, read)).finally(() => ranges.splice(0));
+}

@@ -1,0 +1,111 @@
+/**
+ * What a source's history says about deleted keys, without their values. read-timeline.ts reads it; deletions.ts,
+ * gaps.ts, members.ts and readings.ts interpret it without I/O.
+ */
+import type { ObjectKey } from "../../kubernetes/object-key.ts";
+import type { Owner } from "./stored-object.ts";
+
+/** One key from its creation to its deletion. A key that is created again has another lifetime. */
+export interface Lifetime {
+  readonly key: string;
+  /** Undefined if the key does not belong to Kubernetes. */
+  readonly path: ObjectKey | undefined;
+  readonly createRevision: number;
+  /** The revision at which the deletion began: the first with a `deletionTimestamp`, or else `end`. */
+  readonly start: number;
+  /** The first revision without the key. Infinity if it is still terminating. */
+  readonly end: number;
+  /**
+   * False if history lacks the deletion, as a snapshot from before it does. `end` is then the first revision missed.
+   */
+  readonly isObserved: boolean;
+  /** True if the cluster has this key again, in a later lifetime. */
+  readonly isBack: boolean;
+  /** True if the cluster lacks the key or is about to, and this is its last lifetime. */
+  readonly isMissing: boolean;
+  /** Empty for a plain key or an unreadable object. */
+  readonly uid: string;
+  readonly isEncrypted: boolean;
+  readonly owners: readonly Owner[];
+  /** True if it has owners, and neither the cluster nor this history has any of them. */
+  readonly isOrphan: boolean;
+  /** For a claim, the key of its volume. */
+  readonly volumeKey: string | undefined;
+  /** True if it is never restored, as an Event, a leased key or a controller's Pod. */
+  readonly isTransient: boolean;
+  readonly isSelected: boolean;
+  readonly isExcluded: boolean;
+  /** Why it is unknown whether the labels select it. */
+  readonly undecided: string | undefined;
+}
+
+/** A range of revisions that the source can read, with both ends included. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Timeline {
+  readonly lifetimes: readonly Lifetime[];
+  /** Newest first. */
+  readonly periods: readonly Period[];
+  /** The keys that the cluster has, each with the revision of its creation. */
+  readonly current: ReadonlyMap<string, { readonly createRevision: number }>;
+  /** The revisions that delete keys or prepare their deletion, in order. */
+  readonly deleting: readonly number[];
+  /** The revisions that a cluster writes without a user, such as Events and lease renewals, in order. */
+  readonly background: readonly number[];
+  /** The writes that someone who is deleting keys does not make, in order: creations, and updates of plain keys. */
+  readonly edits: readonly { readonly revision: number; readonly key: string }[];
+  /** Known times of revisions, in order. */
+  readonly clock: readonly { readonly revision: number; readonly timeMs: number }[];
+}
+
+/** Returns the newest revision up to `revision` that the source can read. */
+export function readableRevision({ periods }: Timeline, revision: number): number | undefined {
+  const period = periods.find(({ from }) => from <= revision);
+  return period && Math.min(revision, period.to);
+}
+
+export const NAMESPACES = "namespaces";
+export const DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io";
+
+/** True for a Namespace or a CustomResourceDefinition, whose deletion deletes its objects. */
+export function isContainer({ path }: Pick<Lifetime, "path">): boolean {
+  return path?.resource === NAMESPACES || path?.resource === DEFINITIONS;
+}
+
+/** True for Secrets and claims. A controller may create one of the same name, but not with the same contents. */
+export function isIrreplaceable({ path }: Pick<Lifetime, "path">): boolean {
+  return path?.resource === "secrets" || path?.resource === "persistentvolumeclaims";
+}
+
+/**
+ * True if the key may be that of an owner's kind. An owner reference has no resource name, so this compares the start
+ * of the kind's name, as in NetworkPolicy and networkpolicies.
+ */
+export function mayHaveKind({ resource }: ObjectKey, kind: string): boolean {
+  return resource.startsWith(kind.toLowerCase().slice(0, -1));
+}
+
+/** Groups items by a key, in their order. Node.js 20 lacks Map.groupBy. */
+export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  }
+  return groups;
+}
+
+/** Returns the start of a key up to and including its last slash. */
+export function folderOf(key: string): string {
+  return key.slice(0, key.lastIndexOf("/") + 1);
+}
+
+/** Returns the deepest folder that contains all the keys. */
+export function commonFolder(keys: readonly string[]): string {
+  let folder = folderOf(keys[0]!);
+  for (const key of keys) while (!key.startsWith(folder)) folder = folderOf(folder.slice(0, -1));
+  return folder;
+}

@@ -1,0 +1,70 @@
+/**
+ * Decides which requests the peer port serves. A path that {@link PEER_ROUTES} does not list is not served, so every
+ * new route must say who may use it.
+ */
+import { ACTIVITY_PATH } from "../../base/member-activity.ts";
+import { LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
+import { DATABASE_PATH } from "../../net/peer/database-copies.ts";
+import { SNAPSHOT_PATH } from "../../net/peer/snapshot-body.ts";
+import { STATE_PATH } from "../../net/peer/state-handler.ts";
+import { httpError } from "../../net/transport/http/http-error.ts";
+import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
+import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
+import { authorityFiles, readCertificates, sharedAuthority } from "../../tls/shared-authority.ts";
+import { requiresClientCertificates } from "../../tls/unused-protection.ts";
+import { readTlsFile } from "../../tls/watched-files.ts";
+import type { Member } from "../member/member.ts";
+
+/**
+ * - `status`: describes the member, and holds none of its data.
+ * - `member`: etcd's protocol between members, or no more than that gives. A standby (--follow) has no peers, and its
+ *   peer port may be less protected than its source's, so it serves these routes only after its promotion.
+ * - `data`: gives out keys or values, so the caller must be as trusted as one who gets them at the client port.
+ */
+type RouteKind = "status" | "member" | "data";
+
+/** A path that ends in "/" matches everything below it. */
+export const PEER_ROUTES: ReadonlyMap<string, RouteKind> = new Map([
+  ["/version", "status"],
+  ["/members", "status"],
+  ["/raft/probing", "status"],
+  [ACTIVITY_PATH, "status"],
+  ["/raft", "member"],
+  ["/raft/stream/", "member"],
+  [SNAPSHOT_PATH, "member"],
+  ["/members/hashkv", "member"],
+  [STATE_PATH, "member"],
+  ["/members/promote/", "member"],
+  ["/downgrade/enabled", "member"],
+  ["/leases", "member"],
+  ["/leases/internal", "member"],
+  [LEASE_BATCH_PATH, "member"],
+  [DATABASE_PATH, "data"],
+]);
+
+type GuardedMember = Pick<Member, "config" | "state" | "follower">;
+
+export function guardPeerRoutes(member: GuardedMember, next: HttpHandler): HttpHandler {
+  return (exchange) => {
+    const { path } = exchange;
+    const kind =
+      PEER_ROUTES.get(path) ?? [...PEER_ROUTES].find(([route]) => route.endsWith("/") && path.startsWith(route))?.[1];
+    if (kind === undefined) httpError(exchange, 404, "404 page not found");
+    else if (kind !== "status" && member.follower !== undefined) httpError(exchange, 403, "a standby has no peers");
+    // A member that repairs itself then takes a snapshot at the client port, with its --join-* credentials.
+    else if (kind === "data" && !mayReadData(member, exchange.connection))
+      httpError(exchange, 403, "this needs a certificate that only members have");
+    else next(exchange);
+  };
+}
+
+function mayReadData({ config, state }: GuardedMember, { tls }: ConnectionInfo): boolean {
+  if (!state.auth.enabled && !requiresClientCertificates(config)) return true;
+  if (tls?.authorized !== true) return false;
+  const { allowedCNs, allowedHostnames, crlFile } = config.clientTls;
+  // If every certificate of the clients' CA may read everything, it does not matter whether the caller is a client.
+  if (!state.auth.enabled && allowedCNs.length + allowedHostnames.length + crlFile.length === 0) return true;
+  // A listener keeps the last good version of a file that has become unusable, which can then not be compared.
+  const isComparable = authorityFiles(config).every((path) => path === "" || readCertificates(path, readTlsFile)[0]);
+  return isComparable && sharedAuthority(config, readTlsFile) === undefined;
+}

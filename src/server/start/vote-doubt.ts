@@ -1,0 +1,77 @@
+/**
+ * Restricts the votes of a member whose Raft log may lack entries (ADR 0061), until there is evidence that it lacks
+ * none: the member has caught up with a leader, or it is a newcomer, and its peers confirm that it has never run.
+ */
+import { newcomerVerdict } from "../../core/membership/newcomer.ts";
+import { NONE } from "../../core/raft/types.ts";
+import type { Facts } from "../../core/start/facts.ts";
+import type { Findings } from "../../core/start/findings.ts";
+import { type LogEvidence, voteDoubt } from "../../core/start/start-doubt.ts";
+import { ignoreFileError } from "../../io/discard.ts";
+import { removeMarker } from "../../storage/marker-file.ts";
+import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
+import { probeMembers } from "../cluster/repair/peer-search.ts";
+import type { Member } from "../member/member.ts";
+import { type Job, periodicJob } from "../member/upkeep/job.ts";
+import { waitLog } from "../member/wait-log.ts";
+import { noQuorumStep } from "./next-step.ts";
+
+const CHECK_MS = 500;
+
+export interface Doubts extends LogEvidence {
+  readonly facts: Pick<Facts, "database">;
+  readonly found: Pick<Findings, "log" | "origin">;
+}
+
+type DoubtingMember = Pick<Member, "clusterId" | "memberId" | "node" | "leader" | "ready" | "state" | "isStopping">;
+
+/** Must be called before the member processes any message from its peers. Returns undefined if there is no doubt. */
+export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, given: Doubts): Job | undefined {
+  let doubts: Doubts | undefined;
+  const setDoubts = (next: Doubts | undefined): void => {
+    const options = next && voteDoubt(next.facts, next.found, next);
+    doubts = options && next;
+    member.node.doubt(options);
+  };
+  setDoubts(given);
+  if (doubts === undefined) return undefined;
+  let isKnown = (given.newcomer?.formerVoters.length ?? 0) > 0;
+  let isWaiting = false;
+  const logWait = waitLog(environment, "this member does not vote until it has heard from every other voter");
+  const failureMessage = "failed to ask the other members whether this one is new";
+  const check = periodicJob(environment, { periodMs: CHECK_MS, failureMessage }, async () => {
+    if (isWaiting && (doubts === undefined || member.leader !== NONE)) environment.activity?.block(undefined);
+    isWaiting = false;
+    if (doubts === undefined || member.leader !== NONE) return;
+    if (doubts.newcomer !== undefined && !isKnown) {
+      const voters = member.state.cluster.members().filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
+      const verdict = newcomerVerdict(member, [...(await probeMembers(environment, voters)).values()]);
+      if (doubts === undefined || member.isStopping) return;
+      isKnown = verdict === "known";
+      if (verdict === "new") {
+        await removeMarker(environment, "newcomer").catch(ignoreFileError);
+        setDoubts(doubts && { ...doubts, newcomer: undefined });
+      }
+    }
+    const reason = doubts && reasonOf(doubts, isKnown);
+    isWaiting = reason !== undefined;
+    if (reason !== undefined) logWait(reason, noQuorumStep(environment.config, given.archivedIndex));
+  });
+  return {
+    start() {
+      check.start();
+      // A ready member has applied an entry that it proposed in this run, so its log has every earlier entry of the
+      // leader.
+      void member.ready.then(() => setDoubts(undefined));
+    },
+    stop: () => check.stop(),
+  };
+}
+
+/** Returns undefined for an ordinary first start, at which the other members may simply not have started yet. */
+function reasonOf({ found, archivedIndex }: Doubts, isKnown: boolean): string | undefined {
+  if (archivedIndex > 0) return "its backup has later writes than its data, and it votes for no member that lacks them";
+  if (isKnown) return "it began without its Raft log, but other members know that it has run before";
+  if (found.origin === "copied") return "its data directory is a copy, and may lack writes that it has acknowledged";
+  return found.log === "doubtful" ? "its WAL may have lost entries" : undefined;
+}

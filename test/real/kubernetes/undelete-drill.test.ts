@@ -1,0 +1,191 @@
+/**
+ * What was deleted under a real API server and its controllers comes back whole: each kind of deletion (deletions.ts),
+ * from history and from the backup, through the command, the export and the console. All share one control plane.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { EtcdClient } from "../../../src/client/etcd-client.ts";
+import { findOwnBackup } from "../../../src/doctor/own-backup.ts";
+import { untilArchived } from "../../support/archived-revision.ts";
+import { callConsole, spawnConsole } from "../../support/console-process.ts";
+import { poller } from "../../support/until.ts";
+import { OUR_ETCD, type RunResult, repository, run, startMember, temporaryFolder } from "../reference.ts";
+import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
+import { createContainers, createObjects, DELETIONS, type Deletion, definitionOf } from "./deletions.ts";
+
+const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
+const NAMESPACED = "configmaps,secrets,persistentvolumeclaims,services,deployments,replicasets,statefulsets,pods";
+const until = poller({ limitMs: 180_000, intervalMs: 300 });
+
+interface Setup {
+  readonly plane: ControlPlane;
+  readonly endpoint: string;
+}
+
+/** Each way brings a deletion back, and returns what it told the user. */
+const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Promise<string>> = {
+  command: async (setup, deletion, id) => undelete(setup, [...deletion.selection(id), "--yes"]).stderr,
+  async export(setup, deletion, id) {
+    const { stdout, stderr } = undelete(setup, [...deletion.selection(id), "-w", "yaml"]);
+    const { plane } = setup;
+    const apply = ["apply", "-f", "-"];
+    if (stderr.includes("apply the export twice")) plane.kubectl(apply, stdout);
+    else plane.must(apply, stdout);
+    await plane.until("the definition is served", ["get", definitionOf(id), "-n", id], () => true);
+    const claims = ["get", "pvc/main-data", "-n", id, "--ignore-not-found", "-o", "jsonpath={.status.phase}"];
+    await plane.until("the retained volume's claim is not pending", claims, (text) => text !== "Pending");
+    // Applying it again must do no harm. Only the volume that is bound by now may be rejected.
+    const errors = plane.kubectl(apply, stdout).stderr.match(/^error.*$/gim) ?? [];
+    assert.ok(errors.length <= 1 && errors.every((line) => line.includes("(Conflict)")), errors.join("\n"));
+    return stderr;
+  },
+  // Each round starts a console. kubectl blocks this process, which could miss that an idle connection was closed.
+  async console({ endpoint }, deletion, id) {
+    const page = await spawnConsole([...etcdctl(endpoint), "console", "--allow-writes"]);
+    try {
+      const plan = await callConsole(page.url, "undeletePlan", deletion.keys(id));
+      assert.deepEqual([plan.outcome, plan.refused], ["found", 0], JSON.stringify(plan));
+      await callConsole(page.url, "applyPlan", { id: plan.id });
+      return plan.warnings.join("\n");
+    } finally {
+      await page.stop();
+    }
+  },
+};
+
+const ROUNDS = ["history", "backup"].flatMap((source) =>
+  Object.keys(WAYS).flatMap((way) =>
+    DELETIONS.map((deletion, i) => ({ source, way, deletion, id: `${source}-${way}-${i}` })),
+  ),
+);
+
+testEachKubernetes("what was deleted comes back whole", { timeout: 3_600_000 }, async (version, t) => {
+  const folder = temporaryFolder("undelete");
+  const url = `file://${folder.path}/backup`;
+  const member = await startMember({
+    command: OUR_ETCD,
+    dataDir: join(folder.path, "data"),
+    args: ["--backup-url", url],
+  });
+  const { endpoint } = member;
+  const client = new EtcdClient({ endpoints: endpoint });
+  const stops: (() => unknown)[] = [folder.remove, () => member.stop("SIGKILL"), () => client.close()];
+  t.after(async () => {
+    for (const stop of stops.reverse()) await stop();
+  });
+  const plane = await ControlPlane.start({
+    version,
+    folder: join(folder.path, "plane"),
+    etcdServers: [`http://${endpoint}`],
+    // Only the test compacts.
+    args: ["--etcd-compaction-interval=0"],
+    controllerArgs: ["--pvclaimbinder-sync-period=1s"],
+    withoutLeaderElection: true,
+  });
+  stops.push(() => plane.close());
+  createContainers(
+    plane,
+    ROUNDS.map(({ id }) => id),
+  );
+  await untilArchived(url, 1);
+  await until("the member names its backup", async () => (await findOwnBackup(client)) !== undefined);
+
+  for (const { source, way, deletion, id } of ROUNDS) {
+    await t.test(
+      `${deletion.name}, from ${source === "history" ? source : "the backup"}, through the ${way}`,
+      async () => {
+        await deletion.create(plane, id);
+        await untilCollected(plane, id);
+        const keepsUids = way !== "export";
+        const read = (): State => stateOf(plane, id, keepsUids);
+        const before = read();
+        const isTaken = (name: string): boolean => deletion.taken.test(name);
+        assert.ok(Object.keys(before).filter(isTaken).length >= 5, Object.keys(before).join());
+        plane.must(["delete", "--wait=false", ...deletion.target(id)]);
+        await until(
+          "the deletion is complete",
+          () => !Object.keys(read()).some(isTaken),
+          () => Object.keys(read()).join(),
+        );
+        if (source === "backup") {
+          const { revision } = (await client.put("/drill", id)).header;
+          await client.compact(revision, { physical: true });
+          await untilArchived(url, revision);
+        }
+        const told = await WAYS[way]!({ plane, endpoint }, deletion, id);
+        assert.equal(told.includes(`is read from the backup at ${url}`), source === "backup", told);
+        await untilCollected(plane, id);
+        let after = before;
+        await until("the objects are back", () => isDeepStrictEqual((after = read()), before)).catch(() => {});
+        assert.deepEqual(after, before, told);
+      },
+    );
+  }
+});
+
+function etcdctl(endpoint: string): string[] {
+  return [ETCDCTL, `--endpoints=${endpoint}`, "--dial-timeout=20s", "--command-timeout=60s"];
+}
+
+function undelete({ endpoint }: Setup, args: readonly string[]): RunResult {
+  const result = run([process.execPath, ...etcdctl(endpoint), "undelete", ...args]);
+  assert.equal(result.code, 0, result.stdout + result.stderr);
+  return result;
+}
+
+/**
+ * Gives the garbage collector an orphan of the round's custom resource, and waits until it is gone. The collector then
+ * knows that kind, and has had its turn at the objects that were written before.
+ */
+async function untilCollected(plane: ControlPlane, id: string): Promise<void> {
+  const ownerReferences = [{ apiVersion: `${id}.example.com/v1`, kind: "Db", name: "none", uid: id }];
+  const metadata = { name: id, namespace: "default", ownerReferences };
+  createObjects(plane, { apiVersion: "v1", kind: "Secret", metadata });
+  await plane.until("the orphan is collected", ["get", "secret", id, "--ignore-not-found"], (text) => text === "");
+}
+
+type State = Record<string, unknown>;
+
+/** What kubectl lists of a round's objects, by `kind/name`, without what a controller or the API server makes anew. */
+function stateOf(plane: ControlPlane, id: string, keepsUids: boolean): State {
+  const list = (...args: string[]): any[] => {
+    const text = plane.must(["get", ...args, "--ignore-not-found", "-o", "json"]);
+    const found = text === "" ? { items: [] } : JSON.parse(text);
+    return found.items ?? [found];
+  };
+  const clusterWide = list(`namespace/${id}`, `persistentvolume/${id}`, `crd/${definitionOf(id)}`);
+  const custom = plane.kubectl(["get", "--raw", `/apis/${id}.example.com/v1/namespaces/${id}/dbs`]);
+  const objects = [
+    ...clusterWide,
+    ...list("-n", id, NAMESPACED),
+    ...(custom.code === 0 ? JSON.parse(custom.stdout).items : []),
+  ];
+  const state: State = {};
+  for (const { kind, metadata, spec, data, status } of objects) {
+    const { name, uid, labels, deletionTimestamp, ownerReferences = [] } = metadata;
+    if (name === "kube-root-ca.crt") continue;
+    if (kind === "Pod") {
+      state[`Pod/${metadata.generateName}`] = { labels, deletionTimestamp };
+      continue;
+    }
+    if (kind === "PersistentVolume")
+      spec.claimRef = { ...spec.claimRef, resourceVersion: undefined, ...(!keepsUids && { uid: undefined }) };
+    // The export cannot refer to the new UID of a custom resource. A Deployment adopts its ReplicaSet.
+    // Nor does a ReplicaSet keep its UID: its Deployment is written first, and may create it again.
+    const isSame = keepsUids && kind !== "ReplicaSet";
+    const owners = keepsUids
+      ? ownerReferences
+      : ownerReferences.filter((each: any) => each.kind !== "Db").map((each: any) => each.name);
+    state[`${kind}/${name}`] = {
+      uid: isSame && uid,
+      labels,
+      deletionTimestamp,
+      owners,
+      spec,
+      data,
+      phase: status?.phase,
+    };
+  }
+  return state;
+}

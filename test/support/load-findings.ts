@@ -1,0 +1,8 @@
+/** Findings of `doctor` that say that the test's machine is busy, and nothing about what a test has staged. */
+import type { Report } from "../../src/doctor/report.ts";
+
+const LOAD_CODES: readonly string[] = ["slow-disk", "slow-peer", "short-of-cpu", "member-sick"];
+
+export function findingsApartFromLoad({ findings }: Pick<Report, "findings">): Report["findings"] {
+  return findings.filter(({ code }) => !LOAD_CODES.includes(code));
+}
