@@ -11,7 +11,7 @@
 export const LEASE_BATCH_PATH = "/leases/batch";
 /**
  * The maximum number of leases in one request. It is limited because the responses to all their clients are sent in one
- * event-loop iteration.
+ * turn.
  */
 export const BATCH_LEASES_MAX = 512;
 /**

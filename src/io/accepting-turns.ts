@@ -1,16 +1,16 @@
 /**
  * Speeds up accepting when many clients connect to a busy process at once, for example after another member fails. Node
- * accepts only one connection per event-loop iteration, however many are waiting. With 20 ms iterations, the last of a
- * thousand clients would wait 20 s.
+ * accepts only one connection per turn, however many are waiting. With 20 ms turns, the last of a thousand clients
+ * would wait 20 s.
  *
- * So after a long iteration, and while every iteration accepts a connection, `nextTurn` callbacks are deferred for as
- * long as that iteration took, up to 8 ms. This makes the iterations in between short. The callbacks keep their order.
- * Timers and socket read handlers are not deferred.
+ * So after a long turn, and while every turn accepts a connection, `nextTurn` callbacks are deferred for as long as
+ * that turn took, up to 8 ms. This makes the turns in between short. The callbacks keep their order. Timers and socket
+ * read handlers are not deferred.
  */
 import { type Clock, withTurns } from "./clock.ts";
 
 /**
- * The duration from which an iteration counts as long. It exceeds one time slice of a long job (`slices.ts`) plus a new
+ * The duration from which a turn counts as long. It exceeds one time slice of a long job (`slices.ts`) plus a new
  * connection's first request.
  */
 const LONG_TURN_MS = 3;
@@ -36,12 +36,12 @@ export class AcceptingTurns {
     });
   }
 
-  /** Reports that a connection was accepted in this event-loop iteration. */
+  /** Reports that a connection was accepted in this turn. */
   accepted(): void {
     this.#hasAccepted = true;
     if (this.#isWatching) return;
     this.#isWatching = true;
-    // Start measuring only if the next iteration accepts a connection too, so that a single connection defers nothing.
+    // Start measuring only if the next turn accepts a connection too, so that a single connection defers nothing.
     this.#afterAcceptingTurn(() => this.#work());
   }
 
@@ -66,10 +66,7 @@ export class AcceptingTurns {
     else this.#afterAcceptingTurn(() => this.#pauseUntil(endMs));
   }
 
-  /**
-   * Calls the callback at the end of the next iteration if a connection was accepted by then. Otherwise stops
-   * deferring.
-   */
+  /** Calls the callback at the end of the next turn if a connection was accepted by then. Otherwise stops deferring. */
   #afterAcceptingTurn(callback: () => void): void {
     this.#loop.nextTurn(() => {
       this.#isWatching = this.#hasAccepted;

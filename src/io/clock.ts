@@ -1,6 +1,6 @@
 /**
  * The server's interface to time. `io/node` has the real implementation, and `test/sim` the simulated one. The server
- * reads the time and sets timers only through this interface. A "turn" is one event-loop iteration.
+ * reads the time and sets timers only through this interface. A "turn" is one iteration of the event loop.
  */
 import { realGlobal } from "./real-global.ts";
 
@@ -16,7 +16,7 @@ export interface Clock {
   setRepeating(periodMs: number, callback: () => void): Timer;
   /**
    * Calls back after the currently ready I/O events have been handled (Node: setImmediate). Proposals are batched, and
-   * long jobs yield, once per such event-loop iteration.
+   * long jobs yield, once per turn.
    */
   nextTurn(callback: () => void): void;
   /**
@@ -52,7 +52,7 @@ export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));
 }
 
-/** Runs a generator to completion, one step per event-loop iteration. */
+/** Runs a generator to completion, one step per turn. */
 export async function inTurns<T>(clock: Clock, job: Generator<void, T, void>): Promise<T> {
   for (;;) {
     const slice = job.next();

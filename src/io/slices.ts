@@ -6,9 +6,9 @@
  *       ...
  *     }
  *
- * A request that arrives during a slice is read in the next event-loop iteration, and handled at the end of that
- * iteration, after all callbacks that were scheduled earlier. So the next slice skips that iteration. Otherwise a put
- * would wait for one slice on its way to the WAL, and for another on its way back.
+ * A request that arrives during a slice is read in the next turn, and handled at the end of that turn, after all
+ * callbacks that were scheduled earlier. So the next slice skips that turn. Otherwise a put would wait for one slice on
+ * its way to the WAL, and for another on its way back.
  */
 import type { Clock } from "./clock.ts";
 
@@ -57,8 +57,7 @@ export class Slices {
       callback();
     };
     clock.nextTurn(() => {
-      // If this iteration took long, the event loop is busy and every iteration has requests, so start without skipping
-      // one.
+      // If this turn took long, the event loop is busy and every turn has requests, so start without skipping one.
       if (clock.now() - pausedMs >= SLICE_MS_MIN) begin();
       else clock.nextTurn(begin);
     });

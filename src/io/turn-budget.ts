@@ -1,14 +1,13 @@
 /**
- * A time budget that many small tasks share within one event-loop iteration (a "turn"). Each task is short, but Node
- * runs all that are ready before anything else: for example, range requests from a hundred sockets, or all the reads
- * that one ReadIndex round releases.
+ * A time budget that many small tasks share within one turn. Each task is short, but Node runs all that are ready
+ * before anything else: for example, range requests from a hundred sockets, or all the reads that one ReadIndex round
+ * releases.
  */
 import type { Clock } from "./clock.ts";
 
 const TURN_MS_MAX = 4;
 /**
- * The budget is this fraction of the time that other work took since the previous iteration's tasks, within fixed
- * bounds.
+ * The budget is this fraction of the time that other work took since the previous turn's tasks, within fixed bounds.
  */
 const BUSY_SHARE = 1 / 2;
 
@@ -16,14 +15,14 @@ export class TurnBudget {
   readonly #clock: Clock;
   readonly #turnMsMin: number;
   #turnMs: number;
-  /** The time at which the previous iteration's tasks finished. */
+  /** The time at which the previous turn's tasks finished. */
   #endedMs: number;
   #spentMs: number;
-  /** The tasks deferred to later iterations, in order. */
+  /** The tasks deferred to later turns, in order. */
   #waiting: (() => void)[];
   #isNextTurnScheduled: boolean;
 
-  /** `turnMsMin` is the lowest budget, which applies in iterations with little other work. */
+  /** `turnMsMin` is the lowest budget, which applies in turns with little other work. */
   constructor(clock: Clock, turnMsMin: number = TURN_MS_MAX) {
     this.#clock = clock;
     this.#turnMsMin = turnMsMin;
@@ -34,7 +33,7 @@ export class TurnBudget {
     this.#isNextTurnScheduled = false;
   }
 
-  /** Charges a task's duration to the current iteration's budget. */
+  /** Charges a task's duration to the current turn's budget. */
   spend(ms: number): void {
     this.#spentMs += ms;
     this.#scheduleNextTurn();
@@ -48,13 +47,13 @@ export class TurnBudget {
     return this.#spentMs >= this.#turnMs || this.#waiting.length > 0;
   }
 
-  /** Queues a task for a later iteration, after those already waiting. */
+  /** Queues a task for a later turn, after those already waiting. */
   wait(task: () => void): void {
     this.#waiting.push(task);
     this.#scheduleNextTurn();
   }
 
-  /** Runs a task now if the budget allows, or else in a later iteration, and charges its duration to the budget. */
+  /** Runs a task now if the budget allows, or else in a later turn, and charges its duration to the budget. */
   run(task: () => void): void {
     const timed = (): void => {
       const startedMs = this.#clock.now();

@@ -24,8 +24,8 @@ const WAITING_MAX = 256;
  */
 const WAITING_BYTES = 32;
 /**
- * The maximum number of steps per event-loop iteration. A request takes two: starting the renewal and responding. A
- * client that stopped reading for a while can have tens of thousands of requests queued.
+ * The maximum number of steps per turn. A request takes two: starting the renewal and responding. A client that stopped
+ * reading for a while can have tens of thousands of requests queued.
  */
 const STEPS_PER_TURN = 512;
 /** The maximum number of renewals that have started but whose responses are not sent yet. */
@@ -58,7 +58,7 @@ export class KeepAliveCall {
   readonly #waiting: Fifo<bigint>;
   /** The renewals in progress, in request order. Each is for a different lease. */
   readonly #inFlight: Renewal[];
-  /** True while `#next()` is running, or is scheduled for the next event-loop iteration. */
+  /** True while `#next()` is running, or is scheduled for the next turn. */
   #busy: boolean;
   /**
    * The number of renewals whose caller is still being identified or was rejected. No other renewal starts while it is

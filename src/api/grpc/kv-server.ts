@@ -34,9 +34,9 @@ export interface KvServer {
    */
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /**
-   * Calls `waiter` immediately, or in a later event-loop iteration if reads have used up this iteration's time budget.
-   * Reads of a few keys go before large ranges. Large reads also wait while their connection has many unsent responses
-   * or memory is short (`ServerCall.isCongested`).
+   * Calls `waiter` immediately, or in a later turn if reads have used up this turn's time budget. Reads of a few keys
+   * go before large ranges. Large reads also wait while their connection has many unsent responses or memory is short
+   * (`ServerCall.isCongested`).
    */
   waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /**

@@ -30,7 +30,7 @@ import type { WatchServer } from "./watch-server.ts";
 
 /** In the send budget, this many bytes cost as much as one more message. */
 const COST_BYTES = 2048;
-/** The maximum number of requests from `#backlog` that are handled per event-loop iteration. */
+/** The maximum number of requests from `#backlog` that are handled per turn. */
 const REQUESTS_PER_TURN = 256;
 /** The delay before retrying to create a watch that did not fit in the client memory budget. */
 const MEMORY_RETRY_MS = 250;

@@ -3,9 +3,9 @@
  * server/etcdserver/api/v3rpc/watch.go).
  *
  * `WatchHub` (watch-hub.ts) queues events for each stream while entries are applied. {@link WatchService} sends them in
- * the next event-loop iteration, as fast as each client reads. It also catches up unsynced watchers, in slices of about
- * a millisecond. Both kinds of work are bounded per iteration. If only a few events are queued, they are sent in the
- * iteration that applied them.
+ * the next turn, as fast as each client reads. It also catches up unsynced watchers, in slices of about a millisecond.
+ * Both kinds of work are bounded per turn. If only a few events are queued, they are sent in the turn that applied
+ * them.
  *
  * A client that half-closes the stream keeps its watches until it cancels the stream.
  */
@@ -28,8 +28,8 @@ export interface LocalStream extends OpenStream {
 }
 
 /**
- * The send budget: how many messages all calls together may send per event-loop iteration, about a millisecond of work.
- * A large message counts as several (see WatchCall.pump).
+ * The send budget: how many messages all calls together may send per turn, about a millisecond of work. A large message
+ * counts as several (see WatchCall.pump).
  */
 const MESSAGES_PER_TURN_MAX = 1000;
 /**
@@ -40,8 +40,8 @@ const SHARE_MESSAGES_MIN = 100;
 /** The most events that are sent right after applying. More would noticeably delay the responses to the writes. */
 const FEW_EVENTS_MAX = 16;
 /**
- * The time limit for catching up unsynced watchers in one event-loop iteration, while writes add events faster than
- * those watchers catch up. In that case the writes themselves have taken at least this long.
+ * The time limit for catching up unsynced watchers in one turn, while writes add events faster than those watchers
+ * catch up. In that case the writes themselves have taken at least this long.
  */
 const CATCH_UP_MS_MAX = 6;
 
@@ -55,8 +55,8 @@ export class WatchService implements WatchCalls {
   readonly #local: OpenStreams<LocalStream>;
   readonly #ready: Fifo<WatchCall>;
   /**
-   * Calls that had more to send than their budget allowed. Together they get half of each iteration's budget, plus
-   * whatever the other calls leave unused.
+   * Calls that had more to send than their budget allowed. Together they get half of each turn's budget, plus whatever
+   * the other calls leave unused.
    */
   readonly #backlogged: Fifo<WatchCall>;
   #flushScheduled: boolean;
@@ -123,8 +123,8 @@ export class WatchService implements WatchCalls {
   }
 
   /**
-   * Sends queued responses. It is scheduled automatically for the next event-loop iteration, but a server may also call
-   * it right after applying entries.
+   * Sends queued responses. It is scheduled automatically for the next turn, but a server may also call it right after
+   * applying entries.
    */
   flush(): void {
     let budget = MESSAGES_PER_TURN_MAX;

@@ -86,8 +86,8 @@ export class GatewayResponse implements GatewayReceiver {
   }
 
   /**
-   * Converts and writes a large stream message over several event-loop iterations, but as one HTTP chunk: some clients
-   * (etcd3gw) treat each HTTP chunk as one message.
+   * Converts and writes a large stream message over several turns, but as one HTTP chunk: some clients (etcd3gw) treat
+   * each HTTP chunk as one message.
    */
   async #writeLarge(codec: MessageCodec<object>, message: ArrivingMessage): Promise<void> {
     try {

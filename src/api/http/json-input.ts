@@ -15,7 +15,7 @@ import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { JsonScanner, type ScanResult } from "./json-scanner.ts";
 
-/** The number of bytes that are scanned per event-loop iteration. */
+/** The number of bytes that are scanned per turn. */
 const SLICE_BYTES = 65_536;
 /** The fixed cost of each chunk and each JSON value, which counts towards `SLICE_BYTES` in addition to its bytes. */
 const OVERHEAD_BYTES = 512;

@@ -40,7 +40,7 @@ interface Page {
 export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
   let awaited: Promise<Page> | undefined;
   const nextPage = (): Promise<Page> => {
-    // Wait only one event-loop iteration. After that, node:http would close the connection of a half-closed client.
+    // Wait only one turn. After that, node:http would close the connection of a half-closed client.
     awaited ??= yieldTurn(clock).then(() => {
       awaited = undefined;
       return { text: utf8(families.text()) };

@@ -6,7 +6,7 @@ const LINE_FEED = 10;
 /**
  * Once more than this many bytes of a line are buffered, they are sent as a fragment.
  * DIVERGES: etcd sends every message as one frame. Here a long message is fragmented (RFC 6455 section 5.4), so that it
- * is neither buffered whole nor copied in one event-loop iteration.
+ * is neither buffered whole nor copied in one turn.
  */
 const WAITING_BYTES_MAX = 1024 * 1024;
 

@@ -27,9 +27,7 @@ const NEWLINE = Uint8Array.of(10);
 const QUEUE_MAX = 64;
 /** The memory overhead of each entry in the input queue. One socket read can hold ten thousand empty messages. */
 const QUEUED_OVERHEAD_BYTES = 128;
-/**
- * A socket read of this size can hold thousands of frames, so the next read waits for the next event-loop iteration.
- */
+/** A socket read of this size can hold thousands of frames, so the next read waits for the next turn. */
 const FULL_READ_BYTES = 16_384;
 /** How long the client has to close the connection after the server has sent everything. */
 const CLOSE_TIMEOUT_MS = 30_000;

@@ -66,8 +66,8 @@ export class Caller implements CallHost {
   }
 
   /**
-   * Sets a timer between two attempts. If the client closes, the callback runs in the next event-loop iteration, so the
-   * next attempt fails promptly.
+   * Sets a timer between two attempts. If the client closes, the callback runs in the next turn, so the next attempt
+   * fails promptly.
    */
   setPause(delayMs: number, callback: () => void): Timer {
     const cancel = (): void => {

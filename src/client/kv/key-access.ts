@@ -99,8 +99,8 @@ export class KeyAccess {
   watch(selector: KeySelector, options: WatchOptions = {}): Watcher {
     const watcher = new Watcher(this.#parts.watches, this.#prefix, selector, options);
     if (!watcher.isEnded) this.#parts.watches.add(watcher);
-    // The watch ended before the caller could add listeners, so emit the end again in the next event-loop iteration.
-    // With a microtask, a listener that restarts its watch would loop forever and hang the process.
+    // The watch ended before the caller could add listeners, so emit the end again in the next turn. With a microtask,
+    // a listener that restarts its watch would loop forever and hang the process.
     if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.tellEnd());
     return watcher;
   }

@@ -64,9 +64,9 @@ import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 /** The result of applying one request. */
 export interface ApplyResult {
   /**
-   * True if the request is unfinished. The caller must apply it again, now or in a later event-loop iteration, before
-   * any other request. Until then only `events` is valid: it holds upcoming changes, which may be encoded for watchers
-   * in advance (`WatchHub.prepare`).
+   * True if the request is unfinished. The caller must apply it again, now or in a later turn, before any other
+   * request. Until then only `events` is valid: it holds upcoming changes, which may be encoded for watchers in advance
+   * (`WatchHub.prepare`).
    */
   isUnfinished: boolean;
   /** The encoded response. Undefined if no caller is waiting for it, or the request was rejected. */
@@ -96,7 +96,7 @@ export interface ApplierParts {
   readonly alarms: AlarmStore;
   readonly cluster: RaftCluster;
   readonly quota: BackendQuota;
-  /** A write that deletes or compares more keys than this is spread over several event-loop iterations. */
+  /** A write that deletes or compares more keys than this is spread over several turns. */
   readonly keysPerStep: number;
   readonly header: ResponseHeaderEncoder;
   /**
@@ -110,7 +110,7 @@ export class Applier {
   readonly #parts: ApplierParts;
   readonly #result: ApplyResult;
   readonly #attachedKeys: AttachedKeys;
-  /** The unfinished write, if one spans several event-loop iterations. The next `apply` call continues it. */
+  /** The unfinished write, if one spans several turns. The next `apply` call continues it. */
   #write: { readonly steps: WriteInSteps; readonly isWithinQuota: boolean } | undefined;
 
   constructor(parts: ApplierParts) {

@@ -28,7 +28,7 @@ export class Applied {
   }
 }
 
-/** A write that may take several event-loop iterations, during which no other write is applied. */
+/** A write that may take several turns, during which no other write is applied. */
 export interface WriteInSteps {
   /** Call after each step. Returns the changes that the step added to the transaction. */
   takeNewEvents(): readonly WatchEvent[];

@@ -1,7 +1,7 @@
 /**
  * A column is a list with one number per key, for up to millions of keys. It is stored in chunks that never move. A
- * plain array copies megabytes in one event-loop iteration when it grows, and all the lists that a large range fills
- * would grow in the same iteration.
+ * plain array copies megabytes in one turn when it grows, and all the lists that a large range fills would grow in the
+ * same turn.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 

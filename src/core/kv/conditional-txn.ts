@@ -1,7 +1,7 @@
 /**
- * A read-only transaction whose compares cover so many keys that they are evaluated in slices, over several event-loop
- * iterations. The reads of both branches are set up in advance (`planReadonlyTxn`), so that everything is read at one
- * revision regardless of concurrent writes. An error in setting up a branch is thrown only if that branch is taken.
+ * A read-only transaction whose compares cover so many keys that they are evaluated in slices, over several turns. The
+ * reads of both branches are set up in advance (`planReadonlyTxn`), so that everything is read at one revision
+ * regardless of concurrent writes. An error in setting up a branch is thrown only if that branch is taken.
  */
 import { assert } from "../../base/assert.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";

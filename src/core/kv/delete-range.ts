@@ -44,7 +44,7 @@ export function applyDeleteRange(
   return appliedResult(store, result, store.endWrite(), header);
 }
 
-/** Like {@link applyDeleteRange}, but spread over several event-loop iterations, for ranges with many keys. */
+/** Like {@link applyDeleteRange}, but spread over several turns, for ranges with many keys. */
 export class LongDeleteRange implements WriteInSteps {
   readonly #store: Store;
   readonly #staged: StagedRun<DeleteRangeResult>;

@@ -5,8 +5,8 @@
  * of the parent, but not with those of earlier siblings.
  *
  * So each put is compared with the writes before it, in this order: a branch's deletions, its nested transactions, its
- * puts. With nesting, any client can send 100,000 operations, which are checked in one event-loop iteration. The check
- * therefore takes O(n log² n) for any shape of transaction.
+ * puts. With nesting, any client can send 100,000 operations, which are checked in one turn. The check therefore takes
+ * O(n log² n) for any shape of transaction.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { countBelow } from "../../base/collections/sorted-keys.ts";

@@ -1,6 +1,6 @@
 /**
- * A response, or part of one, that was encoded in chunks over several event-loop iterations. The chunks are sent
- * separately, because concatenating them would block the event loop.
+ * A response, or part of one, that was encoded in chunks over several turns. The chunks are sent separately, because
+ * concatenating them would block the event loop.
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { UnreadList } from "./unread-list.ts";
@@ -48,10 +48,7 @@ export class EncodedChunks {
   }
 }
 
-/**
- * Concatenates a chunked response into one buffer. Call at most once, in the event-loop iteration in which the write
- * finished.
- */
+/** Concatenates a chunked response into one buffer. Call at most once, in the turn in which the write finished. */
 export function inOneBuffer(response: EncodedResponse): Uint8Array {
   if (!(response instanceof EncodedChunks)) return response;
   return concatBytes(response.chunks.flatMap((chunk) => (chunk instanceof UnreadList ? chunk.readAll() : [chunk])));

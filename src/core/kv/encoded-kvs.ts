@@ -21,7 +21,7 @@ export class EncodedKvs extends EncodedChunks {
 
   /**
    * Encodes the current KeyValue of each index entry, then yields the entries for deletion. Each slice is the entries
-   * for one event-loop iteration, and is split further if disk reads are slow.
+   * for one turn, and is split further if disk reads are slow.
    */
   *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {

@@ -33,10 +33,7 @@ export class LargeRangeHits implements HitSink {
   found: number;
   /** True for a keys-only response that is built from the index. It reads no stored values once the sizes are known. */
   readonly isFromIndex: boolean;
-  /**
-   * Whether any key in the range has a lease (`listsLeasedKeys`). Set it before adding keys, in the same event-loop
-   * iteration.
-   */
+  /** Whether any key in the range has a lease (`listsLeasedKeys`). Set it before adding keys, in the same turn. */
   hasLeases: boolean = false;
   /**
    * True if some key's lease is not known to the lessor, and must be read from its stored KeyValue by {@link measure}.
@@ -139,7 +136,7 @@ export class LargeRangeHits implements HitSink {
     return keyValueSize(kv.keyEnd - kv.keyStart, kv.createRevision, kv.modRevision, kv.version, 0, kv.lease);
   }
 
-  /** Returns the i-th key's value as a view, valid only in this event-loop iteration. */
+  /** Returns the i-th key's value as a view, valid only in this turn. */
   valueAt(reader: KeyReader, i: number): Uint8Array {
     this.#kv.parse(this.#storedAt(reader, i));
     return this.#kv.value;

@@ -1,6 +1,6 @@
 /**
- * A read-only transaction whose ranges are too large for one event-loop iteration. Each range is a {@link LargeRange}
- * that reads at the same store revision, and they are encoded one after another into one message.
+ * A read-only transaction whose ranges are too large for one turn. Each range is a {@link LargeRange} that reads at the
+ * same store revision, and they are encoded one after another into one message.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
  */

@@ -22,7 +22,7 @@ export class LargeWriteResponse implements LargeResponse {
   #at: number;
   #isHeld: boolean;
 
-  /** Call in the event-loop iteration in which the write finished, before the next write is applied. */
+  /** Call in the turn in which the write finished, before the next write is applied. */
   constructor(store: Store, response: EncodedChunks) {
     this.atRevision = response.unreadLists.reduce((min, list) => Math.min(min, list.oldestRevision), store.revision);
     this.#store = store;

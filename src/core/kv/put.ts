@@ -53,10 +53,7 @@ export class PutOpResult {
   readonly revision: number;
   /** The previous KeyValue, as a view of stored bytes. */
   readonly prevKv: Uint8Array | undefined;
-  /**
-   * The prev_kv field already encoded, which a transaction that spans several event-loop iterations provides instead of
-   * `prevKv`.
-   */
+  /** The prev_kv field already encoded, which a transaction that spans several turns provides instead of `prevKv`. */
   readonly encoded: EncodedChunks | undefined;
 
   constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedChunks) {
@@ -76,8 +73,8 @@ export function executePutOp(store: Store | StagedWrite, request: PutRequest): P
 }
 
 /**
- * Like {@link executePutOp}, but the result stays valid after this event-loop iteration. `responseBudget` is undefined
- * if no caller is waiting for the response.
+ * Like {@link executePutOp}, but the result stays valid after this turn. `responseBudget` is undefined if no caller is
+ * waiting for the response.
  */
 export function stagePutOp(
   write: StagedWrite,

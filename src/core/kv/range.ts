@@ -16,10 +16,7 @@ import { RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilters } from "./range-order.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
-/**
- * Limits on the work that a range does in one event-loop iteration. Tests lower them to run the large-range code on a
- * few keys.
- */
+/** Limits on the work that a range does in one turn. Tests lower them to run the large-range code on a few keys. */
 export interface RangeSlice {
   /** Maximum number of keys found, or of values read. */
   readonly keys: number;
@@ -29,10 +26,7 @@ export interface RangeSlice {
   readonly entries: number;
 }
 
-/**
- * The result of a range. It holds views of stored bytes, which are valid only in the event-loop iteration that executed
- * it.
- */
+/** The result of a range. It holds views of stored bytes, which are valid only in the turn that executed it. */
 export class RangeResult {
   /** Revision of the store, for the header. */
   readonly revision: number;
@@ -41,8 +35,8 @@ export class RangeResult {
   /** Encoded KeyValues. */
   readonly kvs: readonly Uint8Array[];
   /**
-   * The response body already encoded, which a transaction that spans several event-loop iterations provides instead of
-   * `count`, `more` and `kvs`.
+   * The response body already encoded, which a transaction that spans several turns provides instead of `count`, `more`
+   * and `kvs`.
    */
   readonly encoded: EncodedChunks | undefined;
 
@@ -242,8 +236,8 @@ export function responseMemory(bytes: number, header: ResponseHeaderEncoder, len
 }
 
 /**
- * Encodes a whole RangeResponse. The result is a copy, which stays valid after this event-loop iteration. A large
- * response is written into a pooled buffer from `lender`.
+ * Encodes a whole RangeResponse. The result is a copy, which stays valid after this turn. A large response is written
+ * into a pooled buffer from `lender`.
  */
 export function encodeRangeResponse(result: RangeResult, header: ResponseHeaderEncoder, lender?: Lender): Uint8Array {
   const size = header.size(result.revision) + rangeBodySize(result);
@@ -263,8 +257,8 @@ export function putRangeOp(result: RangeResult, into: Uint8Array, at: number): n
 
 /**
  * Finds a range's first key in the request's sort order, without keeping the other keys in memory. Locks and elections
- * run this query in one event-loop iteration, over all keys that start with the lock's or election's name, which could
- * be every key in the store (ADR 0063).
+ * run this query in one turn, over all keys that start with the lock's or election's name, which could be every key in
+ * the store (ADR 0063).
  */
 class FirstHit implements HitSink {
   /** Number of keys in the range, including those that the request filters out. */

@@ -67,8 +67,8 @@ function writeResponseBytesMax(store: Store): number {
 }
 
 /**
- * The memory budget for the response of one write that spans several event-loop iterations. Once it is exceeded,
- * operations only count their response bytes and no longer keep them.
+ * The memory budget for the response of one write that spans several turns. Once it is exceeded, operations only count
+ * their response bytes and no longer keep them.
  */
 export class ResponseBudget {
   readonly #bytesMax: number;

@@ -1,8 +1,8 @@
 /**
- * Executes a transaction that is too large for one event-loop iteration (`txn-weight.ts`), operation by operation, on a
- * {@link StagedWrite}: a write transaction that spans several iterations, one step in each. Views of stored bytes
- * expire at the end of an iteration, so whatever the response needs is encoded immediately. A large range result only
- * records where its values are stored (`unread-list.ts`).
+ * Executes a transaction that is too large for one turn (`txn-weight.ts`), operation by operation, on a
+ * {@link StagedWrite}: a write transaction that spans several turns, one step in each. Views of stored bytes expire at
+ * the end of a turn, so whatever the response needs is encoded immediately. A large range result only records where its
+ * values are stored (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";

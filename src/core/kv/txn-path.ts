@@ -1,8 +1,7 @@
 /**
  * A transaction's path is the branch that it takes, plus the branches that its nested transactions take. All compares
  * see the state before the transaction. A compare may cover a million keys, so the path is evaluated in slices, over
- * several event-loop iterations. Concurrent writes do not affect the result, but the revision being read must not be
- * compacted.
+ * several turns. Concurrent writes do not affect the result, but the revision being read must not be compacted.
  */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Steps } from "../mvcc/staged-write.ts";

@@ -1,6 +1,6 @@
 /**
- * Decides whether a transaction's operations fit into one event-loop iteration, using only the index. Work is measured
- * as weight: one per key, and more for large values (`KeyEntry.weight`).
+ * Decides whether a transaction's operations fit into one turn, using only the index. Work is measured as weight: one
+ * per key, and more for large values (`KeyEntry.weight`).
  */
 import { latin1 } from "../../base/bytes.ts";
 import type { PutRequest, RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";

@@ -56,8 +56,8 @@ export function applyTxn(store: Store, request: TxnRequest, header: ResponseHead
 }
 
 /**
- * Like {@link applyTxn}, spread over as many event-loop iterations as its compares and operations need. If the
- * operations fit into one step, `finish` executes them all.
+ * Like {@link applyTxn}, spread over as many turns as its compares and operations need. If the operations fit into one
+ * step, `finish` executes them all.
  */
 export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;

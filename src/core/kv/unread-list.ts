@@ -47,7 +47,7 @@ export class UnreadList {
     return this.#list.isWritten;
   }
 
-  /** Reads all chunks at once and closes the list. Call in the event-loop iteration in which the transaction ended. */
+  /** Reads all chunks at once and closes the list. Call in the turn in which the transaction ended. */
   readAll(): Uint8Array[] {
     assert(!this.isWritten, "a list is read once");
     const chunks: Uint8Array[] = [];

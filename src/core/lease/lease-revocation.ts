@@ -1,6 +1,6 @@
 /**
  * Revokes a lease, deleting its keys in key order in one revision. With very many keys or large values, the revocation
- * takes several event-loop iterations.
+ * takes several turns.
  */
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";

@@ -1,7 +1,7 @@
 /**
  * Encodes the LeaseTimeToLive response. A lease may have 100,000 keys, and creating an object for each would take a
  * third of a second. So the keys are kept encoded, as the tail of the message, and are measured and encoded in slices,
- * over several event-loop iterations.
+ * over several turns.
  *
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */

@@ -27,7 +27,7 @@ export const CompactionStep = {
    * Retry a little later.
    */
   Waiting: "waiting",
-  /** Part of the index remains. Call `step` again, now or in a later event-loop iteration. */
+  /** Part of the index remains. Call `step` again, now or in a later turn. */
   Again: "again",
   /** The index is done: pass the entries of the backend to `add`. */
   Entries: "entries",

@@ -1,7 +1,7 @@
 /**
- * The changes of a write that spans several event-loop iterations (`staged-write.ts`), by sub revision. A deletion
- * takes one byte: its key's slot in an index block, which identifies that key forever (`key-block.ts`). With one object
- * each, two million deletions took 230 MB of heap.
+ * The changes of a write that spans several turns (`staged-write.ts`), by sub revision. A deletion takes one byte: its
+ * key's slot in an index block, which identifies that key forever (`key-block.ts`). With one object each, two million
+ * deletions took 230 MB of heap.
  *
  *   sub revision   0       1  2  3     4  5
  *   sources        [put]   [block A]   [block B]

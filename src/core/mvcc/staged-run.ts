@@ -1,6 +1,6 @@
 /**
- * Runs the steps of one {@link StagedWrite}, a write transaction that spans several event-loop iterations: a large
- * deletion, a large transaction or a lease revocation.
+ * Runs the steps of one {@link StagedWrite}, a write transaction that spans several turns: a large deletion, a large
+ * transaction or a lease revocation.
  */
 
 import { assert } from "../../base/assert.ts";

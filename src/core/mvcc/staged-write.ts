@@ -1,7 +1,6 @@
 /**
- * A staged write is a write transaction that is spread over several event-loop iterations (ADR 0050). Done in one
- * iteration, deleting a million keys blocked the loop for seconds: no read was served, and the other members elected a
- * new leader.
+ * A staged write is a write transaction that is spread over several turns (ADR 0050). Done in one turn, deleting a
+ * million keys blocked the loop for seconds: no read was served, and the other members elected a new leader.
  *
  * The transaction sees its own changes, while other readers see the old state until it finishes. The index holds the
  * changes at the next revision, which no other read can request yet. The backend gets nothing before

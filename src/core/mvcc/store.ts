@@ -9,9 +9,9 @@
  * - Reads below `compactRevision` are rejected, but the compact revision itself is readable. It is -1 before the first
  *   compaction.
  *
- * Only one write transaction is open at a time, and it starts and ends within one event-loop iteration. Reads between
- * `beginWrite` and `endWrite` see its changes. The caller ends the backend's batch (`endBatch`) after adding whatever
- * must be atomic with it (the consistent index and term).
+ * Only one write transaction is open at a time, and it starts and ends within one turn. Reads between `beginWrite` and
+ * `endWrite` see its changes. The caller ends the backend's batch (`endBatch`) after adding whatever must be atomic
+ * with it (the consistent index and term).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -135,10 +135,7 @@ export class Store {
     return requested;
   }
 
-  /**
-   * Returns a key's stored KeyValue at a resolved revision. The result is a view, valid only in this event-loop
-   * iteration.
-   */
+  /** Returns a key's stored KeyValue at a resolved revision. The result is a view, valid only in this turn. */
   get(key: string, atRevision: number, reader: KeyReader = this.backend): Uint8Array | undefined {
     const entry = this.index.get(key);
     if (entry === undefined || !entry.find(atRevision, this.#found)) return undefined;
@@ -146,8 +143,8 @@ export class Store {
   }
 
   /**
-   * Returns the stored KeyValue of a revision found in the index. The result is a view, valid only in this event-loop
-   * iteration. A missing entry means corruption, and stops the member.
+   * Returns the stored KeyValue of a revision found in the index. The result is a view, valid only in this turn. A
+   * missing entry means corruption, and stops the member.
    */
   storedAt(reader: KeyReader, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#lookupKey, 0, main, sub);
@@ -157,10 +154,9 @@ export class Store {
   }
 
   /**
-   * Returns a key's stored KeyValue as of `revision`, as a view that is valid only in this event-loop iteration.
-   * Returns undefined if the key did not exist then, or the revision is below `floor`. Watchers read an event's prev_kv
-   * this way, at its mod revision - 1. `floor` defaults to the compact revision, and may be as low as
-   * {@link retainedRevision}.
+   * Returns a key's stored KeyValue as of `revision`, as a view that is valid only in this turn. Returns undefined if
+   * the key did not exist then, or the revision is below `floor`. Watchers read an event's prev_kv this way, at its mod
+   * revision - 1. `floor` defaults to the compact revision, and may be as low as {@link retainedRevision}.
    */
   valueAt(key: string, revision: number, floor: number = this.#compactRevision): Uint8Array | undefined {
     return revision < floor ? undefined : this.get(key, revision);

@@ -31,7 +31,7 @@ const RESPONSE_BYTES_MAX = 512 * 1024;
 
 /**
  * An open response with more events than this has its short events merged into larger buffers after each slice. That
- * keeps the number of buffers low, because sending the response visits them all in one event-loop iteration.
+ * keeps the number of buffers low, because sending the response visits them all in one turn.
  */
 const SEPARATE_EVENTS_MAX = 1000;
 

@@ -145,7 +145,7 @@ function encodeEvent(event: WatchEvent, prev: Uint8Array | undefined): EncodedEv
   const head = new Uint8Array(bytes - prevBytes - kv.length);
   writeHead(head, head.length, isDelete, bodyBytes, kv.length);
   if (prev === undefined) return new EncodedEvent(modRevision, [head, kv], bytes);
-  // Copy `prev` even if it is large: it is a view of a database page, valid only in this event-loop iteration.
+  // Copy `prev` even if it is large: it is a view of a database page, valid only in this turn.
   const tail = new Uint8Array(prevBytes);
   writePrev(tail, prevBytes, prev);
   return new EncodedEvent(modRevision, [head, kv, tail], bytes);

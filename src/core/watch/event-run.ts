@@ -1,8 +1,7 @@
 /**
  * A run is a sequence of consecutive changes in a large transaction that match the same watchers. Events are a repeated
  * protobuf field, so their encodings can be concatenated into blocks (buffers of several events). A million deletions
- * become a few thousand blocks, which are encoded before the event-loop iteration in which the deletions become
- * visible.
+ * become a few thousand blocks, which are encoded before the turn in which the deletions become visible.
  *
  * A group is the watchers of one key or range, and a bundle is those of a group with the same stream and options
  * (`watcher-group.ts`).

@@ -1,7 +1,6 @@
 /**
- * Watchers that are up to date (etcd's `synced`). A new change is queued for them in the same event-loop iteration in
- * which it happens. A watcher whose stream is full becomes unsynced (`unsynced-watchers.ts`) and reads the change
- * later.
+ * Watchers that are up to date (etcd's `synced`). A new change is queued for them in the same turn in which it happens.
+ * A watcher whose stream is full becomes unsynced (`unsynced-watchers.ts`) and reads the change later.
  *
  * Notifying costs the number of changes times the number of matching range watchers. This work is counted in "looks":
  * one look matches one change against one bundle (the watchers of one stream with the same range and options). If a
@@ -21,7 +20,7 @@ import { WatcherIndex } from "./watcher-index.ts";
 export interface SyncedWatchersOptions {
   /** Random seed for the interval tree (`interval-tree.ts`). */
   readonly secret: number | undefined;
-  /** The limit on looks per event-loop iteration. See {@link WatchHubOptions.looksMax}. */
+  /** The limit on looks per turn. See {@link WatchHubOptions.looksMax}. */
   readonly looksMax: number;
   /** The memory limit for the encoded events of one revision. See {@link WatchHubOptions.revisionBytesMax}. */
   readonly revisionBytesMax: () => number;
@@ -33,7 +32,7 @@ export class SyncedWatchers {
   readonly #fellBehind: (watcher: Watcher) => void;
   readonly #looksMax: number;
   readonly #revisionBytesMax: () => number;
-  /** Work counted against `looksMax` in the current event-loop iteration. */
+  /** Work counted against `looksMax` in the current turn. */
   #looks: number;
   /**
    * The matching groups of all changes being notified, concatenated. A group is the watchers of one key or range. The

@@ -21,8 +21,8 @@ const SLICE_CHANGES_MAX = 500;
 /** A batch must scan this many changes for each newly written one, or it would never reach the current revision. */
 const SCANNED_PER_CHANGE = 2;
 /**
- * Caps the backlog of scan work. While there is a backlog, extra slices run in each event-loop iteration, and one
- * deletion of a million keys must not cause that for long.
+ * Caps the backlog of scan work. While there is a backlog, extra slices run in each turn, and one deletion of a million
+ * keys must not cause that for long.
  */
 const SCAN_BACKLOG_MAX = 100 * SLICE_CHANGES_MAX;
 const NEAREST_CLASS_REVISIONS = 64;

@@ -41,8 +41,7 @@ const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
 const JOIN_FROM = 128;
 
 /**
- * Default work limit per event-loop iteration ({@link WatchHubOptions.looksMax}): enough to deliver 128 puts to almost
- * 2000 streams.
+ * Default work limit per turn ({@link WatchHubOptions.looksMax}): enough to deliver 128 puts to almost 2000 streams.
  */
 export const LOOKS_MAX = 250_000;
 
@@ -80,8 +79,8 @@ export interface WatchHubOptions {
    */
   readonly joinFrom?: number;
   /**
-   * Approximate limit on notification work per event-loop iteration, in "looks". One look matches one change against
-   * one stream's watchers of one range. Defaults to {@link LOOKS_MAX}.
+   * Approximate limit on notification work per turn, in "looks". One look matches one change against one stream's
+   * watchers of one range. Defaults to {@link LOOKS_MAX}.
    */
   readonly looksMax?: number;
   /**
@@ -172,7 +171,7 @@ export class WatchHub {
   get eventsTotal(): number {
     return this.#eventsTotal;
   }
-  /** Whether {@link catchUp} should run again in this event-loop iteration, to keep ahead of the writers. */
+  /** Whether {@link catchUp} should run again in this turn, to keep ahead of the writers. */
   get isOutpaced(): boolean {
     return this.#unsynced.isOutpaced;
   }

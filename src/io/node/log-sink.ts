@@ -1,6 +1,6 @@
 /**
  * Destinations for log lines. A write never blocks: lines are buffered, and written by the thread pool at the end of
- * the event-loop iteration.
+ * the turn.
  */
 import { close, fstatSync, open, openSync, write, writeSync } from "node:fs";
 import { promisify } from "node:util";

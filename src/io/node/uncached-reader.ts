@@ -32,7 +32,7 @@ export class UncachedReader implements FileReader {
 
   /**
    * Reopens `fd` with O_DIRECT, or returns undefined if that fails. It is synchronous, because `fd` could be closed and
-   * reused by the next event-loop iteration.
+   * reused by the next turn.
    */
   static open(fd: number, cached: FileReader): UncachedReader | undefined {
     if (process.platform !== "linux") return undefined;

@@ -311,10 +311,7 @@ export class PeerNetwork {
     return "delivered";
   }
 
-  /**
-   * Reports to Raft in a later event-loop iteration, because losses are detected while Raft's own messages are being
-   * sent.
-   */
+  /** Reports to Raft in a later turn, because losses are detected while Raft's own messages are being sent. */
   #reportUnreachable(id: bigint): void {
     if (this.#stopped) return;
     if (this.#unreachable.size === 0)

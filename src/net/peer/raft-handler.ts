@@ -20,9 +20,9 @@ import { watchedChunks } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 
 /**
- * Event-loop iterations to wait before attaching a stream, so that abandoned requests are noticed. Peers redial a
- * frozen member every 5 s, so when it resumes, it finds a dozen requests from each, all abandoned except the last.
- * Noticing that takes one iteration to read the EOF and another to close the socket.
+ * Turns to wait before attaching a stream, so that abandoned requests are noticed. Peers redial a frozen member every 5
+ * s, so when it resumes, it finds a dozen requests from each, all abandoned except the last. Noticing that takes one
+ * turn to read the EOF and another to close the socket.
  */
 const DISCONNECT_CHECK_TURNS = 3;
 

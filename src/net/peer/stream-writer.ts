@@ -146,7 +146,7 @@ export class StreamWriter {
 
   #writePart(exchange: HttpExchange): void {
     const whole = this.#rest;
-    // Use larger parts for a long message, because on a busy member each part costs one event-loop iteration.
+    // Use larger parts for a long message, because on a busy member each part costs one turn.
     const part = this.#rest.subarray(0, Math.max(PART_BYTES_MIN, this.#rest.length >>> 2));
     this.#rest = this.#rest.subarray(part.length);
     this.#writeStartMs = this.#link.clock.now();

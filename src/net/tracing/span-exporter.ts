@@ -25,7 +25,7 @@ const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export
 const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
 /** The size limit of one export request. Collectors accept messages of up to 4 MiB. */
 const BATCH_BYTES_MAX = 3 * 1024 * 1024;
-/** The number of spans encoded per event-loop iteration. */
+/** The number of spans encoded per turn. */
 const SLICE_SPANS = 128;
 const EXPORT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 5000;

@@ -1,12 +1,12 @@
 /**
  * Keeps Raft's traffic from a starved member while it tests its clients (ADR 0069). With 2% of a core, replication
- * alone stretches an event-loop iteration to seconds, and the test takes four iterations. Raft tolerates lost messages:
- * the leader sends the entries again, in batches that cost less than single ones.
+ * alone stretches a turn to seconds, and the test takes four turns. Raft tolerates lost messages: the leader sends the
+ * entries again, in batches that cost less than single ones.
  */
 import { type Message, MessageType } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 
-/** Returns `step`, which while `isHurried()` gets no appends and one heartbeat per event-loop iteration. */
+/** Returns `step`, which while `isHurried()` gets no appends and one heartbeat per turn. */
 export function hurriedStep(
   clock: Pick<Clock, "nextTurn">,
   { step, isHurried }: { readonly step: (message: Message) => void; readonly isHurried: () => boolean },

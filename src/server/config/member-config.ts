@@ -39,8 +39,8 @@ export interface MemberConfig
    */
   readonly keysPerStep: number;
   /**
-   * How long a large write may keep taking steps in one event-loop iteration. One step per iteration would be too slow:
-   * other writes wait for it, and the iterations of a busy loop are long.
+   * How long a large write may keep taking steps in one turn. One step per turn would be too slow: other writes wait
+   * for it, and the turns of a busy loop are long.
    */
   readonly writeStepsMs: number;
   /**

@@ -1,8 +1,7 @@
 /**
  * Implements `KvServer` on a member: proposes writes, schedules reads, checks the quota and streams large ranges.
  *
- * Reads share a time budget in each event-loop iteration (`turn-budget.ts`). Once it is used up, further reads wait for
- * a later iteration.
+ * Reads share a time budget in each turn (`turn-budget.ts`). Once it is used up, further reads wait for a later turn.
  */
 
 import { wireError } from "../../api/grpc/call-gate.ts";
@@ -56,8 +55,8 @@ const COMPACTION_POLL_MS = 5;
  */
 const NOTED_MS = 0.05;
 /**
- * The minimum time budget for reads per event-loop iteration, which applies when the loop has little else to do. It is
- * small because a write takes several iterations, and waits for the range reads in each.
+ * The minimum time budget for reads per turn, which applies when the loop has little else to do. It is small because a
+ * write takes several turns, and waits for the range reads in each.
  */
 const READS_MS_MIN = 1;
 /**
@@ -298,8 +297,8 @@ export class MemberKvServer implements KvServer {
       const pace = new ChunkSizer(RESPONSE_CHUNK_BYTES, CHUNK_MS);
       const sendChunk = (): boolean => {
         if (call.cancelled) return true;
-        // Declare the message length in the same event-loop iteration as the first chunk. Later, a new term could have
-        // made the response header longer.
+        // Declare the message length in the same turn as the first chunk. Later, a new term could have made the
+        // response header longer.
         if (!isStarted) call.beginMessage(large.messageBytes(header));
         isStarted = true;
         const startMs = clock.now();

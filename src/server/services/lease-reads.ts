@@ -32,8 +32,8 @@ const LISTS_AT_ONCE = 2;
  */
 const KEY_LIST_COPIES = 6;
 /**
- * The number of permission checks in one event-loop iteration, as a multiple of `keysPerStep` (the keys in one step of
- * a large write). A check costs a tenth as much as writing a key.
+ * The number of permission checks in one turn, as a multiple of `keysPerStep` (the keys in one step of a large write).
+ * A check costs a tenth as much as writing a key.
  */
 const CHECKS_PER_KEY = 10;
 
@@ -157,8 +157,8 @@ export class LeaseReads {
   }
 
   /**
-   * Builds a response with `entries` items. A long list takes a time slice of every event-loop iteration, so only a few
-   * are built concurrently, and each starts in a new iteration.
+   * Builds a response with `entries` items. A long list takes a time slice of every turn, so only a few are built
+   * concurrently, and each starts in a new turn.
    */
   #limitConcurrency<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
     if (entries <= SHORT_LIST_MAX) return make();

@@ -47,8 +47,8 @@ import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /**
- * The size of the snapshot chunk that is hashed and sent in one event-loop iteration. Without SHA instructions, the
- * p99.9 iteration takes 3 ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
+ * The size of the snapshot chunk that is hashed and sent in one turn. Without SHA instructions, the p99.9 turn takes 3
+ * ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
  */
 const BACKUP_CHUNK_BYTES = 128 * 1024;
 /** The keys of the meta bucket that Hash skips, because they can differ between members with the same data. */

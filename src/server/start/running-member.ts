@@ -56,7 +56,7 @@ export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
 
 /**
  * Loads the data directory, and resolves to a member that waits for `member.start()`. The member is already dialing its
- * peers, so attach it to the peer network in the same event-loop iteration.
+ * peers, so attach it to the peer network in the same turn.
  */
 export async function runMember(
   config: MemberConfig,
@@ -163,9 +163,9 @@ export async function runMember(
       }
     },
   };
-  // This must come last: a peer can respond in the next event-loop iteration, and the caller must have the member by
-  // then. A start with --force-new-cluster dials no peers, because a clone would take over the Raft streams of the
-  // member that it was copied from.
+  // This must come last: a peer can respond in the next turn, and the caller must have the member by then. A start with
+  // --force-new-cluster dials no peers, because a clone would take over the Raft streams of the member that it was
+  // copied from.
   if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
   return running;
 }

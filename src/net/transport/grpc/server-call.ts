@@ -108,10 +108,7 @@ export interface ServerCall {
    * The handler should then postpone building a large response with {@link afterCongestion}.
    */
   readonly isCongested: boolean;
-  /**
-   * Calls `resume` once, in a later event-loop iteration, when this call's response may be built or the call was
-   * cancelled.
-   */
+  /** Calls `resume` once, in a later turn, when this call's response may be built or the call was cancelled. */
   afterCongestion(resume: () => void): void;
 
   /**

@@ -57,8 +57,8 @@ export class UnsentReplies {
   #stallChecks: Timer | undefined;
 
   /**
-   * `turns` is the time budget per event-loop iteration for resuming waiting calls. Calls also wait while `memory`, the
-   * memory budget of all clients (client-memory.ts), is nearly used up.
+   * `turns` is the time budget per turn for resuming waiting calls. Calls also wait while `memory`, the memory budget
+   * of all clients (client-memory.ts), is nearly used up.
    */
   constructor(bytesMax: number, clock: Clock, turns: TurnBudget, memory?: SharedMemory) {
     this.#bytesMax = bytesMax;
@@ -85,8 +85,8 @@ export class UnsentReplies {
   }
 
   /**
-   * Calls `resume` in a later event-loop iteration: when the unsent bytes are below the limit and earlier calls have
-   * resumed, or when this call has closed.
+   * Calls `resume` in a later turn: when the unsent bytes are below the limit and earlier calls have resumed, or when
+   * this call has closed.
    */
   wait(call: RepliedCall, resume: () => void): void {
     this.#waiting.set(call, resume);

@@ -99,16 +99,16 @@ export class Http1Server {
       if (status === undefined) this.#serve(client, client.begin(request, response, uploaded), response);
       else refuse(request.socket, status);
     };
-    // Serve pipelined requests in order, one per event-loop iteration, so that other clients are served in between.
-    // Wait until the response owns the socket, because only then is it notified of a disconnect. After node:http has
-    // rejected a request itself, no later response gets the socket.
+    // Serve pipelined requests in order, one per turn, so that other clients are served in between. Wait until the
+    // response owns the socket, because only then is it notified of a disconnect. After node:http has rejected a
+    // request itself, no later response gets the socket.
     if (response.socket !== null) serve();
     else response.once("socket", () => this.#options.clock.nextTurn(serve));
   }
 
   #serve(client: Http1Client, exchange: Http1Exchange, response: ServerResponse): void {
     response.on("finish", () => {
-      // Drain in the next event-loop iteration, because the end of the request may not have been read yet.
+      // Drain in the next turn, because the end of the request may not have been read yet.
       if (this.#draining) this.#options.clock.nextTurn(() => client.drain());
     });
     serveExchange(exchange, this.#options.http, this.#options.logger);

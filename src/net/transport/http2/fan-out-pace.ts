@@ -90,8 +90,8 @@ export class FanOutPace {
     this.#repeats = 0;
     this.#sendPing();
     if (this.#shortestMs === Number.POSITIVE_INFINITY) return;
-    // The server itself may be the busy side. Wait one more event-loop iteration, which reads an acknowledgement that
-    // has already arrived.
+    // The server itself may be the busy side. Wait one more turn, which reads an acknowledgement that has already
+    // arrived.
     ping.timer = clock.setTimer(2 * this.#shortestMs + SLACK_MS, () => clock.nextTurn(() => this.#markLate(ping)));
   }
 

@@ -106,11 +106,11 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
   /**
    * Processes a read without starving other sockets. Node reads a busy socket up to 32 times before it polls the
-   * others, so after an expensive read this socket pauses for one event-loop iteration. Small reads, such as a single
-   * call, are not timed, because the clock costs 0.3 us.
+   * others, so after an expensive read this socket pauses for one turn. Small reads, such as a single call, are not
+   * timed, because the clock costs 0.3 us.
    *
-   * A larger read is deferred if all sockets together have used up this iteration's time budget, or if this socket's
-   * last full read was expensive: 64 KiB of requests may create two thousand watches.
+   * A larger read is deferred if all sockets together have used up this turn's time budget, or if this socket's last
+   * full read was expensive: 64 KiB of requests may create two thousand watches.
    */
   #receiveInTurn(buffer: Uint8Array, length: number): void {
     if (
@@ -134,7 +134,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     });
   }
 
-  /** Queues received bytes in chunks for later event-loop iterations. The socket is paused until all are processed. */
+  /** Queues received bytes in chunks for later turns. The socket is paused until all are processed. */
   #receiveLater(chunk: Uint8Array): void {
     this.socket.pause();
     if (this.#unread === undefined) {

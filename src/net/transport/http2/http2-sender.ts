@@ -46,7 +46,7 @@ export interface Http2ConnectionOptions {
   readonly outputBuffers: OutputBufferPool;
   readonly input: InputBuffer;
   readonly flushes: FlushQueue;
-  /** The time that all connections together may spend on received bytes in one event-loop iteration. */
+  /** The time that all connections together may spend on received bytes in one turn. */
   readonly reads: TurnBudget;
 }
 
@@ -113,9 +113,8 @@ export abstract class Http2Sender {
   queueFlush(): void {
     if (this.reading || this.#flushQueued) return;
     this.#flushQueued = true;
-    // Flushing in the next event-loop iteration instead costs 1-2 us more per call with one caller
-    // (bench/transport.ts). It saves little with many callers, since related responses are written in one callback
-    // anyway.
+    // Flushing in the next turn instead costs 1-2 us more per call with one caller (bench/transport.ts). It saves
+    // little with many callers, since related responses are written in one callback anyway.
     this.#flushes.add(this);
   }
 

@@ -87,7 +87,7 @@ export class ClientShedder {
   readonly #stays: WeakMap<ServerConnection, number>;
   /** By method and checksum, for all connections: a client may have two endpoints that lead to this member. */
   readonly #refused: Map<string, { readonly refusal: Refusal; readonly client: Client; untilMs: number }>;
-  /** The connections whose watches are moved at the end of this event-loop iteration. */
+  /** The connections whose watches are moved at the end of this turn. */
   #moving: Set<ConnectionInfo>;
   #sweeper: Timer | undefined;
   #isClosed: boolean;
@@ -247,7 +247,7 @@ export class ClientShedder {
     if (verdict === "stays") this.#keep(client);
     else if (verdict === "leaves") this.#sendAway(client);
     client.ping = "due";
-    // A starved member reads the acknowledgement long after it arrived, and a timer would cost it another iteration.
+    // A starved member reads the acknowledgement long after it arrived, and a timer would cost it another turn.
     const hasPaused = this.isHurried && this.#clock.now() - client.pingSentMs >= 2 * PING_PAUSE_MS;
     if (hasPaused) queueMicrotask(() => this.#ping(client));
     else this.#clock.setTimer(PING_PAUSE_MS, () => this.#ping(client));

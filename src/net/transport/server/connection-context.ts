@@ -38,7 +38,7 @@ export interface ServerConnectionContext {
   /** Buffer pool for the chunks of large responses. */
   readonly replyMemory: ReplyMemory;
   readonly clientMemory: ClientMemory;
-  /** Time budget per event-loop iteration for resuming calls that waited for their client to read earlier responses. */
+  /** Time budget per turn for resuming calls that waited for their client to read earlier responses. */
   readonly replyTurns: TurnBudget;
   /**
    * Schedulers for expensive requests (request-turns.ts). `largeTurns` takes the messages larger than one frame, so

@@ -308,8 +308,8 @@ function ignoreError(): void {
 }
 
 /**
- * Spreads TLS handshakes over event-loop iterations. Each takes about a millisecond of CPU, and after a restart a
- * thousand clients connect at once. Run together, their handshakes would block the event loop for a third of a second.
+ * Spreads TLS handshakes over turns. Each takes about a millisecond of CPU, and after a restart a thousand clients
+ * connect at once. Run together, their handshakes would block the event loop for a third of a second.
  */
 export class HandshakeQueue {
   readonly #clock: Clock;

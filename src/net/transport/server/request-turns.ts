@@ -4,16 +4,16 @@
  * metrics page. A hundred nested transactions completed by one read would block the event loop for a minute.
  *
  * Such requests run immediately until together they have taken a few milliseconds. Further requests wait for a later
- * event-loop iteration, and connections are served round-robin. Unlike the work in the single queue of
- * `turn-budget.ts`, a waiting request can be cancelled, and a long request is followed by a pause.
+ * turn, and connections are served round-robin. Unlike the work in the single queue of `turn-budget.ts`, a waiting
+ * request can be cancelled, and a long request is followed by a pause.
  */
 import { FairQueue } from "../../../base/collections/fair-queue.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 const TURN_MS_MAX = 4;
 /**
- * After requests have blocked the event loop for this long, pause for an equal time to let other work run. One
- * iteration would not be enough, because an etcd write needs several iterations to complete.
+ * After requests have blocked the event loop for this long, pause for an equal time to let other work run. One turn
+ * would not be enough, because an etcd write needs several turns to complete.
  */
 const LONG_HOLD_MS = 50;
 /** Caps the pause, because the measured time may include a suspension of the process. */
@@ -40,8 +40,8 @@ export class RequestTurns {
   }
 
   /**
-   * Calls `handle`, which must not throw, immediately or in a later event-loop iteration. In the second case, returns a
-   * function that cancels the request.
+   * Calls `handle`, which must not throw, immediately or in a later turn. In the second case, returns a function that
+   * cancels the request.
    */
   run(remoteAddress: string, handle: () => void): (() => void) | undefined {
     if (!this.#isBusy) {
@@ -60,8 +60,8 @@ export class RequestTurns {
   }
 
   /**
-   * Stops handling requests. Without this, waiting requests would still run in the next event-loop iteration: calls
-   * cancel them only when their socket has closed, which happens later.
+   * Stops handling requests. Without this, waiting requests would still run in the next turn: calls cancel them only
+   * when their socket has closed, which happens later.
    */
   stop(): void {
     this.#isStopped = true;

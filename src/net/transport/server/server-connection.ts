@@ -245,8 +245,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   // ---- memory -------------------------------------------------------------------------------------------------------
 
   #countBuffered(): void {
-    // Do not count the first unsent TLS record. TLS reports a completed write only in the next event-loop iteration, so
-    // that record appears as unsent, but its memory is already counted in tls-write-buffer.ts.
+    // Do not count the first unsent TLS record. TLS reports a completed write only in the next turn, so that record
+    // appears as unsent, but its memory is already counted in tls-write-buffer.ts.
     const countedBytes = this.tlsBuffer === undefined ? 0 : TLS_RECORD_BYTES;
     this.held.setBuffered(Math.max(0, this.output.unsentBytes - countedBytes) + this.blockBytes);
   }
@@ -307,7 +307,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.context.shedder?.onPingAck(this, opaque);
   }
 
-  /** A starved member gets through one chunk per iteration, and the shedder's PING would wait behind all of them. */
+  /** A starved member gets through one chunk per turn, and the shedder's PING would wait behind all of them. */
   protected override get isHurried(): boolean {
     return this.context.shedder?.isHurried === true;
   }

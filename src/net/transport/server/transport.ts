@@ -192,8 +192,8 @@ export class Transport {
       },
     );
     this.#connections.add(connection);
-    // This callback runs when a connection beyond the memory budget (guests.ts) must close. Drain it in a later
-    // event-loop iteration, so that the error response of its rejected call is sent first.
+    // This callback runs when a connection beyond the memory budget (guests.ts) must close. Drain it in a later turn,
+    // so that the error response of its rejected call is sent first.
     connection.account.admitGuest = this.#incoming.guestAdmission(socket, () =>
       this.#clock.nextTurn(() => connection.drain()),
     );

@@ -277,8 +277,8 @@ export class ClientMemory {
   }
 
   /**
-   * Calls `resume` in a later event-loop iteration, when memory is no longer tight. One waiter also resumes at each
-   * periodic check for stalled clients, even if memory is still tight.
+   * Calls `resume` in a later turn, when memory is no longer tight. One waiter also resumes at each periodic check for
+   * stalled clients, even if memory is still tight.
    */
   whenNotTight(resume: () => void): void {
     this.#waiting.push(resume);
@@ -376,7 +376,7 @@ export class ClientMemory {
     if (!isFirstCheck) this.#waiting.shift()?.();
   }
 
-  /** Resumes one waiting read per event-loop iteration, because its response may make memory tight again. */
+  /** Resumes one waiting read per turn, because its response may make memory tight again. */
   #scheduleRelease(): void {
     if (this.isTight) this.#watchStalls();
     if (this.isTight || this.#isReleaseDue || this.#waiting.length === 0) return;

@@ -2,7 +2,7 @@
  * Buffers a socket's output and writes it in one call per flush. Small chunks are copied into a buffer; large ones are
  * passed by reference, in order, through writev. The buffers come from a pool that all connections of a transport
  * share. A plaintext socket usually accepts a write immediately, so one buffer serves thousands of connections. TLS
- * completes a write in the next event-loop iteration, and holds the buffer until then.
+ * completes a write in the next turn, and holds the buffer until then.
  */
 import type { Socket } from "node:net";
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
@@ -37,9 +37,7 @@ const SMALL_FREE_MAX = 1024;
 export class OutputBufferPool {
   readonly #free: Uint8Array[];
   readonly #small: Uint8Array[];
-  /**
-   * Holds the free buffers beyond {@link FREE_MAX}. Sending watch events may fill dozens in one event-loop iteration.
-   */
+  /** Holds the free buffers beyond {@link FREE_MAX}. Sending watch events may fill dozens in one turn. */
   readonly #spare: SpareMemory;
 
   constructor() {

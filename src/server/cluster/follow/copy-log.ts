@@ -50,8 +50,8 @@ export class CopyLog {
   }
 
   /**
-   * Waits until this member is the leader and has applied all proposals, and calls `then` in the same event-loop
-   * iteration. Rejects if the member stops.
+   * Waits until this member is the leader and has applied all proposals, and calls `then` in the same turn. Rejects if
+   * the member stops.
    */
   async whenIdle<T>(then: () => T | Promise<T>): Promise<T> {
     const member = this.#member;

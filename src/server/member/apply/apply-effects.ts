@@ -47,8 +47,8 @@ export type EffectsHost = AlarmHost &
   >;
 
 /**
- * The number of leases that a new leader's lessor processes in one event-loop iteration, as a multiple of `keysPerStep`
- * (the keys in one step of a large write). A lease costs a tenth as much as a key.
+ * The number of leases that a new leader's lessor processes in one turn, as a multiple of `keysPerStep` (the keys in
+ * one step of a large write). A lease costs a tenth as much as a key.
  */
 const LEASES_PER_KEY = 10;
 

@@ -140,7 +140,7 @@ export class ApplyLoop {
      * with the next entry.
      */
     ownLogEnd?: LogPosition;
-    /** How long a write of several steps may run in one event-loop iteration. See `MemberConfig`. */
+    /** How long a write of several steps may run in one turn. See `MemberConfig`. */
     writeStepsMs: number;
   }) {
     this.#clock = options.clock;

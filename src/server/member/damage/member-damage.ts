@@ -19,7 +19,7 @@ interface DamagedMember {
 }
 
 export class MemberDamage {
-  /** Listeners that are called in the event-loop iteration after damage is found or cleared. */
+  /** Listeners that are called in the turn after damage is found or cleared. */
   readonly onChange: Set<(damage: DamageError | undefined) => void>;
   /** The past repairs of this data directory, including those by earlier processes. */
   repairs: readonly Repair[];

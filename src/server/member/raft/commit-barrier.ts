@@ -43,7 +43,7 @@ export class CommitBarrier {
 
   /**
    * Call when a Ready has a new hard state, before any message of that Ready is sent. The hard state goes to the WAL in
-   * the same event-loop iteration.
+   * the same turn.
    */
   hardStateChanged(hasSteppedDown: boolean): void {
     if (this.#isClosed || !this.#isLeftAlone(hasSteppedDown)) return;
@@ -60,7 +60,7 @@ export class CommitBarrier {
 
   /**
    * True if this leader has committed, but not yet applied, the removal of the only other voter. The leader may have
-   * stepped down in the same event-loop iteration as the commit.
+   * stepped down in the same turn as the commit.
    */
   #isLeftAlone(hasSteppedDown: boolean): boolean {
     const node = this.#node;

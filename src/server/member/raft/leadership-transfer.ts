@@ -42,8 +42,8 @@ export async function transferTo(member: TransferHost, transferee: bigint, endMs
   const untilMs = Math.min(endMs, startMs + 2 * member.config.electionTicks * member.config.heartbeatIntervalMs);
   while ((member.leader === leader || member.leader === NONE) && !member.isStopping && clock.now() < untilMs) {
     const isGone = member.peers.activeSinceMs(transferee) === undefined;
-    // Read the leader from Raft directly. `member.leader` changes one event-loop iteration after the transferee's vote
-    // request arrives, and the transferee may need this member's vote.
+    // Read the leader from Raft directly. `member.leader` changes one turn after the transferee's vote request arrives,
+    // and the transferee may need this member's vote.
     const leads = member.node.leader === member.memberId;
     if (leads && (isGone || member.node.basicStatus().leadTransferee !== transferee)) break;
     await sleep(clock, POLL_MS);

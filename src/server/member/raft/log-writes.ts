@@ -163,7 +163,7 @@ export class LogWrites {
       snapshot === undefined ? this.#append(hardState, entries) : this.#saveWithSnapshot(snapshot, hardState, entries);
     const last = this.#unfinished.at(-1);
     if (write === undefined && last === undefined) {
-      // Everything is durable already, so Raft can continue in this event-loop iteration.
+      // Everything is durable already, so Raft can continue in this turn.
       this.#consumer.appended(entries, undefined, hardState);
       this.#respond(responses, isCommitOnly);
       return;

@@ -119,8 +119,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Passes every proposal that need not wait to Raft. This member's proposals of one event-loop iteration form one
-   * message, and so one batch on disk and on each peer stream.
+   * Passes every proposal that need not wait to Raft. This member's proposals of one turn form one message, and so one
+   * batch on disk and on each peer stream.
    */
   submit(nowMs: number): void {
     let mustHandOver = false;

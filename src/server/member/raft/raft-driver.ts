@@ -1,6 +1,6 @@
 /**
- * Drives one Raft node. It collects the proposals and messages of one event-loop iteration, and then processes Raft's
- * Ready: messages go to the transport, new entries to the WAL, and committed entries to the apply loop (etcd
+ * Drives one Raft node. It collects the proposals and messages of one turn, and then processes Raft's Ready: messages
+ * go to the transport, new entries to the WAL, and committed entries to the apply loop (etcd
  * server/etcdserver/raft.go). Storage writes are asynchronous, so a leader replicates to its followers while its own
  * disk is still writing (Raft thesis, section 10.2.1).
  *
@@ -37,8 +37,8 @@ import { RECEIPT_STALL_MS, Receipts } from "./receipts.ts";
 import { SplitVote } from "./split-vote.ts";
 
 /**
- * Limits the applying done in one event-loop iteration. Raft returns committed entries in batches of about a megabyte,
- * each as soon as the previous batch is applied, and a follower may be hundreds of batches behind.
+ * Limits the applying done in one turn. Raft returns committed entries in batches of about a megabyte, each as soon as
+ * the previous batch is applied, and a follower may be hundreds of batches behind.
  */
 const APPLIED_BATCHES_PER_TURN = 4;
 
@@ -173,9 +173,9 @@ export class RaftDriver {
   }
 
   /**
-   * Queues a proposal until the end of this event-loop iteration. The proposal stays queued while the leader is unknown
-   * or may no longer lead, during a leadership transfer, and while this leader has too many unapplied entries. `suffix`
-   * is the low 48 bits of the request ID (`request-id.ts`), and is passed to the consumer if the proposal is dropped.
+   * Queues a proposal until the end of this turn. The proposal stays queued while the leader is unknown or may no
+   * longer lead, during a leadership transfer, and while this leader has too many unapplied entries. `suffix` is the
+   * low 48 bits of the request ID (`request-id.ts`), and is passed to the consumer if the proposal is dropped.
    */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);
@@ -285,7 +285,7 @@ export class RaftDriver {
     this.#consumer.fatal(error);
   }
 
-  /** Schedules the processing of Raft's Ready for the end of this event-loop iteration. */
+  /** Schedules the processing of Raft's Ready for the end of this turn. */
   schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;

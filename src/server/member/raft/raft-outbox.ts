@@ -1,7 +1,6 @@
 /**
  * Collects Raft's outgoing messages, so that each peer gets them in one write, and merges redundant messages. Under
- * load a leader produces three appends per follower in one event-loop iteration, and the follower as many
- * acknowledgements.
+ * load a leader produces three appends per follower in one turn, and the follower as many acknowledgements.
  *
  * To the receiver, the result looks like the original messages with some of them delayed:
  * - Consecutive appends become one append with the entries of both and the newer commit index.

@@ -10,7 +10,7 @@ import type { MemberHost } from "../member-host.ts";
 
 type DatabaseCopyHost = Pick<MemberHost, "damage" | "isStopping" | "memberId" | "state">;
 
-/** The number of bytes that are hashed and sent in one event-loop iteration. */
+/** The number of bytes that are hashed and sent in one turn. */
 const CHUNK_BYTES = 128 * 1024;
 
 /**

@@ -49,8 +49,8 @@ export class ReceivedDatabases {
 
   /**
    * Stores the database of the snapshot at `index`, like {@link Snapshotter.saveDatabase}. Pass the snapshot to Raft in
-   * the event-loop iteration in which this resolves, or the file may be deleted as unused. `check` replaces the default
-   * verification, and may modify the file. `totalBytes` is the size that the sender has announced.
+   * the turn in which this resolves, or the file may be deleted as unused. `check` replaces the default verification,
+   * and may modify the file. `totalBytes` is the size that the sender has announced.
    */
   receive(
     index: number,

@@ -20,7 +20,7 @@ export class CachedPage extends NodePage {
   slot: number;
   /** The pin count. While it is positive, a commit uses this memory, which must not be evicted or reused. */
   pins: number;
-  /** The cache's number for the event-loop iteration in which the page was last accessed. */
+  /** The cache's number for the turn in which the page was last accessed. */
   turn: number;
   referenced: boolean;
 

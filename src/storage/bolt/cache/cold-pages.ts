@@ -15,7 +15,7 @@ const LONG_PAGE_BYTES = 1 << 16;
 
 export interface ColdPages {
   readonly ids: readonly number[];
-  /** Returns true if the page should enter the cache. `page` is valid only in the current event-loop iteration. */
+  /** Returns true if the page should enter the cache. `page` is valid only in the current turn. */
   needs(page: NodePage): boolean;
 }
 

@@ -8,9 +8,9 @@ import { type File, FileError } from "../../../io/file-system.ts";
 import { allocateReadBuffer } from "../../../io/read-buffer.ts";
 
 /**
- * The prefetch reads at most one chunk per event-loop iteration, while a synchronous range read makes several disk
- * reads in that time. With 1 MiB chunks, the range read therefore took most of a slow disk's capacity away from the
- * prefetch. Larger chunks delay client reads for longer.
+ * The prefetch reads at most one chunk per turn, while a synchronous range read makes several disk reads in that time.
+ * With 1 MiB chunks, the range read therefore took most of a slow disk's capacity away from the prefetch. Larger chunks
+ * delay client reads for longer.
  */
 const CHUNK_BYTES = 4 << 20;
 

@@ -5,9 +5,9 @@
  * own buffer from a second budget.
  *
  * Eviction uses the second-chance algorithm. Two kinds of page are never evicted: pinned pages, which a commit is
- * building or writing, and pages accessed in the current event-loop iteration ("turn"), because running code may hold
- * views of them. Turns are counted (through `nextTurn`) only once nearly all frames are in use. If nothing can be
- * evicted, a page gets its own buffer, which the garbage collector reclaims later.
+ * building or writing, and pages accessed in the current turn, because running code may hold views of them. Turns are
+ * counted (through `nextTurn`) only once nearly all frames are in use. If nothing can be evicted, a page gets its own
+ * buffer, which the garbage collector reclaims later.
  */
 import { uninitializedBuffer } from "../../../base/platform.ts";
 import { wordsOf } from "../../../codec/bolt/layout.ts";
@@ -72,7 +72,7 @@ export class PageCache {
   #runHand: number;
   #runBytes: number;
   #turn: number;
-  /** The last event-loop iteration (as counted by `#turn`) in which no frame could be evicted. */
+  /** The last turn (as counted by `#turn`) in which no frame could be evicted. */
   #exhaustedTurn: number;
   #isTurnEndScheduled: boolean;
   #retired: CachedPage[];
@@ -143,13 +143,13 @@ export class PageCache {
     return this.#slots[slot]!;
   }
 
-  /** Marks a page as recently used. Its views stay valid for the current event-loop iteration. */
+  /** Marks a page as recently used. Its views stay valid for the current turn. */
   touch(page: CachedPage): void {
     page.turn = this.#turn;
     page.referenced = true;
   }
 
-  /** Keeps views of the page valid for the current event-loop iteration, without marking it as recently used. */
+  /** Keeps views of the page valid for the current turn, without marking it as recently used. */
   hold(page: CachedPage): void {
     page.turn = this.#turn;
   }
@@ -215,7 +215,7 @@ export class PageCache {
     this.#poolBytes += capacity;
   }
 
-  /** Drops a page after the current event-loop iteration, when no code can hold a view of it. */
+  /** Drops a page after the current turn, when no code can hold a view of it. */
   retire(page: CachedPage): void {
     this.#retired.push(page);
     this.#scheduleTurnEnd();
@@ -223,8 +223,8 @@ export class PageCache {
 
   /**
    * Caches the page briefly, and keeps it only if it is read in that time. Older unpinned pages may be dropped for it
-   * at the end of this event-loop iteration, even if they get pinned before then. A commit pins pages while it merges
-   * changes into the tree, so the code of that merge must not call this.
+   * at the end of this turn, even if they get pinned before then. A commit pins pages while it merges changes into the
+   * tree, so the code of that merge must not call this.
    */
   putOnProbation(page: CachedPage): void {
     this.#probation.add(page);
@@ -267,7 +267,7 @@ export class PageCache {
       this.#slots[frame] = undefined;
       return frame;
     }
-    // Searching again is useless until the next event-loop iteration.
+    // Searching again is useless until the next turn.
     this.#exhaustedTurn = this.#turn;
     return -1;
   }
@@ -301,8 +301,8 @@ export class PageCache {
         page.referenced = false;
         continue;
       }
-      // This is safe even for a page accessed in this event-loop iteration: its buffer is then left to the garbage
-      // collector instead of being reused.
+      // This is safe even for a page accessed in this turn: its buffer is then left to the garbage collector instead of
+      // being reused.
       page.owner.dropSlot(page.id, page.slot);
       this.drop(page);
     }
@@ -322,13 +322,13 @@ export class PageCache {
 }
 
 const LEAF_BYTES_MAX = 65536;
-/** The buffer size for all values that are read in one event-loop iteration. */
+/** The buffer size for all values that are read in one turn. */
 const VALUES_BYTES = 2 << 20;
 
 /**
  * Lets a single-key lookup bypass a full cache (ADR 0042). The leaf is read into a buffer that the next lookup reuses,
- * and only the value is kept, for the current event-loop iteration. That buffer stays in the CPU cache, and no object
- * lives long enough for the garbage collector to copy it.
+ * and only the value is kept, for the current turn. That buffer stays in the CPU cache, and no object lives long enough
+ * for the garbage collector to copy it.
  */
 class CacheBypass {
   readonly #clock: Clock;
@@ -351,7 +351,7 @@ class CacheBypass {
     return new NodePage(id, this.#leafBytes, this.#leafWords, 0, length);
   }
 
-  /** Copies a value out of the page from {@link lend}. The copy is valid for the current event-loop iteration. */
+  /** Copies a value out of the page from {@link lend}. The copy is valid for the current turn. */
   keep(value: Uint8Array): Uint8Array {
     const at = this.#valuesEnd;
     if (at === 0) this.#clock.nextTurn(() => void (this.#valuesEnd = 0));

@@ -2,9 +2,9 @@
  * Reads for tree walks whose leaves are scattered across the file, as they are after some compactions (ADR 0049).
  *
  * Handing a short read to the thread pool costs ten times as much as copying its bytes from the OS page cache, and
- * takes an event-loop iteration. So such reads are made synchronously, with regular yields to the event loop, as long
- * as they are fast. Node cannot ask what the OS has cached, so a token bucket of milliseconds (the credit) detects slow
- * reads: each read earns a fixed credit, and pays its duration.
+ * takes a turn. So such reads are made synchronously, with regular yields to the event loop, as long as they are fast.
+ * Node cannot ask what the OS has cached, so a token bucket of milliseconds (the credit) detects slow reads: each read
+ * earns a fixed credit, and pays its duration.
  */
 import type { Clock } from "../../../io/clock.ts";
 import type { File } from "../../../io/file-system.ts";
@@ -53,7 +53,7 @@ export class ScatteredReads {
     this.#outliersLeft = 1;
   }
 
-  /** Like `File.read`, but may resolve within the current event-loop iteration. */
+  /** Like `File.read`, but may resolve within the current turn. */
   async read(into: Uint8Array, position: number): Promise<number> {
     while (into.length <= SHORT_BYTES_MAX && this.#clock.now() >= this.#retryAtMs) {
       if (!this.#slices.isOver) return this.#readOnLoop(into, position);

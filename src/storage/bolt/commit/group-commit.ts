@@ -1,8 +1,8 @@
 /**
  * Buffers writes and commits them together. A commit takes the whole buffer and merges it into the file, yielding to
  * the event loop regularly, while new writes go to the next buffer. It starts only after `endBatch()`, which the caller
- * calls after the last write of an event-loop iteration, so it never splits the writes of one iteration. (The options
- * `batchLimit`, `batchBytes` and `batchIntervalMs` apply to the whole buffer, as in etcd.)
+ * calls after the last write of a turn, so it never splits the writes of one turn. (The options `batchLimit`,
+ * `batchBytes` and `batchIntervalMs` apply to the whole buffer, as in etcd.)
  *
  *   write -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *
@@ -181,7 +181,7 @@ export class GroupCommit {
     throw this.#fatal ?? new BackendClosedError(this.#options.path);
   }
 
-  /** Starts or schedules a commit. Call after the last write of an event-loop iteration. */
+  /** Starts or schedules a commit. Call after the last write of a turn. */
   endBatch(): void {
     if (this.#batchOpen) {
       const nowMs = this.#options.clock.now();
@@ -246,7 +246,7 @@ export class GroupCommit {
   /** Runs commits until no further commit is requested. Never rejects. */
   async #run(): Promise<void> {
     while (this.#wanted && !this.#held && this.#fatal === undefined) {
-      // Wait for the next event-loop iteration, by which time the caller has called `endBatch()`.
+      // Wait for the next turn, by which time the caller has called `endBatch()`.
       await yieldTurn(this.#options.clock);
       if (this.#fatal !== undefined) break;
       assert(!this.#batchOpen, "endBatch() is called before control returns to the event loop");

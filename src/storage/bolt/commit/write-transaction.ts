@@ -56,7 +56,7 @@ export class WriteTransaction {
     const last = freed.length - 2;
     // Coalesce adjacent ranges, which are common because old revisions are adjacent in the file. That keeps the lists
     // short: a slowly read snapshot retains all of its pages that compactions free meanwhile, and they are then all
-    // released in one event-loop iteration.
+    // released in one turn.
     if (last >= 0 && freed[last]! + freed[last + 1]! === page.id) freed[last + 1]! += pages;
     else freed.push(page.id, pages);
   }

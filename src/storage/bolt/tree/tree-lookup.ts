@@ -34,8 +34,8 @@ export class TreeLookup {
   }
 
   /**
-   * Returns a view of the value, valid for the current event-loop iteration, or undefined if the key is absent. Throws
-   * BoltDamagedError or FileError.
+   * Returns a view of the value, valid for the current turn, or undefined if the key is absent. Throws BoltDamagedError
+   * or FileError.
    */
   get(tree: TreeRoot, key: Uint8Array): Uint8Array | undefined {
     if (tree === this.#tree) {

@@ -21,7 +21,7 @@ export interface TreeRoot {
 
 /**
  * Visits entries with from <= key < to. Returns true if the scan reached the end of the range. Views are valid for the
- * current event-loop iteration, like those of `Pager.page`.
+ * current turn, like those of `Pager.page`.
  */
 export function treeScan(
   pager: Pager,
