@@ -171,8 +171,8 @@ export class Backend {
     const described = histories.map(({ outages = [], ...history }) => ({
       ...history,
       // The page selects backups by time, so it shows an outage as a gap. An outage is an interval in which the member
-      // that wrote the backup, a standby (--follow), was not copying its source cluster. The times of the revisions in
-      // that interval are unknown.
+      // that wrote the backup, a standby, was not copying its source cluster. The times of the revisions in that
+      // interval are unknown.
       gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
       lineage: historiesInLineage(lineage, history.id),

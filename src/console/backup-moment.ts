@@ -1,6 +1,6 @@
 /**
- * Decides which restorable point in time ("moment") the Backups view selects for a time. A backup history is the part
- * of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
+ * Decides which restorable point in time ("moment") the Backups view selects for a time. `backup/archive/catalog.ts`
+ * defines backup histories, bases and segments.
  */
 import type { BackupHistory } from "./protocol.ts";
 

@@ -169,7 +169,7 @@ export interface Session {
   backupUrl: string | undefined;
   /** True with --allow-writes, except on a standby, which never accepts writes. */
   allowWrites: boolean;
-  /** True if the member is a standby (--follow), according to the last overview. */
+  /** True if the member is a standby, according to the last overview. */
   isFollower: boolean;
   /** The etcd user that the console logs in as. */
   user: string | undefined;
@@ -209,7 +209,7 @@ export interface Member {
   release?: string;
   activity?: MemberActivity;
   catchUp?: { problem?: string | undefined };
-  /** The replication status. Present only for a standby (a member started with --follow). */
+  /** The replication status. Present only for a standby. */
   follow?: Follow;
 }
 
@@ -433,8 +433,8 @@ export type Period = Record<"from" | "to", { timeMs: number; revision: number }>
 export interface BackupHistory {
   id: string;
   /**
-   * The kind of a backup history (the part of the archive that one cluster wrote). `log` is a continuous backup.
-   * `snapshots` are scheduled snapshots without a Raft log, so each restorable period is a single point in time.
+   * The kind of a backup history. `log` is a continuous backup. `snapshots` are scheduled snapshots without a Raft log,
+   * so each restorable period is a single point in time.
    */
   kind: "log" | "snapshots";
   /** The IDs of this backup history, of those that it continues, and of the other kind of backup of each. */

@@ -109,10 +109,7 @@ export function isStockEtcd(member: RespondingMember): boolean {
   return metricsOf(member)?.has("go_info") === true;
 }
 
-/**
- * True for a standby (a member started with --follow), not for a Raft follower. A standby is a single-member cluster
- * that accepts no writes.
- */
+/** True for a standby, which is a read-only cluster of one member. False for a Raft follower. */
 export function isStandby({ endpoint }: MemberSurvey): boolean {
   return endpoint?.follow !== undefined;
 }

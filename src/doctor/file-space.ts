@@ -1,6 +1,6 @@
 /**
- * Splits a live member's database file into live data, history and free pages, for `du` and the console. A resource is
- * a key prefix whose size the member tracks.
+ * Splits a live member's database file into live data, history and free pages, for `du` and the console.
+ * `core/space/resource-prefix.ts` defines resources.
  */
 import { EtcdError } from "../client/errors.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";

@@ -62,7 +62,7 @@ export interface MemberReport extends ListedMember {
   readonly release?: string;
   /** What the member is doing. Present only while it is starting or repairing itself. */
   readonly activity?: ReportedActivity;
-  /** The replication status. Present only for a standby (a member started with --follow). */
+  /** The replication status. Present only for a standby. */
   readonly follow?: FollowStatus;
 }
 

@@ -80,7 +80,7 @@ export interface EndpointSurvey {
   readonly list: Probe<readonly ListedMember[]>;
   readonly metrics: Probe<Metrics>;
   readonly port: PortSurvey;
-  /** The replication status. Present only for a standby (a member started with --follow). */
+  /** The replication status. Present only for a standby. */
   readonly follow?: Probe<FollowStatus> | undefined;
   /**
    * Reports of what members are doing while they start or repair themselves (member-activity.ts): first the member's
@@ -170,8 +170,8 @@ export interface Survey {
   /** How doctor connected. Suggested commands may need the same login and TLS options. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
   /**
-   * The sampled contents of the resources (key prefixes) whose writes are rejected because they filled the database
-   * (quota-guard.ts), by resource name.
+   * The sampled contents of the resources whose writes are rejected because they filled the database (quota-guard.ts),
+   * by resource name.
    */
   readonly contents?: ReadonlyMap<string, Probe<ResourceContents>> | undefined;
   /** Added by a caller that has listed a backup archive. If set, it is used instead of the members' backup metrics. */
@@ -184,8 +184,7 @@ export interface ArchiveSurvey {
   readonly newestMs: Probe<number>;
   /**
    * The IDs of the backup histories that no other one continues or replaces. More than one means that the archive has
-   * diverged. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
-   * (docs/guide/backup.md).
+   * diverged.
    */
   readonly heads?: readonly string[] | undefined;
   readonly isPartlyPlaintext?: boolean | undefined;

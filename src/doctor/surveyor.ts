@@ -56,8 +56,8 @@ export interface SurveyOptions {
   /** Skips the peer port probes. A member logs a warning when its peer port rejects doctor's client certificate. */
   readonly skipPeerPorts?: boolean;
   /**
-   * Skips sampling the resources (key prefixes) whose writes are rejected because they filled the database. Sampling
-   * lists their keys and reads some of their values. Also skips reading the command lines of stock etcd.
+   * Skips sampling the resources whose writes are rejected because they filled the database. Sampling lists their keys
+   * and reads some of their values. Also skips reading the command lines of stock etcd.
    */
   readonly skipContents?: boolean;
   /**
@@ -244,8 +244,7 @@ export class Surveyor {
       ? await this.#withHiddenNames(url, await this.#ownMetrics(url, scraped, status.value))
       : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
-    // Request the replication status only from standbys (members started with --follow): stock etcd would count the
-    // unknown RPC as an error.
+    // Request the replication status only from standbys: stock etcd would count the unknown RPC as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
     const isStandby = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     const state = status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples);

@@ -1,7 +1,6 @@
 /**
  * Looks up the timestamps of a live cluster's revisions in its continuous backup. This needs no log replay and no
- * private key. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
+ * private key.
  */
 import type { Archive } from "../backup/archive/archive.ts";
 import { type Lineage, lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";

@@ -1,5 +1,6 @@
 /**
- * Time slicing for long jobs on the event loop: a job runs for about a millisecond, and then yields (ADR 0043).
+ * Time slicing for long jobs on the event loop: a job runs for one "slice" of about a millisecond, and then yields (ADR
+ * 0043).
  *
  *     for (const item of millions) {
  *       if (slices.isOver) await slices.next();

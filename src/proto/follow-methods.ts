@@ -1,7 +1,6 @@
 /**
- * The RPCs of a member that runs with --follow, which etcd lacks. Such a "follower" (or standby) is not a Raft
- * follower: it keeps a read-only copy of another cluster, its "source". Requests and responses are JSON in the `blob`
- * field of a SnapshotResponse.
+ * The RPCs of a standby, which etcd lacks. The "follower" in their names is the standby, not a Raft follower. Requests
+ * and responses are JSON in the `blob` field of a SnapshotResponse.
  */
 import { SnapshotResponse } from "./generated/rpc.ts";
 import type { MethodInfo } from "./message-codec.ts";

@@ -1,9 +1,6 @@
 /**
  * Uses a backup archive as a source for a recovery, because a lost member may have uploaded entries that no survivor
  * has.
- *
- * In the archive, a "backup history" is the record of one cluster's Raft log, and a restore starts a new one. A
- * "lineage" is a chain of backup histories that descend from each other.
  */
 
 import type { Archive } from "../backup/archive/archive.ts";

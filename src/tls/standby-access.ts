@@ -1,6 +1,6 @@
 /**
- * Keeps the copy of a standby (--follow) as protected as its source. Users and roles are part of the copy. TLS is not,
- * so the rule is: what the standby needs to reach its source, it demands of its own clients.
+ * Keeps the copy of a standby as protected as its source. Users and roles are part of the copy. TLS is not, so the rule
+ * is: what the standby needs to reach its source, it demands of its own clients.
  */
 import { type GoUrl, isLocal, isSecure, parseUrlList } from "../base/go/go-url.ts";
 import type { ServerTlsConfig } from "./tls-config.ts";

@@ -2,9 +2,8 @@
  * Lists, verifies and decodes the objects of a backup archive. A damaged object causes an ObjectError that names its
  * key.
  *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A merged segment is one object that holds several consecutive segments, its
- * "parts". A base's manifest is a separate object that describes it.
+ * `catalog.ts` defines backup histories, bases, manifests and segments. A merged segment is one object that holds
+ * several consecutive segments, its "parts".
  */
 
 import { createHash } from "node:crypto";

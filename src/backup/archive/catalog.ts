@@ -43,10 +43,7 @@ export interface History {
   readonly gaps: readonly Period[];
   /** The backward steps of the clock, each from the last point before the step to the first point after it. */
   readonly clockSteps: readonly Period[];
-  /**
-   * The points at which a standby (a server that copies another cluster) may have lost contact with its source
-   * (`outages.ts`). Absent if there are none.
-   */
+  /** The points at which a standby may have lost contact with its source (`outages.ts`). Absent if there are none. */
   readonly outageStarts?: readonly Point[];
   /** The newest state that any object refers to, restorable or not. */
   readonly end: Point;
@@ -68,8 +65,8 @@ export interface Catalog {
 
 /**
  * Lists the archive. A backup history for which `isNeededWhole` returns false is listed partially, from its newest base
- * on. That does not affect its ID, bases, end, the end of its last period, `isEndDamaged` or the lineage (which history
- * supersedes which). Its other fields cover only the listed part.
+ * on. That does not affect its ID, bases, end, the end of its last period, `isEndDamaged` or the lineage. Its other
+ * fields cover only the listed part.
  */
 export async function listArchive(
   archive: Archive,

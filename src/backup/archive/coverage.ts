@@ -1,9 +1,6 @@
 /**
  * Computes the restorable periods of a backup history from its object names. Memory use grows with the number of gaps,
  * not with the number of segments.
- *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A "writer" is a process that uploads to the archive.
  */
 import {
   announcesOutage,

@@ -1,7 +1,6 @@
 /**
- * Encodes consecutive Raft entries for a segment (an object of a backup archive), and computes anchors. An anchor is a
- * short hash that identifies a Raft log at an index, and so links a segment to the one before it. Numbers are
- * big-endian.
+ * Encodes consecutive Raft entries for a segment of a backup archive, and computes anchors. An anchor is a short hash
+ * that identifies a Raft log at an index, and so links a segment to the one before it. Numbers are big-endian.
  *
  *   | type (1) | term (8) | length (8) | data |
  */

@@ -1,7 +1,6 @@
 /**
- * The envelope around three kinds of object in a backup archive: segments (runs of Raft entries), manifests (which
- * describe a snapshot) and lineage notes (which say that one backup history, a cluster's continuous series of backups,
- * supersedes another). The header is never encrypted.
+ * The envelope around three kinds of object in a backup archive: segments, manifests and lineage notes
+ * (`backup/lineage/note.ts`). The header is never encrypted.
  *
  *   etcd-ts-backup FORMAT LENGTH SHA256 \n      length and hash of all that follows
  *   {"key": ..., "etcdVersion": ..., ...} \n
@@ -51,7 +50,7 @@ export interface RunningTime {
 }
 
 export interface SegmentHeader extends Header, RunningTime {
-  /** The anchor (log hash, see `entries.ts`) at the index before the segment's first entry. */
+  /** The anchor (`entries.ts`) at the index before the segment's first entry. */
   readonly previousAnchor: string;
   readonly minLeaseTtlSeconds: number;
   /** The timestamped points within the segment, in order. The last one is the point in the segment's name. */

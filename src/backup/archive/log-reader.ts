@@ -1,8 +1,7 @@
 /**
- * Reads part of the Raft log in a backup archive, while members may be merging its segments. A segment is an object
- * with a run of Raft entries, and merging replaces several of them, the "parts", by one object. A merged segment is
- * stored before its parts are removed, and sorts no earlier than they do. So if a segment vanishes, listing again from
- * its position finds the replacement.
+ * Reads part of the Raft log in a backup archive, while members may be merging its segments. A merged segment is stored
+ * before its parts are removed, and sorts no earlier than they do. So if a segment vanishes, listing again from its
+ * position finds the replacement.
  */
 import { prefetched } from "../store/object-store.ts";
 import { type Archive, orObjectError, type Segment, type StoredSegment, VanishedError } from "./archive.ts";

@@ -1,8 +1,6 @@
 /**
- * The object keys of a backup archive (docs/internals/backup-format.md). A backup history is one cluster's continuous
- * series of database snapshots ("bases") and runs of Raft entries ("segments"); a restore starts a new one. A "writer"
- * is a process that uploads to the archive. Names sort by Raft index, then by time, and say enough to compute the
- * restorable periods without reading any segment.
+ * The object keys of a backup archive (docs/internals/backup-format.md). Names sort by Raft index, then by time, and
+ * say enough to compute the restorable periods without reading any segment.
  *
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.db.gz[.age]    a snapshot
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.manifest       its description, written last
@@ -43,7 +41,7 @@ export interface SegmentName extends Point {
   /** A hash that identifies the Raft log at `index` (see `entries.ts`). */
   readonly anchor: string;
   readonly writer: string;
-  /** False if the first base (snapshot) since `startIndex` had not been uploaded yet. */
+  /** False if the first base since `startIndex` had not been uploaded yet. */
   readonly isRestorable: boolean;
 }
 
@@ -79,8 +77,7 @@ export function memberOfWriter(writer: string): bigint {
 }
 
 /**
- * Returns the writer ID of a merged segment (one object that holds several segments, its parts): the writer ID of its
- * parts, plus the random digits of the merging process.
+ * Returns the writer ID of a merged segment: the writer ID of its parts, plus the random digits of the merging process.
  */
 export function mergedWriterId(part: SegmentName, merger: string): string {
   return `${part.writer}.${merger.split(".").at(-1)}`;
@@ -173,8 +170,8 @@ export function parseSegmentKey(history: string, key: string): SegmentName | und
 }
 
 /**
- * True for an empty segment that is dated 1 ms after the previous segment. A standby (a server that copies another
- * cluster) writes one to show when it lost contact with that cluster (`outages.ts`).
+ * True for an empty segment that is dated 1 ms after the previous segment. A standby writes one to show when it lost
+ * contact with its source (`outages.ts`).
  */
 export function announcesOutage(name: SegmentName, previous: Position): boolean {
   return name.afterIndex === name.index && name.index === previous.index && name.timeMs === previous.timeMs + 1;

@@ -1,10 +1,10 @@
 /**
- * Finds the outages in the backup of a standby, a server that copies a source cluster with --follow. An outage is an
- * interval in which it was not copying. The standby caught up later, so those revisions are restorable, but the archive
- * does not know when the source wrote them. Segment names show where an outage may start (`announcesOutage`).
+ * Finds the outages in the backup of a standby. An outage is an interval in which it was not copying. The standby
+ * caught up later, so those revisions are restorable, but the archive does not know when the source wrote them. Segment
+ * names show where an outage may start (`announcesOutage`).
  *
- * A backup history is the standby's continuous series of backups. Its segments (objects with Raft entries) contain
- * "marks", which give the time at which an index was reached. A mark has `isLate` if the standby was catching up.
+ * Segments contain "marks", which give the time at which an index was reached. A mark has `isLate` if the standby was
+ * catching up.
  */
 import type { Archive } from "./archive.ts";
 import type { History } from "./catalog.ts";

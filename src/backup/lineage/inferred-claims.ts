@@ -1,9 +1,7 @@
 /**
  * Infers which backup history supersedes which when no lineage note records it: for histories written by earlier
- * releases, and for the log and the scheduled snapshots of one cluster ("twins"). A "claim" states that one history
- * supersedes another. Timestamps can rule out a claim, but never make one certain. These functions are pure. A backup
- * history is one cluster's continuous series of backups; a restore starts a new one. A lineage note records in the
- * archive which history supersedes which (`note.ts`).
+ * releases, and for the log and the scheduled snapshots of one cluster ("twins"). `lineage.ts` defines claims.
+ * Timestamps can rule out a claim, but never make one certain. These functions are pure.
  */
 import { CLOCK_TOLERANCE_MS, comparePositions, type Point } from "../archive/object-names.ts";
 import type { Claim } from "./note.ts";

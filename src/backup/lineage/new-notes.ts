@@ -2,9 +2,7 @@
  * Builds the lineage notes (`note.ts`) that record a restore, a new backup history, or an operator's choice of history.
  * These functions are pure.
  *
- * A backup history is one cluster's continuous series of backups; a restore starts a new one. A "claim" states that one
- * history supersedes another, and lapses if that other history grows afterwards. A "head" is a backup history that no
- * other history supersedes (`lineage.ts`). An "origin" records where a data directory's data came from (`origin.ts`).
+ * `lineage.ts` defines claims. An "origin" records where a data directory's data came from (`origin.ts`).
  */
 import type { HistoryKind, Point } from "../archive/object-names.ts";
 import { isAhead, looksRestored } from "./inferred-claims.ts";
@@ -111,9 +109,8 @@ function claimOn(lineage: Lineage, target: Outline, beginning: Beginning, known?
   // A matching log justifies a claim on this history only. The member may be an old volume of a cluster that has since
   // been restored.
   if (comparison === "same") return ancestor(target, true);
-  // An empty cluster supersedes nothing. Nor does the new copy of a standby (a server that copies another cluster)
-  // supersede a history of another cluster ID: no operator chose that, and the history may be of another source or of a
-  // promoted standby.
+  // An empty cluster supersedes nothing. Nor does the new copy of a standby supersede a history of another cluster ID:
+  // no operator chose that, and the history may be of another source or of a promoted standby.
   if (origin?.kind === "empty" || (origin?.kind === "copy" && target.clusterId !== beginning.clusterId))
     return undefined;
   const mayContinue = isForced === true || (comparison === "unknown" && isAhead(point, target.end));

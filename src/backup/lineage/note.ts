@@ -1,7 +1,6 @@
 /**
  * Lineage notes record which backup history a history continues, and which other histories it supersedes
- * (docs/internals/backup-format.md). A backup history is one cluster's continuous series of backups; a restore starts a
- * new one.
+ * (docs/internals/backup-format.md).
  *
  *   format-1/HISTORY/lineage/SEQUENCE-RANDOM.note
  *

@@ -2,8 +2,6 @@
  * The field `origin` of a member's record, which says where its data came from. A restore needs only read
  * access to the archive, so it stores the origin here, and the member that starts the next backup history writes it to
  * the archive. etcd ignores the file.
- *
- * A backup history is one cluster's continuous series of backups; a restore starts a new one.
  */
 import type { Member } from "../../core/membership/member.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -44,8 +42,8 @@ export interface RestoreOrigin extends SourceAddresses {
 
 export type Origin =
   /**
-   * A new cluster, a cluster restored from a snapshot file, or the first copy that a standby (--follow) made of its
-   * source cluster.
+   * A new cluster, a cluster restored from a snapshot file, or the first copy that a standby made of its source
+   * cluster.
    */
   | ({ readonly kind: "empty" | "snapshot" | "copy" } & SourceAddresses)
   | RestoreOrigin

@@ -1,10 +1,6 @@
 /**
  * Reads the outline of each backup history: its first state, its last state and its lineage notes. That takes a few
  * requests per history, regardless of its length.
- *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A lineage note records in the archive which history supersedes which
- * (`note.ts`).
  */
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { type Header, ObjectError, unseal } from "../archive/envelope.ts";

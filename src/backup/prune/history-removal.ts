@@ -1,9 +1,9 @@
 /**
- * Removes a whole backup history (one cluster's continuous series of backups) from an archive.
+ * Removes a whole backup history from an archive.
  *
- * An expiry marker is an empty object that tells readers to ignore everything that sorts before it. One is written past
- * the history's end first and removed last, so readers never mistake an interrupted removal for damage. The marker has
- * time 0, which distinguishes it from the markers that retention writes.
+ * An expiry marker (`backup/writer/retention.ts`) is written past the history's end first and removed last, so readers
+ * never mistake an interrupted removal for damage. The marker has time 0, which distinguishes it from the markers that
+ * retention writes.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Archive } from "../archive/archive.ts";

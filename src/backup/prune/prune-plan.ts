@@ -1,9 +1,6 @@
 /**
  * Decides which backup histories `backup prune` can remove from an archive, and in which order. These functions are
  * pure.
- *
- * A backup history is one cluster's continuous series of backups; a restore starts a new one. A "head" is a backup
- * history that no other history supersedes (`lineage.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import { comparePositions } from "../archive/object-names.ts";

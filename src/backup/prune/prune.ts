@@ -1,6 +1,6 @@
 /**
  * Removes superseded backup histories from an archive. Nothing is removed until every object of the newest history has
- * been verified. A backup history is one cluster's continuous series of backups; a restore starts a new one.
+ * been verified. `backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 import { isDeepStrictEqual } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";

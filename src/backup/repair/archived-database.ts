@@ -1,7 +1,6 @@
 /**
  * Serves the archive requests of a member's repair, such as building a database from the backup. It runs in the backup
- * worker thread, and is not part of the server's bundle. A backup history is one cluster's continuous series of
- * backups; a restore starts a new one.
+ * worker thread, and is not part of the server's bundle.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,7 +1,4 @@
-/**
- * Decides whether a member's data is older than its backup. A backup history is one cluster's continuous series of
- * backups; a restore or a gap starts a new one.
- */
+/** Decides whether a member's data is older than its backup. */
 import type { History } from "../archive/catalog.ts";
 
 export interface LeadQuery {

@@ -3,8 +3,8 @@
  * the server's bundle.
  *
  * A restore point (`HISTORY/INDEX/BUMP`) names one exact restored state, so that the initial members can agree on it
- * before each of them restores it. It consists of a backup history (one cluster's continuous series of backups), a Raft
- * index in it, and the amount by which the revision is raised.
+ * before each of them restores it. It consists of a backup history, a Raft index in it, and the amount by which the
+ * revision is raised.
  */
 
 import { resolve } from "node:path";

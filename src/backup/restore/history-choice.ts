@@ -1,7 +1,6 @@
 /**
  * The error for a command that could mean any of several backup histories. It describes each candidate, so that the
- * operator can choose one with --history. A backup history is one cluster's continuous series of backups; a restore
- * starts a new one.
+ * operator can choose one with --history.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";

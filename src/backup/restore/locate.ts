@@ -2,9 +2,7 @@
  * Finds the point in a backup history that corresponds to a time, a revision or a Raft index. It searches the "marks",
  * the timestamped points in segment headers. Needs no private key.
  *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A "span" is a part of a restorable period in which the clock never stepped
- * back.
+ * A "span" is a part of a restorable period in which the clock never stepped back.
  */
 
 import type { Archive } from "../archive/archive.ts";

@@ -1,6 +1,6 @@
 /**
- * Replays archived Raft entries ("segments") onto a database snapshot (a "base") from the same backup archive. It
- * verifies the log hashes ("anchors"), revisions and key-value hashes that the uploading members recorded.
+ * Replays the Raft entries of segments onto a base from the same backup archive. It verifies the anchors, revisions and
+ * key-value hashes that the uploading members recorded.
  */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";

@@ -1,8 +1,8 @@
 /**
  * Plans the restore for a command that the restore on another machine has printed. Members that do not share a backup
- * directory each upload the same Raft log as a backup history (a continuous series of backups) with a different ID. So
- * if this archive lacks the command's backup history, another history of the same cluster is used. The caller must
- * compare the restored state with the command's --expect-state, which is the only proof that both hold the same data.
+ * directory each upload the same Raft log as a backup history with a different ID. So if this archive lacks the
+ * command's backup history, another history of the same cluster is used. The caller must compare the restored state
+ * with the command's --expect-state, which is the only proof that both hold the same data.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Archive } from "../archive/archive.ts";

@@ -2,10 +2,8 @@
  * Plans a restore. It resolves the target to a backup history, a point in that history and the bases to replay from, or
  * explains why the target cannot be restored.
  *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A "lineage" is a chain of backup histories, each restored from the previous
- * one. A "head" is a backup history that no other history supersedes (`lineage.ts`). The "goal" is the target's time,
- * revision or index, and a "location" is a point in a history that matches it (`locate.ts`).
+ * `backup/archive/catalog.ts` defines backup histories, bases and segments. The "goal" is the target's time, revision
+ * or index, and a "location" is a point in a history that matches it (`locate.ts`).
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";

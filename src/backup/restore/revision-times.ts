@@ -1,7 +1,4 @@
-/**
- * Looks up in a backup history (one cluster's continuous series of backups) when revisions were written. Needs no
- * private key.
- */
+/** Looks up in a backup history when revisions were written. Needs no private key. */
 
 import type { Archive, StoredSegment } from "../archive/archive.ts";
 import { ObjectError } from "../archive/envelope.ts";

@@ -16,8 +16,8 @@ import { listAndPlan, planRestore, type RestorePlan, type RestoreTarget } from "
 
 export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
   /**
-   * True to start from the oldest base (archived database snapshot) that can reach the target. With `skipCompactions`,
-   * this keeps the most key history.
+   * True to start from the oldest base that can reach the target. With `skipCompactions`, this keeps the most key
+   * history.
    */
   readonly oldestBase?: boolean | undefined;
   /** Raises the revision by this much, and marks the new revision as compacted. */

@@ -1,9 +1,6 @@
 /**
  * Verifies a backup history at three levels: no object is missing, every object is intact, and replay produces the
  * right data.
- *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one.
  */
 import { withClosing } from "../../io/closing.ts";
 import { type StateDigest, stateDigest } from "../../offline/replay/state-digest.ts";
@@ -81,8 +78,7 @@ async function* checkSegments(
 type Link = Pick<StoredSegment, "key" | "index" | "anchor">;
 
 /**
- * Checks that every object that ends within the segment's index range has the same anchor (log hash) as the segment at
- * that index.
+ * Checks that every object that ends within the segment's index range has the same anchor as the segment at that index.
  */
 async function checkLinks(archive: Archive, segment: Segment, others: readonly Link[]): Promise<void> {
   const { header, afterIndex } = segment;

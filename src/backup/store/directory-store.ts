@@ -154,10 +154,7 @@ function ignoring<T>(codes: readonly string[], operation: () => T): T | undefine
   }
 }
 
-/**
- * The number of path components in the folder of a backup history (one cluster's series of backups),
- * `format-1/HISTORY`.
- */
+/** The number of path components in the folder of a backup history, `format-1/HISTORY`. */
 const HISTORY_DEPTH = 2;
 const OPEN_ENTRY: number = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 

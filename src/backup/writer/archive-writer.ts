@@ -2,9 +2,8 @@
  * The operations for writing to a backup archive. Arguments and results are plain data, so that a member can run them
  * in a worker thread (`worker-writer.ts`), off its event loop.
  *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. A lineage note records in the archive which history supersedes which
- * (`note.ts`). The "recipients" are the public keys that objects are encrypted to.
+ * `backup/archive/catalog.ts` defines backup histories, bases and segments. The "recipients" are the public keys that
+ * objects are encrypted to.
  */
 
 import { assert } from "../../base/assert.ts";

@@ -1,6 +1,6 @@
 /**
- * Uploads a database to a backup archive as a "base", the snapshot that a restore starts from. It appends the SHA-256,
- * compresses with gzip, encrypts with age, and uploads in equal parts. At most one part is held in memory.
+ * Uploads a database to a backup archive as a base. It appends the SHA-256, compresses with gzip, encrypts with age,
+ * and uploads in equal parts. At most one part is held in memory.
  */
 import { createHash, type Hash } from "node:crypto";
 import { gzipSync } from "node:zlib";

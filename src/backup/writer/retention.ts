@@ -3,9 +3,7 @@
  * the window is kept, with everything after it. An expiry marker is written first, so an interrupted removal never
  * looks like lost objects.
  *
- * A backup history is one cluster's continuous series of database snapshots ("bases") and runs of Raft entries
- * ("segments"); a restore starts a new one. An expiry marker is an empty object that tells readers to ignore everything
- * that sorts before it.
+ * An expiry marker is an empty object that tells readers to ignore everything that sorts before it.
  *
  * The wall clock alone never causes a removal. A base must also be old by a measure that a clock jump cannot fake.
  */

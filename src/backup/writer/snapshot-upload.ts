@@ -1,6 +1,6 @@
 /**
- * Adds a snapshot that a client has downloaded to a backup archive. It becomes a "base" (a database snapshot) in a
- * backup history (one cluster's continuous series of backups) that has no Raft entries.
+ * Adds a snapshot that a client has downloaded to a backup archive. It becomes a base in a backup history that has no
+ * Raft entries.
  */
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { BackendReader } from "../../core/mvcc/backend.ts";

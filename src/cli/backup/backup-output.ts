@@ -1,6 +1,5 @@
 /**
- * Output and progress of the backup commands. A backup history is the part of the archive that one cluster wrote, from
- * its creation or restore on (docs/guide/backup.md).
+ * Output and progress of the backup commands. `backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 
 import type { Lineage } from "../../backup/lineage/lineage.ts";

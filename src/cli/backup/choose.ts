@@ -1,7 +1,4 @@
-/**
- * `etcdutl backup choose`: records in the archive which backup history holds the newest state. A backup history is the
- * part of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
- */
+/** `etcdutl backup choose`: records in the archive which backup history holds the newest state. */
 import { listArchive } from "../../backup/archive/catalog.ts";
 import { choiceNote } from "../../backup/lineage/new-notes.ts";
 import { newNoteName } from "../../backup/lineage/note.ts";

@@ -1,7 +1,6 @@
 /**
  * When a command cannot tell which backup history to use, adds a ready-to-paste command for each candidate to its
- * error. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
+ * error.
  */
 
 import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";

@@ -1,7 +1,4 @@
-/**
- * `etcdutl backup list`: shows an archive's backup histories, with their restorable periods, gaps and sizes. A backup
- * history is the part of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
- */
+/** `etcdutl backup list`: shows an archive's backup histories, with their restorable periods, gaps and sizes. */
 import { listNamed } from "../../backup/archive/catalog.ts";
 import type { Period } from "../../backup/archive/coverage.ts";
 import { comparePositions } from "../../backup/archive/object-names.ts";

@@ -1,7 +1,6 @@
 /**
  * `etcdutl backup prune`: removes the backup histories that a later one has replaced, as after a restore. Without --yes
- * it only prints what it would remove. A backup history is the part of the archive that one cluster wrote, from its
- * creation or restore on (docs/guide/backup.md).
+ * it only prints what it would remove.
  */
 
 import { listArchive } from "../../backup/archive/catalog.ts";

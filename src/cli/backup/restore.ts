@@ -1,7 +1,4 @@
-/**
- * `etcdutl backup restore`: restores an archive to a data directory, a snapshot file or stdout. A backup history is the
- * part of the archive that one cluster wrote, from its creation or restore on (docs/guide/backup.md).
- */
+/** `etcdutl backup restore`: restores an archive to a data directory, a snapshot file or stdout. */
 
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";

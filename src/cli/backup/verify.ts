@@ -1,7 +1,4 @@
-/**
- * `etcdutl backup verify`: checks every object of a backup archive. A backup history is the part of the archive that
- * one cluster wrote, from its creation or restore on (docs/guide/backup.md).
- */
+/** `etcdutl backup verify`: checks every object of a backup archive. */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { listNamed } from "../../backup/archive/catalog.ts";
 import { selectHistories } from "../../backup/restore/restore-plan.ts";

@@ -48,10 +48,7 @@ export class RecordDecoder {
   #isLastFile: boolean;
   /** The file offset of the next frame. After a failure, that of the invalid frame. */
   offset: number;
-  /**
-   * The key that this file's sync marks must contain, or 0 until it is known. A sync mark is a record which states that
-   * all bytes before it were durable (`sync-mark.ts`).
-   */
+  /** The key that this file's sync marks must contain, or 0 until it is known. `sync-mark.ts` defines sync marks. */
   markKey: number;
   /** After `Record`: the record's type and CRC. Its data is `[dataStart, dataEnd)` of the slice. */
   type: number;

@@ -1,6 +1,5 @@
 /**
- * Derives election, alarm and repair events from consecutive surveys. A survey is one round of observations of the
- * cluster by the code of `etcdctl doctor` (survey.ts). A member that does not respond produces no event.
+ * Derives election, alarm and repair events from consecutive surveys. A member that does not respond produces no event.
  */
 import type { ActivityKind } from "../../base/member-activity.ts";
 import { metricsOf, nameOf, responding } from "../../doctor/cluster-facts.ts";

@@ -1,6 +1,7 @@
 /**
  * Runs surveys for the console's overview. A survey is one round of observations of the cluster by the code of `etcdctl
- * doctor` (survey.ts). All open pages share one survey, and the cluster gets no requests while no page is open.
+ * doctor` (`doctor/survey.ts`). All open pages share one survey, and the cluster gets no requests while no page is
+ * open.
  */
 
 import { isStandby } from "../../doctor/cluster-facts.ts";
@@ -42,7 +43,7 @@ export class Monitor {
     return this.#last?.status.availability === "no-quorum";
   }
 
-  /** True if the member is a standby (--follow), according to the last survey that reached a member. */
+  /** True if the member is a standby, according to the last survey that reached a member. */
   get isStandby(): boolean {
     return this.#isStandby;
   }

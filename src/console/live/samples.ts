@@ -1,7 +1,4 @@
-/**
- * Turns the counters of two consecutive surveys into one point of each chart. A survey is one round of observations of
- * the cluster by the code of `etcdctl doctor` (survey.ts).
- */
+/** Turns the counters of two consecutive surveys into one point of each chart. */
 import { type Buckets, histogram, type Metrics, metricValue } from "../../doctor/metrics.ts";
 import type { MemberSurvey, Survey } from "../../doctor/survey.ts";
 import type { Readings, Sample } from "../protocol.ts";

@@ -1,6 +1,6 @@
 /**
- * Measures the lag of a standby (`--follow`): the time since its source cluster was last seen at a revision that the
- * standby's copy has reached.
+ * Measures the lag of a standby: the time since its source cluster was last seen at a revision that the standby's copy
+ * has reached.
  */
 
 /**

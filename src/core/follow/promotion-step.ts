@@ -1,9 +1,4 @@
-/**
- * Decides whether and how a standby (`--follow`) is promoted to an independent cluster, based on a check of its source
- * cluster.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
- */
+/** Decides whether and how a standby is promoted to an independent cluster, based on a check of its source cluster. */
 import { idHex } from "../../base/bytes.ts";
 import { quorumOf } from "../membership/reconfig-check.ts";
 import { clockRevision } from "../mvcc/clock-revision.ts";

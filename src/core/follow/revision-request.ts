@@ -5,8 +5,6 @@
  * A small revision becomes a transaction with one operation per event. In a large revision, consecutive deletions
  * become a range deletion if the store has no other key in that range, and the deletion of all keys of a lease may
  * become a LeaseRevoke. So the request is about as large as the one that the source applied.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { assert } from "../../base/assert.ts";
 import { concatBytes, latin1, latin1Bytes } from "../../base/bytes.ts";

@@ -1,11 +1,9 @@
 /**
- * Limits the load that a standby puts on its source cluster (ADR 0065). Work adds to two debts, which decrease over
- * time like leaky buckets: reads of the whole database, and the time for which snapshot streams were open. Further work
- * waits while a debt is above its allowance.
+ * The read budget, which limits the load that a standby puts on its source cluster (ADR 0065). Work adds to two debts,
+ * which decrease over time like leaky buckets: reads of the whole database, and the time for which snapshot streams
+ * were open. Further work waits while a debt is above its allowance.
  *
  * The costs are those of stock etcd, as `bench/follow-costs.ts` measures them.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { type LateAttempts, projectedMs, TIMEOUT_MARGIN, type Transfer } from "../../base/transfer-speed.ts";
 

@@ -2,7 +2,7 @@
  * Checks that a source cluster still has the revisions that a standby has copied from it (ADR 0065). Each check returns
  * a description of the conflict, or undefined if it finds none.
  *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
+ * `server/cluster/follow/follower.ts` defines the standby, its copy and its source.
  */
 import { equalBytes, idHex, latin1 } from "../../base/bytes.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";

@@ -1,8 +1,6 @@
 /**
  * A standby's list of the members of its source cluster: which URLs to dial, and which members are known to be down
  * when URLs do not respond.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 

@@ -1,7 +1,5 @@
 /**
  * Computes the auth requests that make a standby's users and roles equal to those in a snapshot of its source cluster.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { equalBytes, latin1, utf8Text } from "../../base/bytes.ts";
 import { base64 } from "../../proto/base64.ts";

@@ -1,7 +1,7 @@
 /**
  * A range that is too large for one turn. It is prepared in slices, one per turn: collect the keys from the index,
- * count, sort, and compute sizes. Its RangeResponse is then encoded in chunks from a pinned reader (a backend
- * snapshot). It needs memory only for per-key metadata (`large-range-hits.ts`) and one chunk.
+ * count, sort, and compute sizes. Its RangeResponse is then encoded in chunks from a pinned reader. It needs memory
+ * only for per-key metadata (`large-range-hits.ts`) and one chunk.
  *
  * The revision is held (protected from compaction, see `Store.hold`) from construction until the keys, count and leases
  * are known. The reader for the values must be pinned after construction.

@@ -1,7 +1,6 @@
 /**
- * The server's interface to a large response, which is prepared in slices (short steps, between which the event loop
- * runs) and encoded in chunks from a pinned reader (a backend snapshot). Implemented by `LargeRange`, `LargeTxn` and
- * `LargeWriteResponse`.
+ * The server's interface to a large response, which is prepared in slices and encoded in chunks from a pinned reader.
+ * Implemented by `LargeRange`, `LargeTxn` and `LargeWriteResponse`.
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 

@@ -1,7 +1,6 @@
 /**
  * The response of a write that contains range results whose values are not read yet (`unread-list.ts`). It is sent like
- * a large read: from a pinned reader (a backend snapshot), as fast as the client reads, while further writes are
- * applied.
+ * a large read: from a pinned reader, as fast as the client reads, while further writes are applied.
  *
  * From construction until the reader is pinned, the revisions that those results need are protected from compaction.
  * DIVERGES: etcd builds the whole response within the write. Here sending the response can fail after the write has

@@ -1,7 +1,6 @@
 /**
  * Plans a range, that is, decides how to execute it without blocking the event loop. A small range is executed
- * immediately. A large one becomes a {@link LargeRange}, which the server runs in slices (short steps) on a pinned
- * reader (a backend snapshot).
+ * immediately. A large one becomes a {@link LargeRange}, which the server runs in slices on a pinned reader.
  *
  *     const plan = planRange(store, request);
  *     if (plan.large === undefined) return call.reply(encodeRangeResponse(plan.result, header));

@@ -2,7 +2,7 @@
  * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`) returns a range in chunks. Each chunk is a
  * RangeResponse with only `kvs`, and the last also has the header, `more` and `count`. The first chunk has ten keys.
  * The number doubles after a chunk under half the target size, and halves after one over twice that size. All chunks
- * are read at the revision of the first, and each is built in slices (short steps, between which the event loop runs).
+ * are read at the revision of the first, and each is built in slices.
  */
 import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";

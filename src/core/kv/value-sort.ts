@@ -20,7 +20,7 @@ const WINDOW_BYTES_MIN = 16;
 const WINDOW_GROWTH = 4;
 /** Windows grow only while all windows of a group of tied values fit into this many bytes. */
 const WINDOWS_BYTES = 8 << 20;
-/** Bytes of records that one slice (the work done in one turn) compares. */
+/** Bytes of records that one slice compares. */
 const COMPARED_BYTES = 96 << 10;
 /** Number of positions in the sort order that one slice initializes or scans. */
 const POSITIONS_PER_SLICE = 1 << 15;

@@ -1,6 +1,5 @@
 /**
- * Sorts leases by expiry time. The work is done in slices (short steps, between which the event loop runs), because a
- * member may have hundreds of thousands of leases.
+ * Sorts leases by expiry time. The work is done in slices, because a member may have hundreds of thousands of leases.
  */
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { Lease } from "./lease.ts";

@@ -1,6 +1,6 @@
 /**
  * Spreads out leases that would expire together after a leader change, so that expirations stay within 3/4 of the
- * revocations that the primary (the Raft leader) can perform per second (etcd server/lease/lessor.go Promote).
+ * revocations that the primary can perform per second (etcd server/lease/lessor.go Promote).
  */
 import type { Lease } from "./lease.ts";
 

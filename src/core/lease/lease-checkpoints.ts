@@ -1,7 +1,6 @@
 /**
  * Lease checkpoints periodically replicate the remaining TTL of long leases, so that a new leader does not reset them
- * to their full TTL. The primary (the Raft leader) proposes them (feature gate LeaseCheckpoint), and they take effect
- * when applied.
+ * to their full TTL. The primary proposes them (feature gate LeaseCheckpoint), and they take effect when applied.
  */
 import type { LeaseCheckpoint } from "../../proto/generated/rpc.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";

@@ -11,9 +11,9 @@ export interface RevocationWaiter {
 }
 
 /**
- * A term is a period in which this member is, or is not, the primary (the Raft leader). All leases share this object,
- * so that none has to be updated when the member is promoted to primary or demoted. Updating 200,000 leases would block
- * the event loop for a tenth of a second.
+ * A term is a period in which this member is, or is not, the primary. All leases share this object, so that none has to
+ * be updated when the member is promoted to primary or demoted. Updating 200,000 leases would block the event loop for
+ * a tenth of a second.
  */
 export class PrimaryTerm {
   /** Incremented at each promotion and demotion. */

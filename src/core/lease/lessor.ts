@@ -8,8 +8,7 @@
  * - An expired lease exists until its revocation is applied. Renewals of it wait for the revocation.
  * - The key-to-lease map and the leases' key sets agree, except for the keys of a lease that is being revoked.
  *
- * Times are milliseconds of a monotonic clock. IDs are signed 64-bit. Work "in slices" is done in short steps, between
- * which the event loop runs.
+ * Times are milliseconds of a monotonic clock. IDs are signed 64-bit.
  */
 
 import { assert } from "../../base/assert.ts";

@@ -1,7 +1,7 @@
 /**
  * The revisions of the keys in one block of the index (etcd server/storage/mvcc/key_index.go), and the number of those
- * keys that exist. A key is addressed by its slot (its number in the block, see `key-block.ts`), and its history is one
- * ascending list. After put, put, delete, put:
+ * keys that exist. A key is addressed by its slot (`key-block.ts`), and its history is one ascending list. After put,
+ * put, delete, put:
  *
  *   main.sub   2.0   3.0   4.0         6.0
  *   created    2     2     0           6

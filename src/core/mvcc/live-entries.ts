@@ -1,6 +1,6 @@
 /**
- * Iterates over the index entries of live keys in byte order, in slices (one per turn), as input for
- * `StagedWrite.delete`. No other key may be created or deleted between slices.
+ * Iterates over the index entries of live keys in byte order, in slices, as input for `StagedWrite.delete`. No other
+ * key may be created or deleted between slices.
  *
  * A slice ends when the total {@link KeyEntry.weight} of its keys reaches `perSlice`. Large values count more, because
  * the response or a watcher may need them.

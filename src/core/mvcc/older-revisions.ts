@@ -1,6 +1,6 @@
 /**
- * The older revisions (all but the newest) of each key in an index block, as one list per slot (a key's number in the
- * block), oldest first.
+ * The older revisions (all but the newest) of each key in an index block, as one list per slot (`key-block.ts`), oldest
+ * first.
  *
  * Short lists share one table. Each owns a contiguous run of rows whose capacity is a power of two. A list that
  * outgrows its run moves to the end of the table, and a full table is repacked without the gaps:

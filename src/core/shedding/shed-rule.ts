@@ -30,7 +30,7 @@ const PAUSE_PERIODS = 20;
 /** The most samples for which a starved member hurries, and the time until it may again. */
 const HURRIED_SAMPLES_MAX = 15;
 const HURRY_PAUSE_PERIODS = 100;
-/** Hurrying begins once an iteration takes about four periods. With shorter ones, the tests finish without it. */
+/** Hurrying begins once a turn takes about four periods. With shorter ones, the tests finish without it. */
 const HURRY_LAG_SHARE_MIN = 0.75;
 
 export interface ShedInput {

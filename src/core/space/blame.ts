@@ -1,8 +1,7 @@
 /**
- * A `Blame` lists the culprits: the resources (key prefixes) whose writes the quota guard rejects while the database is
- * at its quota (`quota-guard.ts`). It is immutable plain data, so that a member can keep it across restarts and
- * snapshots. Resources are identified by prefix, because a Resource object is discarded when its last stored revision
- * is compacted.
+ * A `Blame` lists the culprits: the resources whose writes the quota guard rejects while the database is at its quota
+ * (`quota-guard.ts`). It is immutable plain data, so that a member can keep it across restarts and snapshots. Resources
+ * are identified by prefix, because a Resource object is discarded when its last stored revision is compacted.
  *
  * A "root" is a Kubernetes API server's `--etcd-prefix`. Finding a new one can split a resource into several
  * (`key-layout.ts`).

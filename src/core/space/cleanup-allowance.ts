@@ -10,8 +10,8 @@
 import { isSmallUnreadableUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
 
 /**
- * Each kind of update may always use this share of the reserve (the space above the quota) on each member, even if the
- * reserve is mostly used.
+ * Each kind of update may always use this share of the reserve (`quota-guard.ts`) on each member, even if the reserve
+ * is mostly used.
  */
 const ASSURED_SHARE = 1 / 32;
 /**

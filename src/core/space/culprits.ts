@@ -1,6 +1,5 @@
 /**
- * Finds the culprits: the resources (key prefixes) that have filled the quota, with live data or with the history of
- * frequent updates.
+ * Finds the culprits: the resources that have filled the quota, with live data or with the history of frequent updates.
  */
 import type { Resource } from "./resource-usage.ts";
 

@@ -1,7 +1,6 @@
 /**
- * Counts the keys and bytes of each resource (a key prefix, see `resource-prefix.ts`) in the store. The store reports
- * every put, deletion and compacted entry, so the counts equal a scan of the `key` bucket. Sizes are those of the
- * stored KeyValue messages.
+ * Counts the keys and bytes of each resource (`resource-prefix.ts`) in the store. The store reports every put, deletion
+ * and compacted entry, so the counts equal a scan of the `key` bucket. Sizes are those of the stored KeyValue messages.
  *
  * Nothing is kept per key, and a put to a known resource does not allocate. At most {@link RESOURCES_MAX} Kubernetes
  * resources and as many non-Kubernetes ones are tracked, plus {@link RESOURCES_PER_ROOT} for each API server. Any

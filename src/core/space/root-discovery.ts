@@ -1,6 +1,6 @@
 /**
  * Verifies the API server roots (`--etcd-prefix` values) that `key-layout.ts` has detected, and moves the counts of
- * their keys to the right resources (the key prefixes by which `resource-usage.ts` counts).
+ * their keys to the right resources.
  */
 import { assert } from "../../base/assert.ts";
 import { Bucket } from "../mvcc/backend.ts";

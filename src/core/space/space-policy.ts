@@ -1,8 +1,6 @@
 /**
  * Decides when a member defragments, runs an emergency compaction, and clears its NOSPACE alarm
- * (docs/guide/self-repair.md). A "restriction" is a period in which the quota guard rejects writes to the resources
- * (key prefixes) that filled the quota, and the "reserve" is the space above the quota that the others may use
- * (`quota-guard.ts`).
+ * (docs/guide/self-repair.md). `quota-guard.ts` defines restrictions and the reserve.
  */
 
 /** Below this share of the quota, the database file counts as having enough free space. */

@@ -1,6 +1,6 @@
 /**
- * How fast each resource (a key prefix, see `resource-prefix.ts`) grows, from periodic samples of its stored bytes
- * (live data and history).
+ * How fast each resource (`resource-prefix.ts`) grows, from periodic samples of its stored bytes (live data and
+ * history).
  */
 import type { Resource, ResourceUsage } from "./resource-usage.ts";
 import type { SpaceUsage } from "./space-policy.ts";

@@ -42,8 +42,8 @@ export interface LogFacts {
   /** True if a restore wrote the WAL, and the WAL records no election since. */
   readonly isRestored: boolean;
   /**
-   * True if the WAL's last term contains a sync mark, a record which states that the bytes before it were fsynced
-   * (`sync-mark.ts`). Only etcd-ts writes sync marks, so this shows that etcd did not write last.
+   * True if the WAL's last term contains a sync mark (`sync-mark.ts`). Only etcd-ts writes sync marks, so this shows
+   * that etcd did not write last.
    */
   readonly isTermMarked: boolean;
   /** True if the damage is a hole: a run of zeros in the last WAL segment, followed by later writes. */

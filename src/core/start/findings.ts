@@ -1,9 +1,8 @@
 /**
- * Compares the facts from a survey (a read-only examination) of the data directory with each other, and reduces them to
- * the findings that `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from
- * an intact file.
+ * Compares the facts from a survey of the data directory with each other, and reduces them to the findings that
+ * `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from an intact file.
  *
- * The "WAL mark" is the file `member/wal-mark`, which records how far the WAL has reached (see `markers.ts`).
+ * `markers.ts` defines the markers, including the WAL mark.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { DamagedPart } from "../../base/errors/damage-error.ts";
@@ -44,7 +43,7 @@ export const FINDINGS = {
    */
   database: ["intact", "missing", "damaged", "unfinished", "unsupported"],
   /**
-   * Where the data came from. A standby is a member started with --follow.
+   * Where the data came from.
    * - `own`: this member wrote the files in place.
    * - `copied`: the files are this member's, but were copied, or put back from a file backup.
    * - `restored`: a restore wrote the files, and the member has not run since.
@@ -210,8 +209,8 @@ function entriesMissingFromCopy(
   mark: WalMark | undefined,
   found: Pick<Findings, "database" | "standing">,
 ): string | undefined {
-  // A hole is a run of zeros in the WAL, followed by later writes. Reporting it here makes the start truncate the WAL
-  // at the hole. Do not do that if the database is damaged too: `etcdutl recover` can use the records after the hole.
+  // Reporting it here makes the start truncate the WAL at the hole. Do not do that if the database is damaged too:
+  // `etcdutl recover` can use the records after the hole.
   if (log.hasHole) return found.database === "intact" ? log.problem : undefined;
   if (log.state !== "intact") return undefined;
   const end = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}`;

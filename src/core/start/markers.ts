@@ -1,7 +1,8 @@
 /**
  * The markers: what etcd-ts stores in a data directory beside etcd's files, and what etcd ignores. All but two are
- * fields of the member's record, one file that is replaced atomically. The WAL mark has its own file because it is
- * overwritten every second, and the list of repairs because it describes the disk, and outlasts the member's data.
+ * fields of the member's record, one file that is replaced atomically. The WAL mark (`member/wal-mark`) records how far
+ * the WAL has reached, so that a start can detect lost entries. It has its own file because it is overwritten every
+ * second, and the list of repairs because it describes the disk, and outlasts the member's data.
  * `storage/marker-file.ts` adds the checksums. Each reader returns undefined for a value that no release has written.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -123,7 +124,7 @@ export interface IncarnationRecord {
 }
 
 /**
- * Records that the data is, or was, the copy that a standby (--follow) keeps of another cluster, called the source
+ * Records that the data is, or was, the copy that a standby keeps of another cluster, called the source
  * (`server/cluster/follow`).
  */
 export interface FollowRecord {

@@ -1,7 +1,7 @@
 /**
  * A batch of up to 512 unsynced watchers that catch up with one shared scan of the history (etcd
- * mvcc/watchable_store.go syncWatchers). The scan runs in slices (short steps, between which the event loop runs) and
- * keeps its position between them, so a watcher that is 500,000 revisions behind costs a single pass.
+ * mvcc/watchable_store.go syncWatchers). The scan runs in slices and keeps its position between them, so a watcher that
+ * is 500,000 revisions behind costs a single pass.
  *
  * During a slice, each watcher collects its events in one open response. The response is queued when the slice ends. If
  * the slice ended in the middle of the response's last revision, the response stays open: a revision is never split.

@@ -3,8 +3,7 @@
  * protobuf field, so their encodings can be concatenated into blocks (buffers of several events). A million deletions
  * become a few thousand blocks, which are encoded before the turn in which the deletions become visible.
  *
- * A group is the watchers of one key or range, and a bundle is those of a group with the same stream and options
- * (`watcher-group.ts`).
+ * `watcher-group.ts` defines groups and bundles.
  */
 
 import { assert } from "../../base/assert.ts";

@@ -3,10 +3,10 @@
  * A watcher whose stream is full becomes unsynced (`unsynced-watchers.ts`) and reads the change later.
  *
  * Notifying costs the number of changes times the number of matching range watchers. This work is counted in "looks":
- * one look matches one change against one bundle (the watchers of one stream with the same range and options). If a
- * write exceeds `looksMax`, range watchers become unsynced too. They are removed from the watcher index
- * (`watcher-index.ts`) before any event of the revision is queued, so they later get the whole revision. A single-key
- * watcher sees at most one change per revision, and stays synced.
+ * one look matches one change against one bundle (`watcher-group.ts`). If a write exceeds `looksMax`, range watchers
+ * become unsynced too. They are removed from the watcher index (`watcher-index.ts`) before any event of the revision is
+ * queued, so they later get the whole revision. A single-key watcher sees at most one change per revision, and stays
+ * synced.
  */
 import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -35,8 +35,8 @@ export class SyncedWatchers {
   /** Work counted against `looksMax` in the current turn. */
   #looks: number;
   /**
-   * The matching groups of all changes being notified, concatenated. A group is the watchers of one key or range. The
-   * groups of change `e` start at `#groupsFrom[e]`.
+   * The matching groups of all changes being notified, concatenated. The groups of change `e` start at
+   * `#groupsFrom[e]`.
    */
   readonly #groups: WatcherGroup[];
   readonly #groupsFrom: number[];

@@ -1,8 +1,7 @@
 /**
  * Watchers that lag behind the current revision (etcd's `unsynced`). They wait until their stream's queue has space,
- * and then read the history in slices (short steps), in batches of up to 512 watchers that share one scan
- * (`catch-up-batch.ts`). A watcher returns to the owner (`watch-hub.ts`) when it has caught up or its history was
- * compacted.
+ * and then read the history in slices, in batches of up to 512 watchers that share one scan (`catch-up-batch.ts`). A
+ * watcher returns to the owner (`watch-hub.ts`) when it has caught up or its history was compacted.
  *
  * Watchers fall into distance classes by their lag: up to 64 revisions, 256, 1024, and so on. Each class runs one scan
  * at a time. So a watch that starts right after a list request does not wait for watchers that are far behind, and

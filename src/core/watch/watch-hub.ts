@@ -10,8 +10,8 @@
  * - Every change up to the hub's revision has been queued for a synced watcher. So a progress response, which is queued
  *   after those events, never overtakes one.
  * - `notify` never waits, and buffers nothing for a stream whose queue is full. That stream's watchers become unsynced
- *   and read the history later in slices (short steps, one per `catchUp` call), up to 512 per scan. The same happens to
- *   range watchers when a write has too many changes (`synced-watchers.ts`).
+ *   and read the history later in slices (one per `catchUp` call), up to 512 per scan. The same happens to range
+ *   watchers when a write has too many changes (`synced-watchers.ts`).
  *
  * `notify` must be called once per write transaction, in revision order, before control returns to the event loop.
  */

@@ -2,10 +2,9 @@
  * The state of one client's watch stream: its watchers by ID, and its queue of unsent responses, which is limited in
  * bytes and in events.
  *
- * A change takes one queue entry per bundle (the stream's watchers with the same range and options), however many
- * watchers the bundle has. While the stream lags, new changes are merged into the bundle's newest entry, so a slower
- * client gets fewer, larger messages. A control response (one without events) is a barrier: later changes are never
- * merged into an entry before it.
+ * A change takes one queue entry per bundle (`watcher-group.ts`), however many watchers the bundle has. While the
+ * stream lags, new changes are merged into the bundle's newest entry, so a slower client gets fewer, larger messages. A
+ * control response (one without events) is a barrier: later changes are never merged into an entry before it.
  *
  * {@link WatchSignals.streamReady} fires once when the queue becomes non-empty. The owner then calls `take()`, at its
  * own pace, until it returns undefined. A slow client delays no other client: when its queue is full, its watchers

@@ -1,7 +1,6 @@
 /**
  * Checks for backup problems that could make a restore pick the wrong data: diverging backup histories, and wrong
- * clocks. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
+ * clocks. `backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";

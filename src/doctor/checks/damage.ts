@@ -120,8 +120,8 @@ function lastResortSteps(
 }
 
 /**
- * Steps for a damaged standby (a read-only copy of another cluster, started with --follow). A restore is the last
- * resort, because it turns the standby into a second cluster that accepts writes.
+ * Steps for a damaged standby. A restore is the last resort, because it turns the standby into a second cluster that
+ * accepts writes.
  */
 function standbySteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   return [

@@ -185,8 +185,8 @@ function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
 }
 
 /**
- * Reports a stale backup, unless the member is a standby (started with --follow) whose lag behind its source cluster
- * explains the age. A standby can only back up what it has copied, and follow.ts reports that lag.
+ * Reports a stale backup, unless the member is a standby whose lag behind its source cluster explains the age. A
+ * standby can only back up what it has copied, and follow.ts reports that lag.
  */
 function staleUnlessStandbyLags(survey: Survey, newestMs: number, url: string): Finding | Skip {
   const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));

@@ -1,4 +1,4 @@
-/** Checks that each standby (a member started with --follow) keeps up with its source cluster. */
+/** Checks that each standby (`server/cluster/follow/follower.ts`) keeps up with its source cluster. */
 import { progressText } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";

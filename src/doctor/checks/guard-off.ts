@@ -1,7 +1,6 @@
 /**
- * Describes the members whose quota guard is off. This is not a fault in itself, so it produces no finding. The quota
- * guard (quota-guard.ts) keeps a full database writable by rejecting only the writes to the resources (key prefixes)
- * that filled it.
+ * Describes the members whose quota guard (`core/space/quota-guard.ts`) is off. This is not a fault in itself, so it
+ * produces no finding.
  */
 import { GUARD_OFF, type GuardOffReason } from "../../base/text/quota-guard-off.ts";
 import { isStandby, metricsOf, namesOf, responding } from "../cluster-facts.ts";

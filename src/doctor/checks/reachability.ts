@@ -252,8 +252,8 @@ function confirmStep(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl):
 
 function foreignEndpoint(survey: Survey, endpoint: EndpointSurvey, etcdctl: Etcdctl): Finding {
   const { url, state, follow } = endpoint;
-  // One of the two clusters may be a standby (--follow) that copies the other. Never advise stopping the cluster that
-  // is being copied.
+  // One of the two clusters may be a standby that copies the other. Never advise stopping the cluster that is being
+  // copied.
   const hasStandby = follow !== undefined || responding(survey).some(isStandby);
   const advice = hasStandby
     ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."

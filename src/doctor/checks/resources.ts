@@ -1,7 +1,6 @@
 /**
- * Checks which resources (key prefixes) fill the database: writes rejected by the quota guard, growth towards the
- * quota, and prefix quotas. The quota guard (quota-guard.ts) keeps a full database writable by rejecting only the
- * writes to the resources (key prefixes) that filled it.
+ * Checks which resources fill the database: writes rejected by the quota guard, growth towards the quota, and prefix
+ * quotas. `core/space/quota-guard.ts` defines the quota guard.
  */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";

@@ -1,9 +1,9 @@
 /**
- * A source (source.ts) that reads a backup archive, which holds full snapshots ("bases") and the Raft log after them.
- * It replays the log from the nearest base into a temporary database and skips compactions, so that database has every
- * version since the base. When an older revision is first read, another such database is built from an older base. Time
- * and disk space therefore depend on the distance between bases, not on the archive's size. Older revisions are
- * followed through the whole lineage, also to before a restore (timeline.ts).
+ * A source (source.ts) that reads a backup archive, which holds bases and the Raft log after them. It replays the log
+ * from the nearest base into a temporary database and skips compactions, so that database has every version since the
+ * base. When an older revision is first read, another such database is built from an older base. Time and disk space
+ * therefore depend on the distance between bases, not on the archive's size. Older revisions are followed through the
+ * whole lineage, also to before a restore (timeline.ts).
  */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../../backup/archive/catalog.ts";
@@ -42,8 +42,8 @@ export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
   /** The highest revision that the caller will read, so that replay can stop there. */
   readonly revision?: number | undefined;
   /**
-   * Selects one of the archive's backup histories. A backup history is the part of the archive that one cluster wrote,
-   * from its creation or restore on (docs/guide/backup.md).
+   * Selects one of the archive's backup histories. `backup/archive/catalog.ts` defines backup histories, bases and
+   * segments.
    */
   readonly history?: string | undefined;
   /** Files with private keys for an archive encrypted with `age`. */

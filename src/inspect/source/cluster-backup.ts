@@ -1,7 +1,6 @@
 /**
  * The part of a backup archive that belongs to a live cluster: the backup history that it writes to, and those that it
- * was restored from. A backup history is the part of the archive that one cluster wrote, from its creation or restore
- * on (docs/guide/backup.md).
+ * was restored from.
  */
 import type { Archive } from "../../backup/archive/archive.ts";
 import { type Catalog, listArchive, listEnds } from "../../backup/archive/catalog.ts";

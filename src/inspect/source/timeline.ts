@@ -1,6 +1,5 @@
 /**
- * Maps a cluster's revisions to the backup histories that hold them. A backup history is the part of an archive that
- * one cluster wrote, from its creation or restore on (docs/guide/backup.md). These functions are pure.
+ * Maps a cluster's revisions to the backup histories that hold them. These functions are pure.
  *
  * A restore normally raises the revision, so the changes that it left behind keep revisions of their own, and stay
  * readable. If it does not, the restored cluster uses their revisions again, and only --history reaches them.

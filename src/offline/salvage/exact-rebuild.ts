@@ -1,8 +1,4 @@
-/**
- * The lossless methods of rebuilding a damaged database with the help of the WAL.
- *
- * A "hole" is a key range whose pages could not be read.
- */
+/** The lossless methods of rebuilding a damaged database with the help of the WAL. */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";

@@ -1,5 +1,6 @@
 /**
- * Fills a hole (a lost range) in the `key` bucket from leaf pages elsewhere in the file, which may have been freed.
+ * Fills a hole (`salvaged-database.ts`) in the `key` bucket from leaf pages elsewhere in the file, which may have been
+ * freed.
  *
  * A revision's record never changes, and new records are only appended. So any intact leaf holds records that were
  * really written, and between its first and last record it lacks only those that a compaction removed.

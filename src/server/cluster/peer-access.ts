@@ -17,8 +17,8 @@ import type { Member } from "../member/member.ts";
 
 /**
  * - `status`: describes the member, and holds none of its data.
- * - `member`: etcd's protocol between members, or no more than that gives. A standby (--follow) has no peers, and its
- *   peer port may be less protected than its source's, so it serves these routes only after its promotion.
+ * - `member`: etcd's protocol between members, or no more than that gives. A standby has no peers, and its peer port
+ *   may be less protected than its source's, so it serves these routes only after its promotion.
  * - `data`: gives out keys or values, so the caller must be as trusted as one who gets them at the client port.
  */
 type RouteKind = "status" | "member" | "data";

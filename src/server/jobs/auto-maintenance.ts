@@ -1,9 +1,6 @@
 /**
  * Builds the background jobs of --auto-maintenance: the quota guard, recovery from NOSPACE, defragmentation, space
  * warnings and the comparison of compaction hashes.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
  */
 import { NONE } from "../../core/raft/types.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";

@@ -258,9 +258,8 @@ function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
 }
 
 /**
- * Builds the check of writes against the prefix quotas and the quota guard (which, at the backend quota, rejects only
- * events and the resources that filled the database). Returns undefined if neither is configured. The store must track
- * the usage of the prefixes from {@link prefixLimits}.
+ * Builds the check of writes against the prefix quotas and the quota guard (`core/space/quota-guard.ts`). Returns
+ * undefined if neither is configured. The store must track the usage of the prefixes from {@link prefixLimits}.
  */
 function createAdmission(config: MemberConfig, store: Store, trend: UsageTrend): Admission | undefined {
   const { quotaGuard: mode, quotaBackendBytes: quotaBytes } = config;

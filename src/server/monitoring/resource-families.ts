@@ -1,9 +1,6 @@
 /**
- * The metrics of space usage per resource (a Kubernetes resource type or other key prefix), of the quota guard and of
- * prefix quotas. etcd has none of them.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
+ * The metrics of space usage per resource, of the quota guard (`core/space/quota-guard.ts`) and of prefix quotas. etcd
+ * has none of them.
  */
 import type { CallGate } from "../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../api/grpc/unary-method.ts";
@@ -214,8 +211,8 @@ function namedResources(member: ResourceMetricsHost): Set<Resource> {
 }
 
 /**
- * Returns the quota guard if it can reject writes. The guard of a standby (--follow) cannot: a standby copies every
- * resource, and uses its guard only for the reserve above the quota.
+ * Returns the quota guard if it can reject writes. The guard of a standby cannot: a standby copies every resource, and
+ * uses its guard only for the reserve above the quota.
  */
 function refusingGuard({ follower, state }: ResourceMetricsHost): QuotaGuard | undefined {
   return follower === undefined ? state.admission?.guard : undefined;

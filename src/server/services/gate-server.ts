@@ -23,10 +23,7 @@ import { refuseWithoutCopy } from "./standby-calls.ts";
 
 /** After this many election timeouts without a leader, streams that require a leader are failed. */
 const NO_LEADER_TIMEOUTS = 3;
-/**
- * A lease renewal is the only write that is not a Raft proposal, so a read-only standby (a member with --follow) must
- * reject it here.
- */
+/** A lease renewal is the only write that is not a Raft proposal, so a read-only standby must reject it here. */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 type GateHost = StandbyHost &

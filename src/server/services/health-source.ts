@@ -52,8 +52,8 @@ export function probeRead(member: ProbeHost, serializable: boolean): Promise<str
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // A standby (a member with --follow) that has a problem is likewise live but not ready. A restart would only make
-    // its initial copy of the source cluster start over, and would not help a standby that has stopped following.
+    // A standby that has a problem is likewise live but not ready. A restart would only make its initial copy of the
+    // source cluster start over, and would not help a standby that has stopped following.
     const problem = standbyProblem(member);
     if (problem !== undefined) {
       serve({ message: problem });

@@ -217,8 +217,8 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
-    // Reject the health probe of an unhealthy standby (--follow) before checking permissions, because `etcdctl endpoint
-    // health` treats "permission denied" as healthy.
+    // Reject the health probe of an unhealthy standby before checking permissions, because `etcdctl endpoint health`
+    // treats "permission denied" as healthy.
     const unhealthy = this.#member.follower && refuseHealthRead(this.#member, request);
     if (unhealthy !== undefined) throw unhealthy;
     if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));

@@ -1,6 +1,6 @@
 /**
- * Decides which reads a standby (a member with --follow) rejects: almost all of them until its initial copy is
- * complete or while it is less protected than its source, and health checks once it has stopped following.
+ * Decides which reads a standby rejects: almost all of them until its initial copy is complete or while it is less
+ * protected than its source, and health checks once it has stopped following.
  */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";

@@ -1,9 +1,6 @@
 /**
  * Checks a write against the quota guard and the prefix quotas (`core/space/admission.ts`) before it is proposed, and
  * logs writes that exceed a prefix quota.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";

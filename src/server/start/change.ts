@@ -1,9 +1,6 @@
 /**
  * Carries out the actions of `core/start/start-table.ts` that change files. Each action is safe to interrupt, and the
- * data directory is surveyed again afterwards. A survey reads the data directory without changing it.
- *
- * The WAL mark is the file `member/wal-mark`, which records how far the WAL has reached, so that a start can detect
- * lost entries.
+ * data directory is surveyed again afterwards.
  */
 import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";

@@ -36,9 +36,8 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
     reason: found.logProblem,
     result: isAlone ? "it goes on without them" : "it takes them from the other members, if one has them",
   });
-  // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole (a
-  // run of zeros followed by later writes), it is truncated there. In that case keep the mark's indexes: they must
-  // still be compared with the truncated WAL.
+  // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole, it
+  // is truncated there. In that case keep the mark's indexes: they must still be compared with the truncated WAL.
   const mark = log.hasHole ? found.mark! : { ...found.mark!, heldIndex: 0, receivedIndex: 0 };
   await writeMarker(environment, "walMark", { ...mark, doubtIndex: isAlone ? 0 : 1 });
   if (log.hasHole) {

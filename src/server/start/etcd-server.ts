@@ -53,8 +53,8 @@ export type { EtcdServer };
 const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
 /**
- * How long client connections wait while a standby (--follow) restarts or copies a small source cluster. Shorter than
- * etcdctl's dial timeout.
+ * How long client connections wait while a standby restarts or copies a small source cluster. Shorter than etcdctl's
+ * dial timeout.
  */
 const STANDBY_WAIT_MS = 1500;
 
@@ -262,8 +262,8 @@ class ListeningMember implements MemberRun {
   }
 
   /**
-   * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby (--follow) may take hours to copy its source cluster for
-   * the first time, and the standby accepts clients meanwhile to report its progress (`services/standby-calls.ts`).
+   * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby may take hours to copy its source cluster for the first
+   * time, and the standby accepts clients meanwhile to report its progress (`services/standby-calls.ts`).
    */
   async #awaitBriefly(serves: Promise<void>): Promise<void> {
     const waited = deferred();

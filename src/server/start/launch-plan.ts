@@ -2,11 +2,8 @@
  * Turns the decision to run the member into the arguments of `runMember()`, and into the background jobs that complete
  * the start.
  *
- * Markers are what etcd-ts keeps in the data directory (`markers.ts`). One is the WAL mark, which
- * records how far the WAL has reached, so that a start can detect lost entries. The survey is the read-only examination
- * of the data directory on which the decision was based. With --join or --initial-cluster-state=auto, an empty member
- * first searches for its cluster (`cluster-search.ts`): it adds itself to a running cluster, or agrees with the other
- * initial members on a new one.
+ * With --join or --initial-cluster-state=auto, an empty member first searches for its cluster (`cluster-search.ts`): it
+ * adds itself to a running cluster, or agrees with the other initial members on a new one.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -221,8 +218,8 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
 }
 
 /**
- * Resolves to the `follow` record if the member is to run as a standby (--follow), which replicates another cluster.
- * The record is made durable before the WAL is created, so a standby's data never exists without it.
+ * Resolves to the `follow` record if the member is to run as a standby. The record is made durable before the WAL is
+ * created, so a standby's data never exists without it.
  */
 async function prepareFollowing(
   { environment, survey }: Round,

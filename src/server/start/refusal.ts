@@ -150,8 +150,7 @@ export async function refusalOf(row: RefusingRow, inquiry: Inquiry): Promise<Err
 }
 
 /**
- * Reports the most serious damage that the survey (the examination of the data directory) found. Also the error for a
- * repair that failed.
+ * Reports the most serious damage that the survey of the data directory found. Also the error for a repair that failed.
  */
 export async function unusableFilesError(inquiry: Inquiry): Promise<Error> {
   const { environment, survey, found } = inquiry.round;

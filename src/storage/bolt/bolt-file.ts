@@ -184,8 +184,8 @@ export class BoltFile {
   }
 
   /**
-   * True if the newest meta page's seal (the record of the root page's checksum) was damaged when the file was opened.
-   * The pages were then verified without the seal.
+   * True if the newest meta page's seal (`codec/bolt/meta.ts`) was damaged when the file was opened. The pages were
+   * then verified without the seal.
    */
   get hadDamagedSeal(): boolean {
     return this.pager.verifier.isCoverageInDoubt;

@@ -2,9 +2,9 @@
  * Scans past the "hole", the point where the last WAL segment stops being readable, to distinguish a torn write from
  * corruption (ADR 0002).
  *
- * Only a sync mark (a record that says that all earlier bytes were durable) proves corruption. Intact entries and hard
- * states after the hole do not: one write by this server can hold any number of saves, a follower's commit index may
- * cover entries of the same write, and a WAL does not record which program wrote it.
+ * Only a sync mark (`codec/wal/sync-mark.ts`) proves corruption. Intact entries and hard states after the hole do not:
+ * one write by this server can hold any number of saves, a follower's commit index may cover entries of the same write,
+ * and a WAL does not record which program wrote it.
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { FRAME_LENGTH_BYTES, RecordType } from "../../codec/wal/record.ts";

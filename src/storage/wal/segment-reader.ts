@@ -2,8 +2,6 @@
  * Reads the records of segment files in order, in chunks of 256 kB (larger for long records). Each chunk blocks the
  * event loop for about a millisecond, however large the WAL is. Formats: `codec/wal`. Behaviour: etcd
  * server/storage/wal/wal.go ReadAll and decoder.go.
- *
- * A sync mark is a record that says that all earlier bytes of the segment were durable (`sync-mark.ts`).
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType, SECTOR_BYTES } from "../../codec/wal/record.ts";

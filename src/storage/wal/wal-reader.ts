@@ -180,10 +180,7 @@ export class ContentsCollector implements RecordVisitor {
     this.#isWriteMarked = this.#isTermMarked = false;
   }
 
-  /**
-   * True if a write in the last Raft term has a sync mark (a record that says that all earlier bytes are durable). This
-   * server writes one at every start; etcd never does.
-   */
+  /** True if a write in the last Raft term has a sync mark. This server writes one at every start; etcd never does. */
   get isTermMarked(): boolean {
     return this.#isTermMarked;
   }

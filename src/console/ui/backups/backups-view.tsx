@@ -1,8 +1,4 @@
-/**
- * The Backups view: shows what the archive can restore, and the actions for a selected point in time ("moment"). A
- * backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
- */
+/** The Backups view: shows what the archive can restore, and the actions for a selected point in time ("moment"). */
 
 import { Archive, FolderOpen, GitCompare } from "lucide-preact";
 import type { VNode } from "preact";

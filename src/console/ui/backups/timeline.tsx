@@ -1,8 +1,4 @@
-/**
- * Shows the restorable periods and gaps of one backup history, with a slider and an input field to pick a time. A
- * backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
- */
+/** Shows the restorable periods and gaps of one backup history, with a slider and an input field to pick a time. */
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { BackupHistory, Period } from "../../protocol.ts";

@@ -1,7 +1,4 @@
-/**
- * The Overview view: a summary of the cluster's health, or basic facts about an offline source (a snapshot, data
- * directory or backup).
- */
+/** The Overview view: a summary of the cluster's health, or basic facts about an offline source. */
 
 import { HardDrive } from "lucide-preact";
 import type { VNode } from "preact";
@@ -170,7 +167,7 @@ const STATES = {
   stopped: { tone: "bad", text: "Stopped" },
 } as const;
 
-/** Shows the replication status of a standby (--follow). Doctor's findings explain why it has stopped or lags. */
+/** Shows the replication status of a standby. Doctor's findings explain why it has stopped or lags. */
 function Following(follow: Follow): VNode {
   const { lagSeconds, lastEqual: equal, snapshot } = follow;
   const { tone, text } = STATES[follow.state];

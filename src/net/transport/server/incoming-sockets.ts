@@ -1,9 +1,6 @@
 /**
  * A transport's listeners and the sockets that they accept, from the TCP connection through the TLS handshake to the
  * first bytes, which identify the protocol.
- *
- * A *guest* is a connection that arrives after clients have used up the memory budget. It may make only unary calls
- * (guests.ts).
  */
 import { once } from "node:events";
 import { rmSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * Copies the users and roles of the source cluster to a standby (--follow), for the length of one session.
+ * Copies the users and roles of the source cluster to a standby, for the length of one session.
  *
  * Only a snapshot has password hashes, and a snapshot may have to wait for the read budget (`source-budget.ts`). So
  * revocations do not wait for it: they are read with small requests, and applied at once. Grants do wait, because the

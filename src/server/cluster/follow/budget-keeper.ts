@@ -1,6 +1,6 @@
 /**
- * Maintains and persists the budget of a standby (--follow): the rate limit on its expensive reads from the cluster
- * that it replicates (`source-budget.ts`). Work is charged on disk before it starts, so a crash cannot reset the limit.
+ * Maintains and persists a standby's read budget (`source-budget.ts`). Work is charged on disk before it starts, so a
+ * crash cannot reset the limit.
  */
 import { LateAttempts, type Transfer } from "../../../base/transfer-speed.ts";
 import {

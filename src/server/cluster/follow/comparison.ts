@@ -4,8 +4,6 @@
  *
  * A hash covers the key history since the source's last compaction. The standby may keep more history, so it hashes as
  * if it had compacted at the same revision.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 import { assert } from "../../../base/assert.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../../base/bytes.ts";

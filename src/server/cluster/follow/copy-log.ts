@@ -2,8 +2,6 @@
  * Proposes copied writes to a standby's own Raft log. It proposes one batch at a time, and only when all earlier
  * entries are applied. Each batch is therefore applied to the state for which it was planned, and an alarm cannot
  * reject one revision and then let the next one through.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import type { LogRequest } from "../../../core/follow/revision-request.ts";

@@ -1,9 +1,6 @@
 /**
  * A standby's state that outlives a connection: what it knows about its copy and the source cluster. The durable part,
  * `record`, is stored in the member's record.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source. A
- * session is one connection to the source (`session.ts`).
  */
 import { idHex, latin1Bytes } from "../../../base/bytes.ts";
 import { CopyLag } from "../../../core/follow/copy-lag.ts";

@@ -2,8 +2,6 @@
  * Replaces a running standby's database through the code that installs a snapshot from a Raft leader. A crash therefore
  * leaves either the old database or the new one, and continuous backup continues its existing sequence of backups in
  * the archive, with a gap.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 
 import { AlarmStore } from "../../../core/alarm/alarm-store.ts";

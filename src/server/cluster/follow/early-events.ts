@@ -2,8 +2,6 @@
  * Buffers the source's watch events while a standby receives and installs a snapshot. Without this, a source that
  * compacts more often than a snapshot takes would always have compacted the snapshot's revision, and the standby would
  * take snapshots forever.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import type { Source } from "./source.ts";
 import type { EventGroup } from "./source-watch.ts";

@@ -1,9 +1,4 @@
-/**
- * The errors that a standby handles in some other way than by simply reconnecting.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source. A
- * session is one connection to the source (`session.ts`).
- */
+/** The errors that a standby handles in some other way than by simply reconnecting. */
 
 /** The source's data is not a continuation of the copy, as after a wipe or a restore. The standby stops following. */
 export class SourceConflict extends Error {

@@ -1,8 +1,4 @@
-/**
- * The Prometheus metrics of a standby. They have samples only while the member follows a source cluster.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
- */
+/** The Prometheus metrics of a standby. They have samples only while the member follows a source cluster. */
 import type { MetricFamilies } from "../../../api/http/metric-families.ts";
 import type { FollowStatus } from "../../../proto/follow-methods.ts";
 import type { Member } from "../../member/member.ts";

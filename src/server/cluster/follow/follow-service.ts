@@ -1,8 +1,6 @@
 /**
  * Serves the RPCs of `follow-methods.ts`: status, promote and reset. Every member serves them, so that a client can ask
  * any member whether it is a standby.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import type { CallGate } from "../../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../../api/grpc/unary-method.ts";

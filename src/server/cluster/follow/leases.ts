@@ -2,8 +2,6 @@
  * Copies the source's leases to a standby. A watch does not report leases, so the standby queries them. The source may
  * grant a lease ID again with another TTL, but only after the old lease has lost its keys. So the standby reads a
  * lease's TTL whenever the lease gets its first key, and replaces an outdated lease while it has no keys.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import type { LogRequest } from "../../../core/follow/revision-request.ts";

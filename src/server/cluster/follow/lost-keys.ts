@@ -3,8 +3,6 @@
  * was rolled back and then compacted looks as if it had deleted those keys, so this may be their only copy.
  *
  * Only the missing keys are saved, and each of them once. Whole copies would fill the disk of a standby with many gaps.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { latin1, latin1Bytes } from "../../../base/bytes.ts";
 import { type BackendReader, Bucket } from "../../../core/mvcc/backend.ts";

@@ -1,5 +1,5 @@
 /**
- * Ends a changed password's access to a standby (--follow) before a snapshot has brought the new hash (ADR 0065).
+ * Ends a changed password's access to a standby before a snapshot has brought the new hash (ADR 0065).
  *
  * The source's auth revision shows that a password may have changed, but not whose. While it differs from the copy's,
  * or the source refuses the standby's own login, no token counts until its user has logged in again and the source has

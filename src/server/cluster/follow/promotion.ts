@@ -1,8 +1,6 @@
 /**
  * The two commands that stop following: `follow promote` makes a standby writable, and `follow reset` discards a copy
  * that conflicts with its source.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
  */
 
 import { textError } from "../../../base/errors/etcd-error.ts";

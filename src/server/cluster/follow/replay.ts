@@ -1,8 +1,4 @@
-/**
- * Watches all keys of the source cluster, and replays each revision as one entry in the standby's Raft log.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
- */
+/** Watches all keys of the source cluster, and replays each revision as one entry in the standby's Raft log. */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import { type LogRequest, RevisionRequest } from "../../../core/follow/revision-request.ts";
 import { Slices } from "../../../io/slices.ts";

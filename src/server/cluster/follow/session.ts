@@ -1,9 +1,6 @@
 /**
  * One connection from a standby to a member of its source cluster. Nothing is copied until {@link Session.open} has
  * verified that the source's data is a continuation of the copy (ADR 0065).
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
- * The read budget is the rate limit on expensive reads from the source (`source-budget.ts`).
  */
 import { parseVersion, versionText } from "../../../base/text/semver.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";

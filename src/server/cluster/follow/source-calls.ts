@@ -1,6 +1,6 @@
 /**
- * The transport layer of `Source` (`source.ts`), through which a standby (--follow) reads the cluster that it
- * replicates. It logs in, sets a deadline on every call, and checks that all responses come from the same cluster.
+ * The transport layer of `Source` (`source.ts`), through which a standby reads the cluster that it replicates. It logs
+ * in, sets a deadline on every call, and checks that all responses come from the same cluster.
  */
 
 import { idHex } from "../../../base/bytes.ts";

@@ -1,8 +1,4 @@
-/**
- * A standby's connection to one member of the source cluster. Implemented by GrpcChannel, and by the simulator.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
- */
+/** A standby's connection to one member of the source cluster. Implemented by GrpcChannel, and by the simulator. */
 
 import type { CallOptions } from "../../../net/transport/client/grpc-channel.ts";
 import type { BodyLink } from "../../../net/transport/client/response-body.ts";

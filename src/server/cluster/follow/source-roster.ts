@@ -1,8 +1,6 @@
 /**
  * Tracks the source cluster's members in a standby's record, with the URLs at which each has
  * responded. The standby uses them to find a member to read from.
- *
- * A standby is a member started with --follow, which replicates another cluster, the source.
  */
 import { isDeepStrictEqual } from "node:util";
 import { otherUrls, type Reached, staleUrls, withList, withReached } from "../../../core/follow/source-members.ts";

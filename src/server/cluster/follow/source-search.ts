@@ -1,8 +1,4 @@
-/**
- * Chooses the member of the source cluster that a standby reads from.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
- */
+/** Chooses the member of the source cluster that a standby reads from. */
 
 import { idHex } from "../../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";

@@ -1,6 +1,6 @@
 /**
- * Downloads one snapshot of the source cluster for a standby (--follow). The caller, `Source`, has already charged the
- * download to the standby's rate limit on expensive reads (`source-budget.ts`).
+ * Downloads one snapshot of the source cluster for a standby. The caller, `Source`, has already charged the download to
+ * the read budget (`source-budget.ts`).
  */
 import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.ts";

@@ -5,9 +5,6 @@
  * So this uses a series of watches with deadlines. Each one is first charged to the read budget, and checked to reach
  * the same cluster, not wiped or restored. A watch is not renewed while it delivers a backlog, because the source would
  * have to resend all events in flight.
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
- * The read budget is the rate limit on expensive reads from the source (`source-budget.ts`).
  */
 import { utf8Text } from "../../../base/bytes.ts";
 import { FieldStream, MESSAGE_END } from "../../../codec/grpc/field-stream.ts";

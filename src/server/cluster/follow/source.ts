@@ -1,9 +1,7 @@
 /**
  * All requests that a standby sends to a member of its source cluster. This class enforces the guarantees of ADR 0065:
  * no request changes a key, a lease or a user, every request has a deadline, and expensive requests wait for the read
- * budget, a rate limit (`budget-keeper.ts`).
- *
- * A standby is a member started with --follow. "The copy" is its replica of the data of another cluster, the source.
+ * budget (`budget-keeper.ts`).
  */
 
 import { EMPTY_BYTES, utf8Text } from "../../../base/bytes.ts";

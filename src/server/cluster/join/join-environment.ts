@@ -47,10 +47,7 @@ export interface JoinPeers {
 
 export interface JoinArchive {
   isEmpty(): Promise<boolean>;
-  /**
-   * Returns the restore point (a string that names a state to restore) of the newest state, as input for
-   * {@link restore}.
-   */
+  /** Returns the restore point (`first-state.ts`) of the newest state, as input for {@link restore}. */
   newestPoint(): Promise<string>;
   /** Writes the data directory of a member of the new cluster with this token. */
   restore(point: string, token: string): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Stages (writes to a temporary file) a replacement for a damaged database, from each kind of source: an empty
- * database, the member's own file, a peer, or the backup. `database-repair.ts` verifies the result.
+ * Stages a replacement for a damaged database, from each kind of source: an empty database, the member's own file, a
+ * peer, or the backup. `database-repair.ts` verifies the result.
  */
 
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
@@ -112,7 +112,7 @@ function download(environment: RepairEnvironment, owner: Owner, source: Member):
 
 /**
  * Stages the newest state in the backup archive. Indexes and terms repeat after a restore or a restart without data, so
- * the anchor (a hash of the log's last entries) must show that the archive holds this member's own Raft log.
+ * the anchor must show that the archive holds this member's own Raft log.
  */
 export async function stageFromBackup(environment: RepairEnvironment, { clusterId }: Owner): Promise<void> {
   const { backup, fileSystem, dirs } = environment;

@@ -90,8 +90,8 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
 }
 
 /**
- * Dials the cluster that a standby (--follow) replicates, with the --join-* credentials. The files are read on each
- * use, so they can be rotated.
+ * Dials the cluster that a standby replicates, with the --join-* credentials. The files are read on each use, so they
+ * can be rotated.
  */
 function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Platform): SourceDialer {
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };

@@ -1,9 +1,4 @@
-/**
- * The intervals and limits of continuous backup. A base is a database snapshot in the backup archive, and a segment is
- * a batch of Raft entries in it (docs/internals/backup-format.md).
- *
- * The shipper is the member that currently uploads the backup.
- */
+/** The intervals and limits of continuous backup. docs/internals/backup-format.md describes the archive. */
 import type { MemberConfig } from "../../config/member-config.ts";
 
 export interface BackupTuning {

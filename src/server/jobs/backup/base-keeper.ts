@@ -1,9 +1,8 @@
 /**
- * Uploads bases (database snapshots) to the backup archive and removes expired objects. Both run in the background, so
- * that they do not delay the upload of log segments.
+ * Uploads bases to the backup archive and removes expired objects. Both run in the background, so that they do not
+ * delay the upload of log segments.
  *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive. The shipper is the member that currently uploads the backup. A tip is the newest segment.
+ * A tip is the newest segment of a backup history.
  */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import { nextTimeMs } from "../../../backup/archive/object-names.ts";

@@ -1,10 +1,9 @@
 /**
  * One member's continuous backup (docs/internals/backup-format.md). One member at a time, the shipper, uploads Raft
- * entries to the archive as segments. The others stand by to take over. `shipping-step.ts` decides what to do next, and
- * this file performs the I/O.
+ * entries to the archive as segments. The others stand by to take over. `core/backup/shipping-step.ts` decides what to
+ * do next, and this file performs the I/O.
  *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive.
+ * `backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 
 import { isStepBack, memberOfWriter, newWriterId } from "../../../backup/archive/object-names.ts";

@@ -1,10 +1,7 @@
 /**
  * Finds the backup history that holds this member's Raft log, and tracks its newest segment. Cluster ID, term and index
- * can repeat after a restore, so a backup history is identified by its anchor, a hash of the Raft entry at a given
- * index. If several backup histories match, all members choose the newest.
- *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive. The shipper is the member that currently uploads the backup.
+ * can repeat after a restore, so a backup history is identified by its anchor at a given index
+ * (`backup/archive/entries.ts`). If several backup histories match, all members choose the newest.
  */
 
 import { UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";

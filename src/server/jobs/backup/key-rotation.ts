@@ -1,10 +1,9 @@
 /**
- * Requests a new base (database snapshot) if the shipper's own encryption keys cannot restore the newest backup. That
- * is so if the newest base, or a later segment (batch of Raft entries), is in plaintext or encrypted for other
- * recipients. Segments matter because a member that still has the old recipients uploads its last entries when it
- * stops, possibly after the base for the new recipients.
+ * Requests a new base if the shipper's own encryption keys cannot restore the newest backup. That is so if the newest
+ * base, or a later segment, is in plaintext or encrypted for other recipients. Segments matter because a member that
+ * still has the old recipients uploads its last entries when it stops, possibly after the base for the new recipients.
  *
- * The shipper is the member that currently uploads the backup. Recipients are the public keys of --backup-recipient.
+ * Recipients are the public keys of --backup-recipient.
  */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import type { BackupParts } from "./backup-parts.ts";

@@ -2,9 +2,6 @@
  * Maintains the archive's lineage, which records which backup history continues which (ADR 0055). This class records
  * the origin of a new backup history, saves the current one's ID in the data directory, and reports when a restore
  * would not produce this cluster's data.
- *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive. The shipper is the member that currently uploads the backup.
  */
 
 import { newHistoryId, type Point } from "../../../backup/archive/object-names.ts";

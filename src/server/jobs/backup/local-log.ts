@@ -1,8 +1,7 @@
 /**
  * Provides a member's applied Raft entries to the backup: from a size-limited queue in memory, or else from the WAL.
  *
- * A time mark records when an entry was applied (`time-marks.ts`). A mark is "late" if its entries may be older than
- * its time.
+ * `time-marks.ts` defines time marks. A mark is "late" if its entries may be older than its time.
  */
 import { anchorAfter, entryBytes, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";
@@ -18,10 +17,7 @@ import { TimeMarks } from "./time-marks.ts";
 import { readCommittedEntries } from "./wal-entries.ts";
 import { WallClock } from "./wall-clock.ts";
 
-/**
- * How far back the search for a non-empty entry goes when computing an anchor (the hash that identifies the Raft log at
- * an index). Each election adds one empty entry.
- */
+/** How far back the search for a non-empty entry goes when computing an anchor. Each election adds one empty entry. */
 const ANCHOR_ENTRIES_MAX = 32;
 /**
  * A follower counts as catching up for this long after a leader change. Its time marks are late while it catches up.

@@ -1,6 +1,6 @@
 /**
  * Merges old backup segments (batches of Raft entries in the archive) into larger ones in the background. The shipper
- * (the member that uploads the backup) does this when it takes over, and after every `mergeSegments` uploads.
+ * does this when it takes over, and after every `mergeSegments` uploads.
  */
 import type { Position } from "../../../backup/archive/object-names.ts";
 import type { BackupParts } from "./backup-parts.ts";

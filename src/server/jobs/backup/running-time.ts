@@ -2,9 +2,6 @@
  * Measures how long a backup history has been uploaded to, using only monotonic clocks. Each segment stores the total,
  * so that the next uploading member can continue it. Time in which no member uploads is not counted, so the difference
  * between two totals never exceeds the real elapsed time.
- *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive.
  */
 import { assert } from "../../../base/assert.ts";
 import type { BackupParts } from "./backup-parts.ts";

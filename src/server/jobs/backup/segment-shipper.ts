@@ -1,9 +1,6 @@
 /**
  * Uploads backup segments: batches of new Raft entries, empty segments (heartbeats), and the segment that starts a
  * backup history or follows a gap.
- *
- * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
- * the archive.
  */
 import { anchorAfter, encodeEntries } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";
@@ -19,8 +16,8 @@ import type { LineageKeeper } from "./lineage-keeper.ts";
 import type { RunningTime } from "./running-time.ts";
 
 /**
- * If a standby (--follow) loses contact with its source cluster for less than this, the outage is not announced in the
- * archive. A restore to a time within the outage still warns.
+ * If a standby loses contact with its source cluster for less than this, the outage is not announced in the archive. A
+ * restore to a time within the outage still warns.
  */
 const OUTAGE_MS_MIN = 5000;
 
@@ -69,9 +66,8 @@ export class SegmentShipper {
   }
 
   /**
-   * Returns true if the time mark (a record of when an entry was applied) is the first after a standby (--follow) lost
-   * contact with its source. Such a mark starts a new segment, after a heartbeat that announces the outage
-   * (`announcesOutage`).
+   * Returns true if the time mark is the first after a standby lost contact with its source. Such a mark starts a new
+   * segment, after a heartbeat that announces the outage (`announcesOutage`).
    */
   #endsOutage(mark: Mark, previous: Mark): boolean {
     const isStandby = this.#parts.member.follower !== undefined;
@@ -107,7 +103,7 @@ export class SegmentShipper {
 
   /**
    * Starts uploading from the member's current state, either after a gap in the current backup history or in a new one.
-   * A base (database snapshot) must be uploaded afterwards.
+   * A base must be uploaded afterwards.
    */
   async startFromCurrentState(): Promise<void> {
     const { member, log, writerId } = this.#parts;

@@ -36,10 +36,10 @@ export class TimeMarks {
   }
 
   /**
-   * Returns the marks for a backup segment (a batch of uploaded entries) from `after` to `lastIndex`, which must not be
-   * beyond {@link last}. Their times never decrease, and the final mark is normally at `lastIndex`. If the clock went
-   * backwards, the list stops earlier. The first mark after the jump gets its own segment, so that the segment names
-   * show the times on both sides of the jump.
+   * Returns the marks for a backup segment from `after` to `lastIndex`, which must not be beyond {@link last}. Their
+   * times never decrease, and the final mark is normally at `lastIndex`. If the clock went backwards, the list stops
+   * earlier. The first mark after the jump gets its own segment, so that the segment names show the times on both sides
+   * of the jump.
    */
   between(after: Point, lastIndex: number): Mark[] {
     const marks: Mark[] = [];

@@ -1,6 +1,6 @@
 /**
  * The wall clock for backup timestamps, with jump detection. A jump is a change in the wall clock's offset from the
- * monotonic clock. A time mark records in the backup when a Raft entry was applied (`time-marks.ts`).
+ * monotonic clock. `time-marks.ts` defines time marks.
  */
 import { CLOCK_TOLERANCE_MS } from "../../../backup/archive/object-names.ts";
 import type { Clock } from "../../../io/clock.ts";

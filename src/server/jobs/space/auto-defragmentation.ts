@@ -1,9 +1,6 @@
 /**
  * Defragments this member's database when the policy in `core/space` calls for it and the disk has enough free space.
  * Members stagger their runs.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
  */
 
 import { reasonOf } from "../../../base/errors/failure-reason.ts";

@@ -1,9 +1,6 @@
 /**
  * The marker `quotaBlame`. It stores the blame, the resources whose writes the quota guard rejects, so that a
  * restart does not admit a runaway writer again.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
  */
 import { type Blame, parseBlame } from "../../../core/space/blame.ts";
 import { ignoreFileError } from "../../../io/discard.ts";

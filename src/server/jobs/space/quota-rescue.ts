@@ -1,9 +1,6 @@
 /**
  * Recovers from a full quota, which has either raised this member's NOSPACE alarm or made the quota guard reject
  * writes. It compacts if --rescue-compaction allows that, and clears the alarm once there is enough free space.
- *
- * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
- * filled the database, and lets other writes use a reserve above the quota.
  */
 import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";

@@ -57,7 +57,7 @@ export class SpaceAdvice {
       "quota-size": humanBytes(state.quota.bytesMax),
       "largest-prefixes": largest.slice(0, PREFIXES_SHOWN).map((each) => `${each.name} ${humanBytes(sizeOf(each))}`),
     };
-    // A standby (--follow) needs different advice: it compacts when the cluster that it replicates does, so
+    // A standby needs different advice: it compacts when the cluster that it replicates does, so
     // --auto-compaction-retention would make it keep more history. And only that cluster can delete keys.
     if (this.#member.follower !== undefined)
       logger.warn("the copy is filling the quota; raise --quota-backend-bytes to at least the source's", fields);

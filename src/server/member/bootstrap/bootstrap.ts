@@ -4,7 +4,7 @@
  * - Without a WAL: a member of a new cluster starts from --initial-cluster. A joining member gets the member list and
  *   the cluster ID from its peers.
  * - With a WAL: its metadata holds the member ID and the cluster ID, and the member list comes from the database. The
- *   snapshot to start from was chosen by the survey, a read-only scan of the data directory before the start.
+ *   snapshot to start from was chosen by the survey of the data directory.
  */
 
 import { idHex, utf8 } from "../../../base/bytes.ts";

@@ -1,7 +1,6 @@
 /**
  * `doctor --backup-url`: finds the time of the newest backup in an archive, for clusters that do not report it in their
- * metrics. A backup history is the part of the archive that one cluster wrote, from its creation or restore on
- * (docs/guide/backup.md).
+ * metrics.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { listEnds } from "../../../../backup/archive/catalog.ts";

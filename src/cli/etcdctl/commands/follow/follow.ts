@@ -1,7 +1,6 @@
 /**
- * `etcdctl follow status`, `promote` and `reset`, which act on a standby: a member started with --follow, which is a
- * read-only copy of another cluster. The standby makes all decisions; these commands only send the request and print
- * the response.
+ * `etcdctl follow status`, `promote` and `reset`, which act on a standby. The standby makes all decisions; these
+ * commands only send the request and print the response.
  */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { progressText } from "../../../../base/text/human-bytes.ts";

@@ -105,8 +105,7 @@ export async function putInParallel(
   const random = new NodeRandom();
   const value = new Uint8Array(shape.valueBytes);
   const prefix = utf8(shape.prefix);
-  // A read-only standby (`etcd --follow`) rejects every put. Fail with that error, because the report would blame its
-  // speed.
+  // A read-only standby rejects every put. Fail with that error, because the report would blame its speed.
   let refusal: ClientError | undefined;
   await Promise.all(
     connections.map(async (connection) => {
