@@ -101,6 +101,7 @@ const TABLE: readonly [string, readonly Spec[], string][] = [
   ],
   ["one of its links is cut", [{ links: { 2: CUT } }, {}, {}], "3 link-cut"],
   ["a link is silent while it waits for the CPU", [{ cpuWaitShare: 0.8, links: { 2: CUT } }, {}, {}], "stays"],
+  ["only an overloaded voter claims to hear a silent one", [{ links: { 2: CUT } }, {}, { cpuWaitShare: 0.9 }], "stays"],
   ["nobody reaches a follower", [{ links: { 2: CUT } }, {}, { links: { 2: CUT } }], "stays"],
   [
     "a follower has just reconnected to the other",

@@ -32,3 +32,16 @@ test("an outage of any length is one slow sample, and the earlier samples are ke
   for (const outageMs of [1100, 1500, 60_000])
     assert.equal(slowSamplesAfter([100, 300, 100, outageMs, 100, outageMs, 100]), "1101010");
 });
+
+test("a gap ends a link's uptime even if the member took few samples during it", () => {
+  const meter = new LinkMeter(1n, 100);
+  const ownDelay = { lateMs: 0, waitMs: 0, waitShareMax: 0 };
+  const upMsAt = (nowMs: number, isHeard: boolean): number => {
+    const links = new Map([[1n, { ...UP, echoMs: nowMs - 1 }]]);
+    if (isHeard) meter.received({ sentMs: nowMs, periodMs: 100, facts: PLAIN_FACTS, vitals: NO_VITALS, links }, nowMs);
+    return meter.sample({ nowMs, ownDelay, activeSinceMs: 0 }).upMs;
+  };
+  assert.deepEqual([upMsAt(1000, true), upMsAt(1100, true), upMsAt(1400, false)], [100, 200, 300]);
+  assert.deepEqual([upMsAt(1900, false), upMsAt(2000, true), upMsAt(2100, true)], [100, 100, 200]);
+  assert.equal(upMsAt(3000, true), 100);
+});

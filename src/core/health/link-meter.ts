@@ -3,7 +3,8 @@
  * that its sender received, so every report completes a round trip. Reports share a connection with Raft's messages,
  * and wait for the same retransmissions.
  *
- * Silence is counted in samples, so that a pause of this process does not make its peers look silent.
+ * Silence is counted in samples, so that a pause of this process does not make its peers look silent. A gap that ends
+ * the link's uptime is measured by the clock: a member that samples rarely must not seem to hear a silent peer.
  *
  * A silent link is slow until it counts as cut. From then on the whole outage is one slow sample, however long it
  * lasts: it says nothing of the link's speed afterwards, but repeated outages still add up.
@@ -27,7 +28,7 @@ const SPELL_PERIODS = 600;
 const DRIFT_MAX = 0.02;
 
 export class LinkMeter {
-  /** The peer's latest report. Undefined for etcd and earlier etcd-ts releases. */
+  /** The peer's latest report. Undefined for etcd. */
   report: HealthReport | undefined = undefined;
   /** When that report arrived. */
   heardMs = 0;
@@ -43,6 +44,8 @@ export class LinkMeter {
   #echoMs = 0;
   /** The longest round trip since the last sample, or undefined if none has completed. */
   #roundTripMs: number | undefined = undefined;
+  /** When the latest round trip completed. */
+  #completedMs = 0;
   #silentMs = 0;
   #upMs = 0;
 
@@ -62,6 +65,8 @@ export class LinkMeter {
     // An echo from the future is that of an earlier run of this member.
     if (link === undefined || link.echoMs === 0 || link.echoMs === this.#echoMs || link.echoMs > nowMs) return;
     this.#echoMs = link.echoMs;
+    this.#endUptimeAfterGap(nowMs);
+    this.#completedMs = nowMs;
     // If the peer has held a report for more than a period, the next one was delayed on its way there.
     const roundTripMs = nowMs - link.echoMs - Math.min(link.heldMs, this.#periodMs);
     this.#roundTripMs = Math.max(this.#roundTripMs ?? 0, roundTripMs);
@@ -79,8 +84,8 @@ export class LinkMeter {
     readonly activeSinceMs: number | undefined;
   }): Link {
     const { nowMs, ownDelay, activeSinceMs } = now;
-    const periodMs = Math.max(this.#periodMs, this.report?.periodMs ?? 0);
-    // A peer that has reconnected and sends no reports was replaced by etcd or an earlier release.
+    const periodMs = this.#longerPeriodMs;
+    // A peer that has reconnected and sends no reports was replaced by etcd.
     const isReplaced = activeSinceMs !== undefined && activeSinceMs > this.heardMs;
     if (isReplaced && nowMs - activeSinceMs > CONNECTION_TIMEOUT_MS) this.report = undefined;
     const hasReports = this.report !== undefined;
@@ -89,6 +94,7 @@ export class LinkMeter {
     const isOutage = hasReports && this.#silentMs >= CUT_PERIODS * periodMs;
     this.#silentMs = isAlive ? 0 : this.#silentMs + this.#periodMs;
     const isUp = hasReports ? this.#silentMs < GAP_PERIODS * periodMs : isAlive;
+    if (hasReports) this.#endUptimeAfterGap(nowMs);
     this.#upMs = isUp ? this.#upMs + this.#periodMs : 0;
     const delayMs = hasReports ? Math.max(0, this.#roundTripMs ?? this.#silentMs - periodMs) : 0;
     this.#roundTripMs = undefined;
@@ -110,5 +116,14 @@ export class LinkMeter {
       echoMs: this.report?.sentMs ?? 0,
       heldMs: hasReports ? Math.max(0, nowMs - this.heardMs) : 0,
     };
+  }
+
+  /** Round trips complete at the pace of the end that reports less often. */
+  get #longerPeriodMs(): number {
+    return Math.max(this.#periodMs, this.report?.periodMs ?? 0);
+  }
+
+  #endUptimeAfterGap(nowMs: number): void {
+    if (nowMs - this.#completedMs > GAP_PERIODS * this.#longerPeriodMs) this.#upMs = 0;
   }
 }

@@ -30,8 +30,8 @@ export interface MemberHealth {
   readonly id: bigint;
   readonly isLearner: boolean;
   /**
-   * False for etcd and earlier etcd-ts releases, which send no reports. Of such a member, only the leader knows
-   * anything: how long it takes to acknowledge entries.
+   * False for etcd, which sends no reports. Of such a member, only the leader knows anything: how long it takes to
+   * acknowledge entries.
    */
   readonly hasReport: boolean;
   /** How long ago the member measured all this. Absent for this member itself. */
@@ -63,6 +63,8 @@ const CLEAR = 4;
 const STARVED_SHARE_MIN = 0.75;
 /** A member that is late or waits for a CPU for more than this share of its time is no better than a starved one. */
 const WAIT_SHARE_MAX = 0.25;
+/** A member that waits for a CPU for more than this share of its time may be silent for an election timeout. */
+const OVERLOADED_WAIT_SHARE = 0.5;
 /** A member that can get no more of a core than this is too close to being starved itself. */
 const SUPPLY_SHARE_MIN = 1 / (1 + CLEAR);
 /** A link is slow if this many of its recent samples are. */
@@ -153,8 +155,8 @@ export function isBetter(other: MemberHealth, { member, cause }: Trouble, cluste
     case "network-slow":
       return hasCpuToSpare(other) && hasPromptQuorum(other, member, cluster);
     case "link-cut":
-      // A member that is short of CPU reads its links late, so their silence may be its own.
-      return hasCpuToSpare(member) && reachesMore(other, member, cluster);
+      // A member that is short of CPU reads its links late, so it cannot tell which of them are silent.
+      return hasCpuToSpare(member) && hasCpuToSpare(other) && reachesMore(other, member, cluster);
     default:
       return !hasTrouble(other, cause, cluster);
   }
@@ -162,6 +164,11 @@ export function isBetter(other: MemberHealth, { member, cause }: Trouble, cluste
 
 function hasCpuToSpare({ vitals }: MemberHealth): boolean {
   return Math.max(vitals.lagShare, vitals.cpuWaitShare) <= WAIT_SHARE_MAX;
+}
+
+/** True if the member is short of CPU, whether or not the others are too. */
+export function isOverloaded({ cpuWaitShare }: Vitals): boolean {
+  return cpuWaitShare > OVERLOADED_WAIT_SHARE;
 }
 
 export function isCut(link: Link | undefined, { periodMs }: Pick<ClusterHealth, "periodMs">): boolean {

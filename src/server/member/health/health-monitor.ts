@@ -117,7 +117,7 @@ export class HealthMonitor implements Job {
     return this.#sickness;
   }
 
-  /** A peer's latest report, however old. Undefined for etcd and earlier etcd-ts releases. */
+  /** A peer's latest report, however old. Undefined for etcd. */
   reportOf(id: bigint): { readonly report: HealthReport; readonly ageMs: number } | undefined {
     const meter = this.#links.get(id);
     return meter?.report && { report: meter.report, ageMs: this.#member.clock.now() - meter.heardMs };
