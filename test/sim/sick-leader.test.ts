@@ -146,6 +146,34 @@ for (const limit of [0.02, 0.05, 0.08, 0.1, 0.12, 0.2, 0.5])
     );
   });
 
+for (const periodMs of [1100, 1300, 1600, 1900])
+  test(`the leader stays if its followers are so overloaded that they run only every ${periodMs} ms`, async () => {
+    const { cluster, leader, others, term } = await writingCluster();
+    // Without a report of the overload, the leader could not tell the first silence from a partition.
+    const ends = others.map((node) => starve(cluster, node));
+    await cluster.run(1000);
+    for (const end of ends) end();
+    for (const node of others) starve(cluster, node, periodMs);
+    await cluster.run(12_000);
+    assert.deepEqual([cluster.leader?.name, termOf(leader)], [leader.name, term]);
+  });
+
+test("an isolated leader of overloaded followers waits one more election timeout, and renews no lease meanwhile", async () => {
+  for (const isOverloaded of [false, true]) {
+    const { cluster, leader, others } = await writingCluster();
+    if (isOverloaded) for (const node of others) starve(cluster, node);
+    await cluster.run(2000);
+    const { node, raft } = memberOf(leader);
+    cluster.network.isolate(leader);
+    assert.ok(await cluster.runUntil(() => node.isLosingQuorum, 2200));
+    await cluster.run(200);
+    assert.equal(memberOf(leader).isLeader, isOverloaded);
+    if (isOverloaded) assert.equal(raft.leadership.hasTickedInTime, false);
+    await cluster.run(1100);
+    assert.equal(memberOf(leader).isLeader, false);
+  }
+});
+
 test("the leader stays if a restarted follower reaches it three seconds later than the other follower", async () => {
   const { cluster, leader, others, term } = await writingCluster();
   cluster.crash(others[0]!, false);

@@ -11,7 +11,7 @@
 import { AssertionError, assert } from "../../base/assert.ts";
 import { asConfChangeV2, newConfChange } from "./conf-change.ts";
 import { confChangeEntry } from "./conf-change-codec.ts";
-import type { Config } from "./config.ts";
+import { type Config, ReadOnlyOption } from "./config.ts";
 import { Doubt, type DoubtOptions } from "./doubt.ts";
 import { hasConfChanges } from "./election.ts";
 import { entriesSize } from "./entry-size.ts";
@@ -127,6 +127,26 @@ export class RawNode {
   /** True while {@link doubt} restricts this node. */
   get isInDoubt(): boolean {
     return this.#raft.doubt !== undefined;
+  }
+
+  /** True if the next tick makes this leader step down, because no quorum has responded for an election timeout. */
+  get isLosingQuorum(): boolean {
+    const { state, config, electionElapsed, tracker } = this.#raft;
+    const isCheckDue = config.checkQuorum && electionElapsed + 1 >= config.electionTick;
+    return state === StateType.StateLeader && isCheckDue && !tracker.quorumActive();
+  }
+
+  /**
+   * Gives the followers of this leader another election timeout to respond. Another node may lead meanwhile, so this is
+   * not allowed with lease-based reads.
+   */
+  postponeQuorumCheck(): void {
+    const raft = this.#raft;
+    assert(
+      raft.config.readOnlyOption !== ReadOnlyOption.ReadOnlyLeaseBased,
+      "lease-based reads need every quorum check",
+    );
+    if (raft.state === StateType.StateLeader) raft.electionElapsed = 0;
   }
 
   /** Advances the logical clock by one tick. Election and heartbeat timeouts are measured in ticks. */

@@ -7,6 +7,7 @@
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
+import { isOverloaded } from "../../../core/health/sickness.ts";
 import { quorumOf } from "../../../core/membership/reconfig-check.ts";
 import { describeLeaderChange } from "../../../core/raft/describe.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -18,6 +19,7 @@ export type LeadershipHost = Pick<
   MemberHost,
   | "clock"
   | "config"
+  | "health"
   | "isLeader"
   | "linearizableRead"
   | "logger"
@@ -43,6 +45,8 @@ export class Leadership {
    * leadership.
    */
   #ticksMs: number[];
+  /** The ticks since this member last postponed Raft's quorum check. */
+  #ticksSincePostponed: number;
   /**
    * True while this leader waits for a quorum to confirm its leadership, after its process was paused for an election
    * timeout.
@@ -57,6 +61,7 @@ export class Leadership {
     this.#leader = NONE;
     this.#sinceMs = Number.NEGATIVE_INFINITY;
     this.#ticksMs = [Number.NEGATIVE_INFINITY];
+    this.#ticksSincePostponed = Number.POSITIVE_INFINITY;
     this.#isConfirming = false;
     this.#confirmedMs = Number.NEGATIVE_INFINITY;
   }
@@ -97,11 +102,32 @@ export class Leadership {
   /** Call before each Raft tick. */
   tick(): void {
     const { clock, config } = this.#member;
-    // A leadership transfer resets Raft's election timer, so earlier ticks no longer prove anything.
-    if (this.#driver.node.isTransferring) this.#ticksMs = [Number.NEGATIVE_INFINITY];
+    const { node } = this.#driver;
+    const isPostponed = node.isLosingQuorum && this.#mayWaitForQuorum();
+    if (isPostponed) node.postponeQuorumCheck();
+    this.#ticksSincePostponed = isPostponed ? 0 : this.#ticksSincePostponed + 1;
+    // Both reset Raft's election timer, so earlier ticks no longer prove anything.
+    if (isPostponed || node.isTransferring) this.#ticksMs = [Number.NEGATIVE_INFINITY];
     else if (this.#ticksMs.push(clock.now()) > 2 * config.electionTicks) this.#ticksMs.shift();
     this.#confirmAfterPause();
     if (this.#member.isLeader && this.#member.state.cluster.members().length > 1) this.#checkHeartbeatInTime();
+  }
+
+  /**
+   * True if the silent followers may only be short of CPU, and this leader has not just waited for them. Overloaded
+   * members are silent for a second now and then, and a new leader would be as overloaded.
+   * DIVERGES: etcd's leader steps down after one election timeout without a quorum (ADR 0032).
+   */
+  #mayWaitForQuorum(): boolean {
+    const { config, health, state } = this.#member;
+    if (this.#ticksSincePostponed < config.electionTicks) return false;
+    // Raft notices the silence within two election timeouts.
+    const ageMsMax = 3 * config.electionTicks * config.heartbeatIntervalMs;
+    const recent = state.cluster
+      .votingMembers()
+      .flatMap(({ id }) => health.reportOf(id) ?? [])
+      .filter(({ ageMs }) => ageMs <= ageMsMax);
+    return [health.own, ...recent.map(({ report }) => report)].some(({ vitals }) => isOverloaded(vitals));
   }
 
   /**
