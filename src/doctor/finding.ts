@@ -14,7 +14,7 @@ export interface Step {
 }
 
 export interface Finding {
-  /** A stable identifier for scripts. docs/guide/doctor.md lists all codes. */
+  /** A stable identifier for scripts. docs/reference/doctor-json.md lists all codes. */
   readonly code: string;
   readonly severity: Severity;
   readonly memberId?: string;

@@ -76,7 +76,7 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
   ]);
   for (const [i, { address }] of cluster.members.entries()) places.set(`10.0.0.${i + 1}:2379`, address.client);
   for (const port of [12379, 12380, 22379, 22380]) places.set(`127.0.0.1:${port}`, `127.0.0.1:${await freePort()}`);
-  // The member that self-repair.md joins.
+  // The member that members.md joins.
   places.set("127.0.0.1:2379", places.get("127.0.0.1:12379")!);
   const place = new RegExp([...places.keys()].join("|"), "g");
   const placed = (text: string): string => text.trim().replace(place, (found) => places.get(found)!);
@@ -153,7 +153,7 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
   assert.deepEqual(await contents(copy), kvs);
   await Promise.all(cluster.running.map((member) => cluster.stop(member, "SIGKILL")));
   // It takes 10 s to become a voter.
-  serve(placed(guide("self-repair", "Add a member")[0]!));
+  serve(placed(guide("members", "Add a member")[0]!));
 
   await t.test("under an API server on the follower, every object has its old resourceVersion", async () => {
     plane = await startPlane([followerUrl], true);

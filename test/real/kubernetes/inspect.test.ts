@@ -108,7 +108,7 @@ function untilWebPod(plane: ControlPlane): Promise<string> {
   );
 }
 
-/** The differences that docs/guide/inspect.md lists. */
+/** The differences that docs/internals/inspection.md lists. */
 function asRead(stored: any): unknown {
   if (stored.kind === "StatefulSet")
     for (const claim of stored.spec.volumeClaimTemplates)

@@ -33,8 +33,8 @@ test("audit-log.md", { skip }, () => {
   assert.match(output, /"method":"KV.DeleteRange"/);
 });
 
-test("self-repair.md adds a member, and recover.md rebuilds the cluster", { skip }, () => {
-  const [join] = guide("self-repair", "Add a member");
+test("members.md adds a member, and recover.md rebuilds the cluster", { skip }, () => {
+  const [join] = guide("members", "Add a member");
   const [printed] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
   const recover = printed!.trim().replaceAll("/var/lib/", "").replace("/mnt/b/etcd", "b.etcd");
   const output = runShell(
@@ -52,12 +52,12 @@ test("self-repair.md adds a member, and recover.md rebuilds the cluster", { skip
   assert.match(output, /^greeting\nhello$/m);
 });
 
-test("backup.md: a base without etcd-ts, scheduled snapshots and a restore", { skip }, () => {
-  const lines = (heading: string): string[] =>
-    guide("backup", heading)[0]!
+test("backup.md and restore.md: a base without etcd-ts, scheduled snapshots and a restore", { skip }, () => {
+  const lines = (name: string, heading: string): string[] =>
+    guide(name, heading)[0]!
       .replace(/\bURL\b/g, "file://$PWD/archive")
       .split("\n");
-  const [runOnce] = lines("Scheduled snapshots");
+  const [runOnce] = lines("backup", "Scheduled snapshots");
   const output = runShell(
     "age-keygen -o backup-key.txt",
     serve("etcd --backup-url file://$PWD/archive --backup-recipient $(age-keygen -y backup-key.txt)"),
@@ -65,11 +65,11 @@ test("backup.md: a base without etcd-ts, scheduled snapshots and a restore", { s
     "until etcdutl backup list archive | grep 'revision 2)'; do sleep 0.5; done",
     STOP,
     "mkdir plain; cp backup-key.txt plain; cp archive/format-1/*/base/*.db.gz.age plain/BASE.db.gz.age; cd plain",
-    lines("Without etcd-ts"),
+    lines("restore", "Without etcd-ts"),
     serve("etcd --data-dir restored.etcd"),
     "etcdctl put greeting hello; etcdctl get greeting",
     runOnce!,
-    lines("Restore")[0]!,
+    lines("restore", "Targets")[0]!,
     "etcdctl get greeting --from default.etcd",
   );
   assert.equal(output.match(/^greeting\nhello$/gm)?.length, 2, output);
@@ -86,7 +86,7 @@ test("inspect.md: revert, export and import", { skip }, () => {
   assert.match(output, /^\/staging\/app\ngood$/m);
 });
 
-test("inspect.md", { skip }, () => {
+test("undelete.md", { skip }, () => {
   const put = (key: string, object: object): string =>
     `etcdctl put /registry/${key} ${shellQuote(JSON.stringify({ apiVersion: "v1", ...object }))}`;
   const output = runShell(
@@ -94,7 +94,7 @@ test("inspect.md", { skip }, () => {
     put("namespaces/shop", { kind: "Namespace", metadata: { name: "shop" } }),
     put("configmaps/shop/colors", { kind: "ConfigMap", metadata: { name: "colors", namespace: "shop" } }),
     "etcdctl backup run file://$PWD/archive; etcdctl del /registry/ --prefix",
-    guide("inspect", "Undelete").map((block) => block.replaceAll("s3://backups/etcd", "file://$PWD/archive")),
+    guide("undelete").map((block) => block.replaceAll("s3://backups/etcd", "file://$PWD/archive")),
     "cat shop.yaml; etcdctl get /registry/configmaps/shop/colors --decode",
   );
   assert.equal(output.match(/kind: ConfigMap$/gm)?.length, 2, output);

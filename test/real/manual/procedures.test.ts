@@ -35,9 +35,9 @@ const CLUSTER = `
 const startAll = (command: string): string => `for m in a b c; do start $m ${command}; done; ready a b c`;
 const greetings = (output: string): number | undefined => output.match(/^greeting\nhello$/gm)?.length;
 
-/** The runbook's commands for member a, whose data directory is the default one here. */
+/** The restore commands for member a, whose data directory is the default one here. */
 function restoreCommands(): { archive: string; snapshot: string } {
-  const [archive, snapshot] = guide("runbook", "Restoring a backup")
+  const [archive, snapshot] = guide("restore", "Steps")
     .filter((block) => block.includes("--member a"))
     .map((block) =>
       block
@@ -49,9 +49,9 @@ function restoreCommands(): { archive: string; snapshot: string } {
   return { archive: archive!, snapshot: snapshot! };
 }
 
-test("runbook.md frees space, and replaces a member in both ways", { skip: skip || missing("etcd") }, () => {
-  const [remove, add, promote] = guide("runbook", "One member is lost")[1]!.split("\n");
-  const [settings] = codeBlocks("docs/guide/runbook.md", { language: "yaml", heading: "One member is lost" });
+test("runbook.md frees space, members.md replaces in both ways", { skip: skip || missing("etcd") }, () => {
+  const [remove, add, promote] = guide("members", "Replace a member")[1]!.split("\n");
+  const [settings] = codeBlocks("docs/guide/members.md", { language: "yaml", heading: "Replace a member" });
   const joinFlags = settings!.replace(/ *(\S+): (.*)\n/g, " --$1=$2");
   const output = runShell(
     CLUSTER,
@@ -91,7 +91,7 @@ test("runbook.md moves the leader and a member, and forces a new cluster", { ski
     inline("runbook", "etcdctl alarm disarm"),
     inline("runbook", "etcdctl move-leader ID").replace("ID", "$(id_of b)"),
     "stop a; ETCDCTL_ENDPOINTS=https://10.0.0.2:2379",
-    `retry ${inline("runbook", "etcdctl member remove ID").replace("ID", "$(id_of a)")}`,
+    `retry ${inline("members", "etcdctl member remove ID").replace("ID", "$(id_of a)")}`,
     "start a etcd --name d --join https://10.0.0.2:2379; ready a; at a get greeting",
     "stop a c",
     inline("runbook", "etcdctl get KEY --consistency=s").replace("KEY", "greeting"),
@@ -152,7 +152,7 @@ const KUBERNETES = `
   kubectl() { command kubectl -s https://127.0.0.1:6443 --insecure-skip-tls-verify --token=token --request-timeout=5s "$@"; }
 `;
 
-test("runbook.md restores an archive and a snapshot twice each, with TLS, users and a forgotten member", {
+test("restore.md restores an archive and a snapshot twice each, with TLS, users and a forgotten member", {
   skip: skip || absent("kube-apiserver", "kubectl"),
 }, () => {
   const { archive, snapshot } = restoreCommands();

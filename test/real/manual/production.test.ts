@@ -24,7 +24,7 @@ after(async () => {
   folder.remove();
 });
 
-const RESTORE_STEPS = guide("runbook", "Restoring a backup");
+const RESTORE_STEPS = guide("restore", "Steps");
 const ARCHIVE = "/var/lib/etcd-backup";
 let workstation: Machine;
 let members: Machine[] = [];
@@ -209,7 +209,7 @@ describe("the guides' path under systemd", { skip }, () => {
   step("a wiped member rejoins", () => {
     const idOfB = (): string => workstation.paste("etcdctl member list | grep ', b, '");
     const before = idOfB();
-    members[1]!.paste(guide("runbook", "One member is lost")[0]!);
+    members[1]!.paste(guide("members", "Replace a member")[0]!);
     checkCluster();
     assert.notEqual(idOfB(), before);
   });
@@ -251,7 +251,7 @@ describe("the guides' path under systemd", { skip }, () => {
     restore((member, line) => {
       if (member.name !== "c") return line;
       assert.match(member.paste(`! sudo ${line}`), /copy .*archive/i);
-      const [pack, unpack] = RESTORE_STEPS.slice(-3);
+      const [pack, unpack] = guide("restore", "If a machine's archive is lost");
       members[0]!.paste(pack!);
       member.receive(members[0]!.home("archive.tar"), "archive.tar");
       member.paste(unpack!);
