@@ -23,13 +23,13 @@ if (hasTypes) {
   runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
   keepExportedDeclarations();
 }
-// Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types
-// of CommonJS only.
+// dist/ is CommonJS: programs start about 10 ms sooner without Node's ES module loader, and older TypeScript lets
+// CommonJS code import types only from CommonJS.
 writeFileSync(join(dist, "package.json"), `${JSON.stringify({ type: "commonjs", imports: SDK_IMPORTS })}\n`);
 await buildCloudSdks();
 
-// Each file costs about a millisecond at every start, hundreds of small modules a tenth of a second. Programs and the
-// server are one function each, which V8 can have compiled before (ADR 0041); small modules run them.
+// Each file costs about a millisecond at every start, so hundreds of small modules cost a tenth of a second. Each
+// program and the server is therefore bundled as one function, which V8 can load from a code cache (ADR 0041).
 const AS_FUNCTION = [
   "--format=cjs",
   "--out-extension:.js=.cjs",
@@ -55,12 +55,12 @@ for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
 writeFileSync(join(dist, "cli/COMMIT"), `${sourceCommit(root)}\n`);
 bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
 buildConsoleAssets();
-// White space stays in what others import: traces of errors lead there.
+// Libraries keep their white space, because users' stack traces point into them.
 bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
 const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts", "kubernetes/index=src/kubernetes/index.ts"];
 bundle(IMPORTED, ["--format=esm", "--out-extension:.js=.mjs"]);
-// For bundlers, which would leave behind the file that server/index.mjs reads. Addons are looked for from where their
-// bundle stands. Not by `typeof __filename`: webpack makes that "string" even in an ES module, which has none.
+// A variant for bundlers, which would omit the file that server/index.mjs reads. Addons are resolved from the location
+// of the user's bundle. The banner cannot test `typeof __filename`: webpack makes that "string" even in an ES module.
 bundle(
   ["server/bundled=src/server/index.ts"],
   [
@@ -70,8 +70,8 @@ bundle(
     '--banner:js=import { pathToFileURL as bundleToUrl } from "node:url"; let bundleUrl; try { bundleUrl = bundleToUrl(__filename).href; } catch { bundleUrl = import.meta.url; }',
   ],
 );
-// For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has
-// each class once.
+// CommonJS builds for Jest, which does not load ES modules by default. Node loads the ES modules for `require` too, so
+// that a program has only one copy of each class.
 bundle(IMPORTED, AS_COMMONJS);
 if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdctl-full", "cli/etcdutl"].map(compileAhead));
 
@@ -108,10 +108,11 @@ function bundle(entries, options) {
   ]);
 }
 
-/** Uses a bundle and keeps the code that V8 compiles meanwhile. Without that code all works, but starts more slowly. */
+/** Exercises a bundle and saves V8's code cache for it. Without the cache, the bundle works but starts more slowly. */
 async function compileAhead(name) {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-"));
-  // Settings of etcd would reach the programs, and V8 takes only code that was made with the flags of the start.
+  // etcd's environment variables would configure the programs, and V8 accepts a code cache only under the same V8
+  // flags.
   const env = Object.fromEntries(Object.entries(process.env).filter(([variable]) => !/^(ETCD|NODE_OPTIONS$)/.test(variable)));
   try {
     await execute(process.execPath, ["--import", "tsx", "scripts/compile-ahead.ts", name, folder], { cwd: root, env, timeout: 60_000, killSignal: "SIGKILL" });

@@ -1,5 +1,5 @@
 /**
- * Uses a built bundle in this process as people do, and keeps what V8 compiled for that beside it (ADR 0041).
+ * Runs a typical workload on a built bundle in this process, and saves V8's code cache next to the bundle (ADR 0041).
  *
  *     node --import tsx scripts/compile-ahead.ts server/index|cli/etcd|cli/etcdctl[-full]|cli/etcdutl FOLDER
  */
@@ -23,7 +23,7 @@ const [name = "", folder = ""] = process.argv.slice(2);
 const { exit } = process;
 const bundle = bundleOf(name);
 const { script, run } = loadBundle(bundle);
-// The library serves the others too.
+// The other bundles also need the library, to start a server.
 const library = name === "server/index" ? run() : loadBundle(bundleOf("server/index")).run();
 const { startEtcd } = library as typeof import("../src/server/index.ts");
 await USES[name]!(folder);
@@ -34,7 +34,7 @@ function bundleOf(name: string): URL {
   return new URL(`../dist/${name}.cjs`, import.meta.url);
 }
 
-/** Two starts, the second with the data of the first. */
+/** Starts the embedded server twice, the second time on the data of the first. */
 async function useLibrary(): Promise<void> {
   const dataDir = join(folder, "data");
   for (let start = 0; start < 2; start++) {
@@ -44,7 +44,7 @@ async function useLibrary(): Promise<void> {
   }
 }
 
-/** Two starts, with data and without. */
+/** Starts the server program twice, with and without existing data. */
 async function useServerProgram(): Promise<void> {
   const filled = join(folder, "data");
   await (await startEtcd({ dataDir: filled })).close();
@@ -67,7 +67,7 @@ async function useServerProgram(): Promise<void> {
   restoreFlags();
 }
 
-/** What the API server of Kubernetes asks for, and etcdctl. */
+/** Sends the requests that Kubernetes' API server and etcdctl typically send. */
 async function useServer(endpoint: string): Promise<void> {
   const client = new EtcdClient({ endpoints: endpoint });
   const lease = await client.lease(60);

@@ -19,7 +19,7 @@ if (!existsSync(program)) {
   runOrExit("npm", ["install", "--no-audit", "--no-fund", "--save-exact", ...PACKAGES], home);
 }
 const typedoc = [program, "--options", join(root, "typedoc.json")];
-// Of the client and the embedded server nothing may be without a comment.
+// Every declaration of the client and the embedded server must have a doc comment.
 const strict = ["Class", "Function", "Interface"].flatMap((kind) => ["--requiredToBeDocumented", kind]);
 const codec = ["--intentionallyNotExported", "src/proto/message-codec.ts:MessageCodec"];
 const entries = ["client", "server"].flatMap((name) => ["--entryPoints", `src/${name}/index.ts`]);

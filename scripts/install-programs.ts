@@ -41,7 +41,7 @@ const digest = (inputs: readonly string[]): string => createHash("sha256").updat
 const isCurrent = (stamp: string, inputs: readonly string[]): boolean =>
   existsSync(stamp) && readFileSync(stamp, "utf8") === digest(inputs);
 
-/** Named one by one, Go files outside a module are built with that module's dependencies. */
+/** Go builds files from outside a module with that module's dependencies if they are listed one by one. */
 function goFiles(folder: string): string[] {
   return readdirSync(join(repository, folder))
     .filter((name) => name.endsWith(".go"))

@@ -7,7 +7,7 @@ const EXTRA_TASKS = 2;
 const SAMPLE_MS = 500;
 const IDLE_CORES_MIN = 0.7;
 
-/** Processes of a lower priority give way at once, so their time counts as idle. */
+/** Lower-priority processes yield the CPU at once, so their time counts as idle. */
 const NICE_WEIGHT = getPriority() <= 0 ? 1 : 0;
 
 const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle + NICE_WEIGHT * times.nice, 0);
@@ -21,7 +21,7 @@ export async function runOnEachCore(items, task) {
   await Promise.all(Array.from({ length: BASE_TASKS }, work));
 }
 
-/** Calls `task` for each item, in order, and resolves when all calls have. */
+/** Calls `task` for each item, in order, and resolves when all calls have resolved. */
 export async function runConcurrently(items, task) {
   const running = new Set();
   let [lastIdleMs, hasIdleCore, wake] = [idleMs(), false, () => {}];

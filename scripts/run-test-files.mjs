@@ -5,16 +5,16 @@ import { appendFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { runConcurrently, runOnEachCore } from "./run-concurrently.mjs";
 
-/** A file that hangs is named in place of holding up everything. */
+/** A file that hangs is reported after this time, instead of blocking the whole run. */
 const FILE_TIMEOUT_MS = 900_000;
 /** A file in the background gets almost no CPU for as long as the others use all cores. */
 const BACKGROUND_TIMEOUT_MS = 2_700_000;
 const STDERR_CHARACTERS_MAX = 4000;
 /** Skip reasons that mean a missing program, unlike those that name a limit of the machine, such as no IPv6. */
 const MISSING_PROGRAM = /\bnot (built|installed)\b/;
-/** Collects the beginning of each file's failures. Runners inside tests do not inherit it. */
+/** A log that collects the start of each test file's failure output. Runners inside tests do not inherit it. */
 const FAILURE_LOG = process.env.ETCD_TS_FAILURE_LOG;
-/** Set by the `npm run` around the tests, and not meant for the npm commands in them. */
+/** Variables that the enclosing `npm run` sets. They must not reach the npm commands that tests run. */
 const NPM_RUN = /^npm_(command$|lifecycle_|package_|config_(loglevel|local_prefix)$)/;
 
 /**
@@ -46,7 +46,10 @@ export async function runTestFiles(root, files, { isAlone = () => false, isBackg
   summarize(results);
 }
 
-/** Settings of etcd in the shell would reach the programs under test, and gRPC clients would proxy even loopback. */
+/**
+ * Removes etcd's variables, which would configure the programs under test, and proxy settings, which gRPC clients would
+ * apply even to loopback.
+ */
 export function testEnvironment() {
   const { ETCD_TS_FAILURE_LOG: _, ...inherited } = process.env;
   const own = Object.entries(inherited).filter(([name]) => !/^ETCD(CTL)?_(?!TS_)/.test(name) && !NPM_RUN.test(name));
@@ -80,14 +83,14 @@ async function run(root, file, isBackground) {
   const timeout = setTimeout(() => {
     problem = `timed out after ${timeoutMs / 1000} s`;
     child.kill("SIGKILL");
-    // The processes that it started may hold these pipes open.
+    // The test's child processes may hold these pipes open.
     for (const stream of child.stdio) stream.destroy();
   }, timeoutMs);
   const [code, signal] = await once(child, "close");
   clearTimeout(timeout);
   if (code !== 0 && failures(tap) === "") problem ??= `exited with ${code ?? signal}`;
   if (problem !== undefined) {
-    // An error outside any test is a comment near the end.
+    // An error outside any test appears as a TAP comment near the end.
     const lastLines = tap.split("\n").slice(-20);
     tap += `\nnot ok 0 - ${file} ${problem}\n${lastLines.map((line) => `  | ${line}\n`).join("")}`;
   }
@@ -113,7 +116,7 @@ function parseTap(tap, code) {
   };
 }
 
-/** The lines of what failed alone: the passing ones of thousands of tests hide the one that matters. */
+/** Extracts only the TAP lines of failed tests, which thousands of passing ones would otherwise hide. */
 function failures(tap) {
   const lines = tap.split("\n");
   let text = "";
@@ -121,7 +124,7 @@ function failures(tap) {
     if (!/^\s*not ok /.test(lines[i])) continue;
     text += `${lines[i]}\n`;
     const indent = /^\s*/.exec(lines[i])[0].length;
-    // Its error is indented; its diagnostics, such as its seed, follow as comments.
+    // A failed test's error is indented; its diagnostics, such as its seed, follow as TAP comments.
     const isItsOwn = (line) => /^\s*/.exec(line)[0].length > indent || /^\s*# (?!Subtest:)/.test(line);
     for (let j = i + 1; j < lines.length && isItsOwn(lines[j]); j++) text += `${lines[j]}\n`;
   }

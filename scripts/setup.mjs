@@ -12,10 +12,12 @@ if (!process.features.require_module) {
 }
 const lock = join(root, "package-lock.json");
 const installed = join(root, "node_modules", ".package-lock.json");
-// The compiler is absent where somebody has installed what is needed at run time only.
+// The compiler is absent if only the runtime dependencies were installed.
 const hasTools = existsSync(join(root, "node_modules", "typescript"));
 
-/** A checkout makes the lock newer without changing a version. Optional packages may be for another platform. */
+/**
+ * Compares versions, because a checkout changes the lock file's time. Optional packages may be for another platform.
+ */
 function isOutdated() {
   if (statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return false;
   const [wanted = {}, present = {}] = [lock, installed].map((file) => JSON.parse(readFileSync(file, "utf8")).packages);
@@ -25,9 +27,8 @@ function isOutdated() {
 }
 
 if (!hasTools || !existsSync(installed) || isOutdated()) {
-  // Not `npm ci`, which first removes all that is installed.
-  // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are
-  // optional ones.
+  // Avoids `npm ci`, which first removes everything that is installed. The build tools are dev dependencies, which npm
+  // omits if NODE_ENV is "production", and the binaries of some are optional dependencies.
   const includes = ["--include=dev", "--include=optional"];
   // `npm install -g .` and `npm pack --dry-run` pass their settings on through the environment.
   const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${root}`];

@@ -11,5 +11,5 @@ if (process.argv.length > 2) {
 if (!(await installPrograms([...APPLICATION_GROUPS]))) process.exit(1);
 refreshDist({ quick: true });
 process.env = testEnvironment();
-// Without --test, which holds back a file's output.
+// Runs without --test, which buffers a file's output.
 runOrExit(process.execPath, ["--import=tsx", "--test-reporter=spec", "test/applications/patroni.test.ts"]);

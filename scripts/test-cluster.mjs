@@ -31,7 +31,7 @@ async function runTests(args) {
   const files = all.filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
   await prepare(files.some((file) => file.includes("kubeadm")) ? ["etcd", "etcd-3.6"] : []);
   const flags = Object.entries(values).map(([name, value]) => `--${name}=${value}`);
-  // Without --test, which holds back a file's output. The first file that fails ends the run.
+  // Runs without --test, which buffers a file's output. The first file that fails ends the run.
   for (const file of files)
     runOrExit("setpriv", [
       "--pdeathsig=TERM",

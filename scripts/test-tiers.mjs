@@ -144,9 +144,9 @@ const RELEASE = "test/release/";
 
 /** Files that run after the others, one at a time. */
 export const ALONE = [
-  // Times elections.
+  // This test measures how long elections take.
   "test/real/cluster-chaos.test",
-  // Remounts a file system, which stays shut down while another test's mount namespace holds it.
+  // This test remounts a file system, which stays shut down while another test's mount namespace holds it.
   "test/real/crash.test",
 ];
 

@@ -6,7 +6,7 @@ import { type Kind, ProcessCluster } from "../../test/real/process-cluster.ts";
 
 type Body = (kubeconfig: string) => Promise<void>;
 
-/** It has no kubelet. Three specs of the garbage collector size their sets of pending pods by it. */
+/** A node without a kubelet. Three garbage collector specs derive their number of pending pods from it. */
 const NODE = {
   apiVersion: "v1",
   kind: "Node",

@@ -22,7 +22,7 @@ export interface RunOptions {
   readonly signal: AbortSignal;
 }
 
-/** Removes the file, which lists every spec of the program. */
+/** Reads the report and deletes its file, which lists every spec of the program. */
 function takeReport(path: string): Report | undefined {
   if (!existsSync(path)) return undefined;
   const [report] = JSON.parse(readFileSync(path, "utf8")) as Report[];
@@ -43,7 +43,7 @@ export class Ginkgo {
 
   list(): Spec[] {
     const path = join(this.#folder, "list.json");
-    // Without a kubeconfig, the framework looks for a cluster around it.
+    // Without a kubeconfig, the framework tries the in-cluster configuration.
     const flags = ["-kubeconfig=/dev/null", "-ginkgo.dry-run", `-ginkgo.json-report=${path}`];
     execFileSync(this.#program, flags, { cwd: this.#folder, stdio: ["ignore", "ignore", "inherit"] });
     const report = takeReport(path);

@@ -2,7 +2,7 @@
 
 export interface Spec {
   readonly name: string;
-  /** It must run alone. */
+  /** The spec must run alone. */
   readonly isSerial: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface SpecReport {
   readonly Failure?: { readonly Message: string };
 }
 
-/** Likewise of `types.Report`. */
+/** The fields that we read of Ginkgo's `types.Report`. */
 export interface Report {
   readonly SuiteSucceeded: boolean;
   readonly SpecReports: readonly SpecReport[];
@@ -32,7 +32,9 @@ export interface Report {
 
 const SIG = "[sig-api-machinery] ";
 
-/** The start of a spec's name, and why it needs a pod that runs. The control plane has no kubelet and no images. */
+/**
+ * Name prefixes of the specs that need a running pod, with the reason. The control plane has no kubelet and no images.
+ */
 const NEEDS_POD: Readonly<Record<string, string>> = {
   "AdmissionWebhook ": "its set-up waits for a webhook's pod",
   "CustomResourceConversionWebhook ": "its set-up waits for a conversion webhook's pod",
@@ -51,7 +53,10 @@ function nameOf({ ContainerHierarchyTexts, LeafNodeText }: SpecReport): string {
   return [...(ContainerHierarchyTexts ?? []), LeafNodeText].filter((text) => text !== "").join(" ");
 }
 
-/** From the report of a dry run. The program also holds other specs, of this SIG and of those that it imports. */
+/**
+ * Selects the specs from the report of a dry run. The program also holds other specs, of this SIG and of those that it
+ * imports.
+ */
 export function conformanceSpecs({ SpecReports }: Report): Spec[] {
   return SpecReports.map(nameOf)
     .filter((name) => name.startsWith(SIG) && name.includes("[Conformance]"))

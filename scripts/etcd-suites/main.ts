@@ -40,7 +40,7 @@ function fullName({ suite, goPackage, name, subtests }: GoTest): string {
   return `${SUITES[suite]!.packages.length > 1 ? `${basename(goPackage)}.` : ""}${name}${subtests}`;
 }
 
-/** Runs the tests, then once more and alone those that failed beside others. A signal ends the run early. */
+/** Runs the tests concurrently, then reruns each failed one alone. A signal ends the run early. */
 async function runAll(sandbox: Sandbox, tests: readonly GoTest[], jobs: number): Promise<TestResult[]> {
   const results = new Map<GoTest, TestResult>();
   const queue: GoTest[] = [];

@@ -1,4 +1,4 @@
-/** Judges the output of one Go test, and sums up a run. Only a test that ran and said so counts as passed. */
+/** Judges the output of one Go test, and summarizes a run. A test passes only if its output reports that it passed. */
 
 export type Status = "passed" | "failed" | "known failure" | "skipped" | "left out" | "not run";
 
@@ -12,7 +12,7 @@ export interface Verdict {
 export interface TestResult extends Verdict {
   readonly suite: string;
   readonly name: string;
-  /** It failed beside other tests, and this is the result of a second run, alone. */
+  /** The test failed in the concurrent run, and this is the result of its rerun alone. */
   readonly isRerun?: boolean;
 }
 
@@ -72,7 +72,7 @@ export function resultLine({ suite, name, status, note, isRerun }: TestResult): 
   return `${status}${rerun}: ${suite} ${name}${note === undefined ? "" : ` (${note})`}`;
 }
 
-/** A run in which nothing passed is no success, and neither is one that left a chosen test unrun. */
+/** A run fails if no test passed, or if a selected test did not run. */
 export function isSuccess(results: readonly TestResult[]): boolean {
   const has = (status: Status): boolean => results.some((result) => result.status === status);
   return !has("failed") && !has("not run") && (has("passed") || has("known failure"));

@@ -1,7 +1,7 @@
 /**
  * Runs Go tests against a server command. Each test has its own process, since it skips itself if it finds goroutines
- * of an earlier one; its own directory; and its own network, since the ports are fixed. Whatever it leaves running
- * ends with its namespace of processes.
+ * of an earlier one; its own directory; and its own network, since the ports are fixed. Any process that it leaves
+ * running is killed with its PID namespace.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { goModuleDirectory, REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { copyWritable, SUITES } from "./suites.ts";
 
-/** Some tests need a default route. It leads to the other end of a pair of devices, inside the namespace. */
+/** Some tests need a default route. It leads to the other end of a veth pair inside the namespace. */
 const NETWORK = [
   "ip link set lo up",
   "ip link add here type veth peer name there",
@@ -28,7 +28,7 @@ const UNSHARE = [
 export interface SandboxOptions {
   /** Shell commands by program name: etcd, etcdctl and etcdutl. */
   readonly commands: Readonly<Record<string, string>>;
-  /** All cluster shapes of the common suite. */
+  /** Whether to run all cluster shapes of the common suite. */
   readonly isFull: boolean;
 }
 
@@ -101,7 +101,7 @@ export class Sandbox {
     }
   }
 
-  /** Ends the tests that are running. */
+  /** Stops the running tests. */
   interrupt(): void {
     for (const child of this.#children) child.kill("SIGKILL");
   }

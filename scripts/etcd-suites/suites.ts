@@ -19,7 +19,7 @@ export interface Suite {
   readonly buildFlags: readonly string[];
   /** Groups of test/real/programs.ts that its tests run. */
   readonly programs: readonly string[];
-  /** A file of this repository that takes the place of one in a Go module. */
+  /** A file of this repository that replaces one in a Go module. */
   readonly substitute?: { readonly module: string; readonly path: string; readonly by: string };
   /** A folder of this repository that is copied into the module, where it is the package "./NAME". */
   readonly ownPackage?: string;
@@ -46,7 +46,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     ),
     buildFlags: KUBERNETES_BUILD_FLAGS,
     programs: [],
-    // It has no server, and expects that an earlier test found one that supports watch progress.
+    // This test starts no server, and relies on an earlier test to have detected support for watch progress.
     prerequisites: { TestWatchListIsSynchronisedWhenNoEventsFromStoreReceived: "TestCacherDontAcceptRequestsStopped" },
     substitute: {
       module: "k8s.io/apiserver",
@@ -78,7 +78,9 @@ export function testProgram(suite: Suite, goPackage: string): string {
   return path;
 }
 
-/** In a copy of the module, to which Go adds what only the tests import, in the versions that the pins imply. */
+/**
+ * Compiles in a copy of the module, to which Go adds the test-only dependencies at the versions that the pins imply.
+ */
 function compile(suite: Suite, goPackage: string, { folder, output }: { folder: string; output: string }): void {
   const env = goEnvironment(suite.module);
   const go = (...args: string[]): void => void execFileSync("go", args, { cwd: folder, env, stdio: "inherit" });

@@ -22,7 +22,10 @@ interface Tables {
   readonly messages: Map<string, string>;
 }
 
-/** The text of src/kubernetes/generated/tables.ts. The first release decides; the others add what it has removed. */
+/**
+ * The text of src/kubernetes/generated/tables.ts. The first release takes precedence; the others add the kinds and
+ * fields that it has removed.
+ */
 export function kubernetesTables(releases: readonly Release[]): string {
   const versions = new Map<string, string>();
   const messages = new Map<string, string>();

@@ -34,7 +34,7 @@ class Source {
     return name.replace(/^type /, "");
   }
 
-  /** Imports a name that belongs to another generated file, if it does, and returns it. */
+  /** Imports a name if it belongs to another generated file, and returns the name. */
   useType(ref: TypeRef, name: string): string {
     return ref.file === this.#file ? name : this.use(`./${ref.file}.ts`, name);
   }
@@ -426,7 +426,9 @@ function fieldInfo(out: Source, f: FieldModel): string {
   );
 }
 
-/** Each method is a constant of its own: a bundler leaves out the messages of those that a program does not call. */
+/**
+ * Each method is a separate constant, so that a bundler can drop the messages of methods that a program does not call.
+ */
 function emitService(out: Source, model: ServiceModel): void {
   out.use("../message-codec.ts", "type MethodInfo");
   const ref = (type: TypeRef): string => out.useType(type, type.name);

@@ -1,4 +1,4 @@
-/** Reads proto/*.proto (protobufjs as parser) and settles every name and rule that the emitted TypeScript needs. */
+/** Parses proto/*.proto with protobufjs, and determines every name and rule that the emitted TypeScript needs. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import protobuf from "protobufjs";

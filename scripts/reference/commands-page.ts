@@ -14,7 +14,7 @@ import { code, fenced, page, prose, table } from "./markdown.ts";
 const INTRODUCTION = `The commands of [etcdctl](#etcdctl), [etcdutl](#etcdutl) and [etcd](#etcd). The flags of a program also apply to its
 commands, and \`--help\` after a command gives details and examples. The server's flags have [their own page](flags.md).`;
 const OWN = " *(etcd-ts only)*";
-/** No command is run, so none uses its surroundings. */
+/** No command is run, so their dependencies can be left empty. */
 const UNUSED = {} as never;
 
 export function commandsPage(): string {

@@ -5,7 +5,7 @@ export function page(title: string, blocks: readonly string[]): string {
   return `${[`# ${title}`, notice, ...blocks].filter((block) => block !== "").join("\n\n")}\n`;
 }
 
-/** Empty without rows. */
+/** Returns an empty result if there are no rows. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return "";
   const cell = (text: string): string => text.replaceAll("|", "\\|").replaceAll("\n", "<br>");

@@ -21,7 +21,7 @@ export async function buildTarball({ out, goArch }: Record<"out" | "goArch", str
     const directory = join(stage, name);
     mkdirSync(directory);
     const node = releaseNode()!;
-    // It runs the build, also for another processor.
+    // This Node.js runs the build, even when the target is another architecture.
     verifyNode({ arch: process.arch, node });
     const arch = ARCHITECTURES[goArch] ?? process.arch;
     const target = arch === process.arch ? nativeTarget(node) : downloadTarget({ arch, directory: join(stage, arch) });

@@ -40,7 +40,7 @@ export async function buildExecutable(
   for (const name of readdirSync(repository).filter((each) => /^(src|scripts|.*\.json)$/.test(each)))
     cpSync(join(repository, name), join(stage, name), { recursive: true });
   symlinkSync(join(repository, "node_modules"), join(stage, "node_modules"));
-  // With the embedded Node, because V8 accepts only its own compiled code. Another processor gets none.
+  // Builds with the embedded Node, because V8 accepts only its own code cache. Other architectures get no cache.
   runNode("scripts/build.mjs", target.arch === process.arch ? "--no-types" : "--quick");
   await bundleEntryPoints(stage);
   const bundles = ["dist/backup-worker.cjs", ...filesIn(stage, "dist/cli")];

@@ -31,7 +31,7 @@ if (process.platform !== "linux") {
 if (version !== undefined) {
   for (const file of setVersion(repository, version)) console.error(`set ${version} in ${file}`);
 }
-// Determined once and passed to every build: the executable's runs in a copy without git.
+// The commit is determined once and passed to every build, because the executable is built in a copy without git.
 const { sourceCommit } = (await import(join(repository, "scripts/source-commit.mjs"))) as {
   sourceCommit: (root: string) => string;
 };

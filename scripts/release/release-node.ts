@@ -5,7 +5,7 @@ import { otherNodes, type Packages, PROGRAMS } from "../../test/real/programs.ts
 
 export const RELEASE_NODE_VERSION: string = (PROGRAMS["node-26"] as Packages).packages[0]!.split("@")[1]!;
 
-/** Of `bin/node`, by `process.arch`. check-node.ts tells how to update them. */
+/** The SHA-256 of `bin/node`, by `process.arch`. check-node.ts explains how to update them. */
 export const NODE_SHA256: Readonly<Record<string, string>> = {
   x64: "6ed25b3b5f44fc7cc4802bd4e71535b0a55a0b693f4d60c7f134b0ee06042a33",
   arm64: "62ef2e996f2243b00e542354359321a1fad6325906847ae49f6df1db3c2b5f5b",
@@ -26,7 +26,7 @@ export function verifyNode({ arch, node }: Record<"arch" | "node", string>): voi
   );
 }
 
-/** Undefined if it is not installed. */
+/** The path of the pinned Node.js, or undefined if it is not installed. */
 export function releaseNode(): string | undefined {
   return otherNodes().find((path) => path.includes("/26/node_modules/"));
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { repository } from "../../test/support/repository.ts";
 import { RELEASE_NODE_VERSION } from "./release-node.ts";
 
-/** Go's name of a processor, which the tarballs have as etcd's do, to Node's name. */
+/** Maps Go's architecture names, which our tarballs use as etcd's do, to Node's. */
 export const ARCHITECTURES: Readonly<Record<string, string>> = { amd64: "x64", arm64: "arm64" };
 
 export interface Target {

@@ -24,7 +24,9 @@ export function isVersion(text: string): boolean {
   return new RegExp(`^${VERSION}$`).test(text);
 }
 
-/** The text of a file of VERSIONED_FILES with that version. Throws if it lacks one of its places. */
+/**
+ * The text of one of VERSIONED_FILES with the version replaced. Throws if one of the file's patterns does not match.
+ */
 function withVersion(root: string, { file, version }: Record<"file" | "version", string>): string {
   let text = readFileSync(join(root, file), "utf8");
   for (const [, before, after] of PLACES.filter(([each]) => each === file)) {
@@ -43,7 +45,7 @@ export function filesWithOtherVersion(root: string, version: string): string[] {
   );
 }
 
-/** Returns the files that changed. Changes none if a place is missing. */
+/** Returns the files that changed. Changes none if any pattern does not match. */
 export function setVersion(root: string, version: string): string[] {
   const files = filesWithOtherVersion(root, version);
   for (const file of files) writeFileSync(join(root, file), withVersion(root, { file, version }));
