@@ -39,7 +39,7 @@ try {
   const plain = await start("plain", program, PORT);
   const audited = await start("audited", [...program, `--audit-log-path=${join(work, "audit.log")}`], PORT + 2);
   const rows: { off: number; on: number; ratio: number; offCpuUs: number; onCpuUs: number }[] = [];
-  // Round 0 warms both up.
+  // Round 0 warms up both servers.
   for (let round = 0; round <= Number(options.rounds); round++) {
     const [off, on] = [await measure(plain), await measure(audited)];
     const ratio = Number((on.rate / off.rate).toFixed(3));

@@ -34,8 +34,8 @@ type Programs = (name: string) => string[];
 const official: Programs = (name) => [join(dirname(REAL_ETCD), name)];
 
 /**
- * By row, for each round: its seconds, those of the server's CPU, and the writer's median and longest wait in
- * milliseconds.
+ * For each row and round: the duration and the server's CPU time in seconds, and the writer's median and longest
+ * latency in milliseconds.
  */
 const rows = new Map<string, number[][]>();
 
@@ -47,7 +47,7 @@ async function filled(name: string, programs: Programs, port: number): Promise<S
 }
 
 async function measure(row: string, server: Server, [program, ...args]: readonly string[]): Promise<void> {
-  // What the step before has left for the disk to do is not this one's.
+  // Flushes the previous step's writes, so that they do not count against this one.
   await run("sync", ["--file-system", work]);
   const seconds: number[] = [];
   const { latencies, failures } = await writeDuring(server, LOAD, async () => {

@@ -53,7 +53,7 @@ async function medianMs(server: Server, request: Action): Promise<string> {
 
 async function measure(command: readonly string[], flood: string): Promise<string[]> {
   const server = await start("member", command, PORT);
-  // Neighbours by key are far apart in the database.
+  // Adjacent keys are far apart in the database.
   await fill(server, KEYS, (i) => ({ key: utf8(`k${10_000 + ((i * 7919) % KEYS)}`), value: new Uint8Array(1000) }));
   await call(server, "KV/Put", PutRequest.encode({ key: LAST_KEY }));
   const flooding = fork(new URL("./flooding-process.ts", import.meta.url), [flood]);

@@ -135,7 +135,7 @@ async function main(): Promise<void> {
   await backend.close();
 }
 
-/** 50 puts a turn while a commit of `batch` puts is under way. */
+/** Makes 50 puts per event-loop iteration while a commit of `batch` puts is in progress. */
 async function stalls(backend: BoltBackend, size: number, batch: number, rounds: number): Promise<void> {
   const perTurn = Math.min(50, Math.max(1, Math.floor(1_000_000 / size)));
   const values = Array.from({ length: 8 }, () => new Uint8Array(size).fill(7));

@@ -124,7 +124,7 @@ theirs.close();
 etcd3?.close();
 server.stop();
 
-/** What the benchmark wants of npm etcd3. */
+/** The part of npm etcd3's API that the benchmark uses. */
 interface Etcd3 {
   get(key: string): { string(): Promise<string | null> };
   put(key: string): { value(value: string): Promise<unknown> };

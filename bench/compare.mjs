@@ -109,7 +109,7 @@ function descendants(pid) {
   return all;
 }
 function usage(cluster) {
-  // CPU microseconds and resident MiB of the members and what they started
+  // CPU microseconds and resident MiB of the members and their child processes
   let cpu = 0,
     rss = 0;
   for (const p of cluster.children.flatMap((child) => descendants(child.pid))) {

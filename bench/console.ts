@@ -53,7 +53,7 @@ async function browse(page: Page, url: string): Promise<Map<string, number>> {
   await step("folder with half of the keys", click("/wide/"), "object-0");
   await step("folder of 20 folders", click("/nested/"), "resource-0/");
   await step("folder of 50 folders", click("resource-0/"), "namespace-0/");
-  // It sorts near the end of its folder.
+  // This key sorts near the end of its folder.
   await step(
     "link into the large folder",
     () => page.goto(new URL("#/keys?key=/wide/object-998", url).href),

@@ -29,7 +29,7 @@ const { values: options } = parseArgs({
 
 type Step = (cluster: ProcessCluster) => Promise<void>;
 
-/** Runs a client until it ends, or a member does. */
+/** Runs a client until it exits, or a member does. */
 async function client(cluster: ProcessCluster, program: ReferenceProgram, ...args: string[]): Promise<void> {
   const endpoint = cluster.members[0]!.address.client;
   const child = spawn(reference(program)!, [`--endpoints=${endpoint}`, ...args], { stdio: "ignore" });
@@ -57,7 +57,7 @@ async function revision(cluster: ProcessCluster): Promise<number> {
   return (await cluster.members[0]!.admin.status(10_000)).header!.revision;
 }
 
-/** The last member, unless it is the only one, misses what is written. */
+/** Runs the step while the last member is stopped, unless it is the only member. */
 function withoutOne(step: Step): Step {
   return async (cluster) => {
     const absent = cluster.members.slice(1).at(-1);
@@ -101,7 +101,7 @@ async function measure(cluster: ProcessCluster, network: ContainerNetwork, step:
     () => true,
   );
   const seconds = (performance.now() - beganMs) / 1000;
-  // The end of a process is told a little after its clients have noticed.
+  // A process's exit event arrives shortly after its clients have noticed the exit.
   await pause(500);
   clearInterval(look);
   if (killed(cluster).length > 0) return "killed";

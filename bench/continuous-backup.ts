@@ -48,7 +48,7 @@ async function archived(revision: number): Promise<Point> {
   }
 }
 
-/** The whole command, with the start of the program. */
+/** Times the whole command, including the start of the program. */
 async function restore(puts: number): Promise<{ seconds: number; peakMiB: number }> {
   const flags = [`--to-revision=${puts + 1}`, `--output=${work}/${puts}.db`, `--identity=${options.identity}`];
   const startMs = performance.now();

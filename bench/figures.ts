@@ -2,16 +2,16 @@
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 
-/** Of /proc/PID/stat, counted from behind the name. The system time follows each. */
+/** Field positions in /proc/PID/stat, counted from after the process name. Each is followed by its system time. */
 const UTIME_FIELD = 11;
 const CUTIME_FIELD = 13;
 
-/** Of all threads of the process, also those that have ended, in steps of 0.01. Linux. */
+/** The CPU seconds of all threads of the process, including exited ones, in steps of 0.01. Linux. */
 export function cpuSeconds({ child }: { readonly child: ChildProcess }): number {
   return userAndSystemSeconds(child.pid!, UTIME_FIELD);
 }
 
-/** As {@link cpuSeconds}, of all children of this process that have ended. */
+/** Like {@link cpuSeconds}, for all child processes that have exited. */
 export function endedChildrenCpuSeconds(): number {
   return userAndSystemSeconds(process.pid, CUTIME_FIELD);
 }
@@ -60,14 +60,14 @@ export function recordFigures(server: "etcd" | "ours", figures: Readonly<Record<
   if (file !== undefined) appendFileSync(file, `${JSON.stringify({ server, figures })}\n`);
 }
 
-/** Resident memory of the process: now, and the most since its start or {@link forgetPeak}. Linux. */
+/** Resident memory of the process: current, and the peak since its start or {@link forgetPeak}. Linux. */
 export function memoryMiB({ child }: { readonly child: ChildProcess }): { resident: number; peak: number } {
   const status = readFileSync(`/proc/${child.pid}/status`, "utf8");
   const field = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024;
   return { resident: field("VmRSS"), peak: field("VmHWM") };
 }
 
-/** Sets the peak back to what is resident now (proc(5)). */
+/** Resets the peak to the current resident memory (proc(5)). */
 export function forgetPeak({ child }: { readonly child: ChildProcess }): void {
   writeFileSync(`/proc/${child.pid}/clear_refs`, "5");
 }

@@ -13,18 +13,18 @@ import { PutRequest, RangeRequest, WatchRequest } from "../src/proto/generated/r
 export const PORT = 23710;
 /** The member has the keys k10000 to k29999, with values of 1 kB. */
 export const KEYS = 20_000;
-/** Written after those. */
+/** The key that is written after the {@link KEYS} keys. */
 export const LAST_KEY: Uint8Array = utf8("last");
 
 type Round = () => Promise<unknown>;
 
 interface Flood {
   readonly clients: number;
-  /** Of one client, on a connection of its own. */
+  /** Opens one client's own connection, and returns its round of requests. */
   readonly connect: () => Round | Promise<Round>;
 }
 
-/** Without an agent, on a new connection. Rejects unless the status is 200. */
+/** Sends an HTTP request, on a new connection if there is no agent. Rejects unless the status is 200. */
 export function httpAnswer(path: string, body?: Uint8Array, agent: Agent | false = false): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const method = body === undefined ? "GET" : "POST";
@@ -52,7 +52,7 @@ function overGrpc(clients: number, round: (channel: GrpcChannel) => Promise<unkn
 
 const WATCHES = Array.from({ length: 2000 }, (_, i) => WatchRequest.encode({ createRequest: { key: utf8(`w${i}`) } }));
 
-/** Sends the requests on a new stream, and ends it after so many responses. */
+/** Sends the requests on a new stream, and closes it after the given number of responses. */
 export function watch(channel: GrpcChannel, requests: readonly Uint8Array[], responses: number): Promise<void> {
   return new Promise((resolve, reject) => {
     let received = 0;
@@ -68,10 +68,7 @@ export function watch(channel: GrpcChannel, requests: readonly Uint8Array[], res
   });
 }
 
-/**
- * From the first revision to the last one that has filled the member. The pause keeps the clients from all coming at
- * once.
- */
+/** Watches the last key from revision 1, so the member scans its whole history. A random pause staggers the clients. */
 async function resumeWatch(channel: GrpcChannel): Promise<void> {
   await pause(Math.random() * 50);
   await watch(channel, [WatchRequest.encode({ createRequest: { key: LAST_KEY, startRevision: 1 } })], 2);

@@ -89,7 +89,7 @@ async function startFollower(name: string, flags: readonly string[], alsoTls = f
   return { server, client, status };
 }
 
-/** A follower that took another snapshot has not kept up. */
+/** Waits for the follower to reach the revision. A follower that took another snapshot has not kept up. */
 async function catchUp({ status }: Follower, revision: number): Promise<number> {
   return await until("the follower has caught up", async () => {
     const now = await status();
@@ -112,7 +112,7 @@ async function measureLoad(): Promise<void> {
     stdio: ["ignore", "ignore", "inherit"],
     env: { TMPDIR: work },
   });
-  // Its members end with it.
+  // kubeload's members exit with it.
   const endLoad = (): boolean => load.kill("SIGKILL");
   process.once("exit", endLoad);
   const file = (name: string): string =>
@@ -204,7 +204,7 @@ function fillEvents(server: Server, lease: bigint): Promise<void> {
   return fill(server, keys, (i) => ({ key: utf8(`${EVENTS}team-${i % 100}/event-${i}`), value, lease }));
 }
 
-/** Tells the cost of following from that of the deletion itself. */
+/** The same deletion on an ordinary member, to separate the cost of following from that of the deletion itself. */
 async function measureOrdinaryDeletion(): Promise<void> {
   const server = await start("ordinary", OURS, port + 6);
   await using client = new EtcdClient({ endpoints: [`127.0.0.1:${server.port}`], timeoutMs: WAIT_MS_MAX });

@@ -30,7 +30,7 @@ const LOADS = [
 
 type Job = (server: Server, revision: number) => Promise<unknown>;
 
-/** From the last tenth of the history, until the member has no slow watcher. Its events are not decoded. */
+/** Watches from the last tenth of the history, until the member has no slow watcher. The events are not decoded. */
 const watching =
   (key: Uint8Array, rangeEnd: Uint8Array): Job =>
   async ({ channel, port }, revision) => {

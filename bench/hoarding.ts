@@ -27,11 +27,11 @@ const { values: options } = parseArgs({
 });
 const megabytes = Number(options.megabytes);
 const LOOK_MS = 20;
-/** How long the member is watched after all was sent. */
+/** How long the member is observed after all requests were sent. */
 const WATCHED_MS = 5000;
 const { put } = KVService;
 
-/** The most memory, and the longest put of another client. */
+/** Measures the peak memory, and the longest put of another client. */
 async function measure(command: readonly string[], hoarder: Hoarder): Promise<string> {
   const group = memoryGroup(megabytes);
   if (typeof group === "string") throw new Error(group);

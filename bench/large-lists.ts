@@ -43,7 +43,7 @@ async function write(server: Server, valueBytes: number): Promise<void> {
     value: Buffer.alloc(valueBytes, scattered(7 * i)),
   });
   await fill(server, LIST_BYTES / valueBytes, putOf, Math.min(100, REQUEST_BYTES / valueBytes));
-  // Until the database has all of it.
+  // Waits until all writes are committed to the database.
   await sleep(2000);
 }
 

@@ -39,7 +39,7 @@ const deleteAll = (server: Server, prevKv = false): Promise<Uint8Array> =>
   call(server, "KV/DeleteRange", rpc.DeleteRangeRequest.encode({ ...all, prevKv }));
 const revisionOf = (deletion: Uint8Array): number => rpc.DeleteRangeResponse.decode(deletion).header!.revision;
 
-/** Watches all keys with their old values, as kube-apiserver does, until so many events have come. */
+/** Watches all keys with prev_kv, as kube-apiserver does, until the given number of events has arrived. */
 function watch(
   server: Server,
   startRevision: number,
@@ -67,7 +67,7 @@ async function listAsJson({ port }: Server): Promise<void> {
   await response.body!.pipeTo(new WritableStream());
 }
 
-/** Reads and drops an answer, up to its connection's end. */
+/** Reads and discards a response until its connection closes. */
 async function readAllValues(socket: Socket): Promise<void> {
   await once(socket.resume(), "end");
   if (socket.bytesRead < keys.length * value.length) throw new Error(`an answer of only ${socket.bytesRead} bytes`);
@@ -104,7 +104,7 @@ async function watchAsJson(server: Server, startRevision: number, onCreated?: ()
   throw new Error(`the watch ended after ${bytes} bytes`);
 }
 
-/** All keys, as a hundred ranges. */
+/** Deletes all keys, as a hundred ranges. */
 function deleteInParts(server: Server): Promise<Uint8Array> {
   const bound = (i: number): Uint8Array => keys[Math.floor((i * keys.length) / 100)] ?? all.rangeEnd;
   const part = (i: number) => ({ requestDeleteRange: { key: bound(i), rangeEnd: bound(i + 1) } });
@@ -177,7 +177,7 @@ const cases = Object.entries(REQUESTS).map(([name, request]) => ({
   name,
   prepare: putAll,
   request,
-  // etcd does not answer a unary call while its WebSocket is open.
+  // etcd does not respond to a unary call while its WebSocket is open.
   withoutEtcd: request === listOverWebSocket,
 }));
 await measureCases(cases, options, positionals[0]);

@@ -35,9 +35,9 @@ const PORT = Number(options.port);
 const TLS_PORT = PORT + 2;
 /** Below the usual limit of 20,000 open files. */
 const CONNECTIONS_MAX = 15_000;
-/** A step of a load that takes longer was not admitted. */
+/** A load step that takes longer than this counts as not admitted. */
 const STEP_MS = 5000;
-/** As etcd's Go client. */
+/** The retry limit of etcd's Go client. */
 const RETRIES_MAX = 100;
 const RETRY_MS = 25;
 const MEGABYTE = new Uint8Array(1_000_000);
@@ -154,7 +154,7 @@ const LOADS: Readonly<Record<string, Load>> = {
     ),
   "an event of 1 MB for 500 connections": async (clients, channel) => {
     const ends: Promise<void>[] = [];
-    // The watch has no second response to the empty request: the event is that.
+    // The empty second request gets no response, so the stream waits for the event instead.
     for (let i = 0; i < 500; i++)
       ends.push(clients.stream(await clients.dial(), watch.path, [watchOf("k"), new Uint8Array(0)]).catch(() => {}));
     await sleep(1000);
@@ -190,7 +190,7 @@ const LOADS: Readonly<Record<string, Load>> = {
 };
 const LARGE_PUT = put.request.encode({ key: utf8("k"), value: MEGABYTE });
 
-/** A second client URL, with TLS. The shell puts these flags behind those of `start`. */
+/** Adds a second client URL, with TLS. The shell appends these flags after those of `start`. */
 function withTls(command: readonly string[]): string[] {
   const { cert, key } = authority.issue();
   writeFileSync(join(work, "cert.pem"), cert);

@@ -48,7 +48,7 @@ async function load(server: Server, { keys, valueBytes }: { keys: number; valueB
   return { "load: CPU per key, µs": ((cpuSeconds(server) - before) * 1e6) / keys };
 }
 
-/** Puts for so long, from the moment at which `prepare` ends. */
+/** Measures puts for `seconds`, starting when `prepare` finishes. */
 async function putsAfter(server: Server, seconds: number, prepare: () => Promise<Figures>): Promise<Figures> {
   const args = [server.port, PUTS_PER_SECOND, PUT_BYTES, join(work, "synced"), "--wait"].map(String);
   const writer = fork(join(import.meta.dirname, "steady-writer.ts"), args);

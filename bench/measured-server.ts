@@ -13,7 +13,7 @@ export const REAL_ETCD: string = join(
   process.env["ETCD_TS_REFERENCE"] ?? join(homedir(), ".cache/etcd-ts-reference"),
   "etcd",
 );
-/** Of one run; whoever measures removes it. */
+/** The temporary folder of this run. The benchmark must remove it. */
 export const work: string = mkdtempSync(join(tmpdir(), "bench-"));
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -78,22 +78,22 @@ export function etcdAndBuilds(dists: readonly string[]): { title: string; comman
 
 const running: Set<ChildProcess> = new Set();
 
-/** Kills all servers and loads that were started here; resolves when they have ended. */
+/** Kills all servers and loads that this module started, and resolves when they have exited. */
 export async function killAll(): Promise<void> {
   for (const child of running) child.kill("SIGKILL");
   await Promise.all([...running].map((child) => once(child, "exit")));
 }
 
-/** Stops a server as a supervisor does. Rejects unless it ends in order. */
+/** Stops a server as a supervisor does. Rejects unless it exits cleanly. */
 export async function stop({ name, child, channel }: Server): Promise<void> {
-  // An open connection would be waited for.
+  // The server's shutdown would wait for an open connection.
   channel.close();
   child.kill("SIGTERM");
   const [code, signal] = await once(child, "exit");
   if (code !== 0 && signal !== "SIGTERM") throw new Error(`${name} ended with ${signal ?? `code ${code}`}`);
 }
 
-// Also when the measurement fails.
+// Cleans up even if the measurement fails.
 process.once("exit", () => void killAll());
 
 export async function start(
@@ -149,7 +149,7 @@ export async function start(
   return { name, child, channel: await dial(), port };
 }
 
-/** etcd's `benchmark` with these arguments, until {@link killAll}. */
+/** Runs etcd's `benchmark` with these arguments, until {@link killAll}. */
 export function startLoad({ port }: Server, flags: readonly string[]): void {
   const all = [...flags, `--endpoints=127.0.0.1:${port}`, "--total=10000000"];
   const child = spawn(join(dirname(REAL_ETCD), "benchmark"), all, { stdio: "ignore" });
@@ -166,7 +166,7 @@ export async function etcdctl({ port }: Server, args: readonly string[], input =
   if (code !== 0) throw new Error(`etcdctl ${args.join(" ")} ended with code ${code}`);
 }
 
-/** Puts so many keys, `batch` in each transaction. */
+/** Puts the given number of keys, `batch` in each transaction. */
 export async function fill(
   server: Server,
   keys: number,
@@ -202,21 +202,21 @@ export function readStream(server: Server, method: string, request: Uint8Array):
   });
 }
 
-/** Milliseconds. */
+/** Tail latencies, in milliseconds. */
 interface Tail {
   readonly p999: number;
   readonly max: number;
 }
 
 export interface LoopDelays {
-  /** From one tick of a timer of a millisecond to the next. */
+  /** The time between two ticks of a 1 ms timer. */
   readonly delay: Tail;
   /**
-   * That without the time in which the loop's thread was ready and had no core. Waits for the disk, for locks and for
-   * the garbage collector's helpers count.
+   * `delay` minus the time in which the loop's thread was runnable but had no core. Waits for the disk, for locks and
+   * for the garbage collector's helper threads are included.
    */
   readonly held: Tail;
-  /** What the thread computed between two ticks. */
+  /** The thread's CPU time between two ticks. */
   readonly cpu: Tail;
 }
 

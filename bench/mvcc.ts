@@ -30,7 +30,7 @@ const KEYS = Number(process.argv[2] ?? 100_000);
 const ROUNDS = 7;
 
 /**
- * As cheap as a backend can be: what it costs is the store's. One slot per revision; sub revisions are not used here.
+ * A minimal backend, so that only the store's cost is measured. One slot per revision; sub revisions are not used here.
  */
 class SlotBackend implements Backend {
   readonly sizeBytes = 0;

@@ -45,7 +45,7 @@ class BenchNode {
     this.raw = new RawNode(config);
   }
 
-  /** Handles everything outstanding; what is for others goes to `send`. */
+  /** Handles all pending Readys, and passes outgoing messages to `send`. */
   drain(send: (message: Message) => void, async: boolean): void {
     const { raw, storage } = this;
     while (raw.hasReady()) {

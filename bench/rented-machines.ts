@@ -35,7 +35,10 @@ const PATIENCE_MS = 300_000;
 
 const load = (client: EtcdClient): Promise<void> => fill(client, Number(options.keys), VALUE);
 
-/** Sorted, of the puts that are sent on schedule until `work` ends. One that fails counts with its time until then. */
+/**
+ * Sends puts on a schedule until `work` finishes, and returns their sorted latencies. A failed put counts with the time
+ * until it failed.
+ */
 async function putsDuring(client: EtcdClient, work: () => Promise<unknown>): Promise<number[]> {
   const puts: Promise<number>[] = [];
   const writer = setInterval(() => {

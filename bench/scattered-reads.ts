@@ -38,7 +38,7 @@ function range(server: Server, request: Partial<RangeRequest>): Promise<Uint8Arr
   return server.channel.unary("/etcdserverpb.KV/Range", RangeRequest.encode(request), { timeoutMs: 300_000 });
 }
 
-/** Folder by folder, as controllers list namespaces: etcd counts all the rest of a range for each page. */
+/** Lists folder by folder, as controllers list namespaces: for each page, etcd counts the whole rest of the range. */
 async function listInPages(server: Server): Promise<void> {
   for (let folder = 0; folder < 256; folder++) {
     const prefix = `/registry/pods/${folder.toString(16).padStart(2, "0")}`;

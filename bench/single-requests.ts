@@ -12,7 +12,7 @@ export type Action = (server: Server) => Promise<unknown>;
 
 export interface Case {
   readonly name: string;
-  /** Not measured. */
+  /** A setup step, which is not measured. */
   readonly prepare?: Action;
   readonly request: Action;
   readonly withoutEtcd?: boolean;
@@ -23,7 +23,7 @@ export const call = ({ channel }: Server, method: string, request: Uint8Array): 
 export const txn = (server: Server, request: Parameters<typeof TxnRequest.encode>[0]): Promise<Uint8Array> =>
   call(server, "KV/Txn", TxnRequest.encode(request));
 
-/** `programs`: their paths; with an empty `etcd`, ours runs alone. */
+/** `programs` has the servers' paths. If `etcd` is empty, only etcd-ts runs. */
 export async function measureCases(
   cases: readonly Case[],
   programs: { ours: string; etcd: string },

@@ -65,7 +65,7 @@ function keyOf(i: number): Uint8Array {
   return text.encode(`/registry/pods/${name}`);
 }
 
-/** Tells the percentage of the cores' time that was stolen since this call. */
+/** Returns a function that gives the percentage of CPU time that the hypervisor has stolen since this call. */
 function stolenFromNow(): () => number {
   const ticks = (): number[] => readFileSync("/proc/stat", "latin1").split(/\s+/, 9).slice(1).map(Number);
   const before = ticks();
@@ -157,8 +157,8 @@ try {
     for (const server of servers) {
       let took = 0;
       let hasFailed = false;
-      // The probe sorts its samples in the server. Those of a long pause take up to 0.1 s, for which the writer is not
-      // to wait.
+      // Drains the probe first. It sorts its samples in the server, which takes up to 0.1 s after a long pause and
+      // would delay the writer.
       if (server.name === "ours") await loopDelays(server);
       const stolen = stolenFromNow();
       const { latencies, failures, syncMs } = await writeDuring(server, load, async () => {

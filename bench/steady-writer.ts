@@ -1,8 +1,8 @@
 /**
- * The writer of write-during.ts, a process of its own (port, puts per second, bytes per value, a file): puts at a
- * steady rate until it is told to stop, then sends the latencies in milliseconds, sorted. A put that fails (etcd times
- * some out while it defragments) counts with the time until it failed. Meanwhile it syncs a block of the file now and
- * then, to tell a stalled disk from a stalled server. With `--wait` as its last argument, it puts only after the
+ * The writer process of write-during.ts. Its arguments are the port, puts per second, bytes per value, and a file. It
+ * puts at a steady rate until it is told to stop, then sends the sorted latencies in milliseconds. A failed put (etcd
+ * times some out while it defragments) counts with the time until it failed. It also periodically syncs a block of the
+ * file, to distinguish a stalled disk from a stalled server. With `--wait` as its last argument, it puts only after the
  * message "start".
  */
 import { once } from "node:events";

@@ -70,7 +70,7 @@ async function round(server: Server, total: number, command: string): Promise<Fi
   const { stdout } = await promisify(execFile)(join(dirname(REAL_ETCD), "benchmark"), flags, { maxBuffer: 1 << 26 });
   if (stdout.includes("Error distribution"))
     throw new Error(`${server.name} failed requests of ${command}:\n${stdout}`);
-  // Of several reports, the last is that of the events. A rate of a million is printed with an exponent.
+  // If `benchmark` prints several reports, the last is for the events. A rate of a million is printed with an exponent.
   const last = (pattern: RegExp): number => Number([...stdout.matchAll(pattern)].at(-1)?.[1]);
   const rate = last(/Requests\/sec:\s+([\d.e+]+)/g);
   const serverSeconds = cpuSeconds(server) - beforeSeconds;

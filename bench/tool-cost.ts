@@ -24,7 +24,7 @@ type Steps = Record<string, () => Promise<unknown>>;
 
 const WRITERS = 256;
 const VALUE = "x".repeat(200);
-/** Work that goes on after the client has gone counts too. */
+/** CPU time that the server uses after the client has disconnected counts too. */
 const IDLE = { ms: 200, cpuSeconds: 0.025 };
 const DELETION = "top and Activity, with the deletion";
 

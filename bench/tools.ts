@@ -107,7 +107,7 @@ function median(samples: readonly Sample[]): Sample {
 async function compare(twins: Twins): Promise<{ ours: Sample; theirs: Sample }> {
   const ours: Sample[] = [];
   const theirs: Sample[] = [];
-  // The first round warms the caches of the system.
+  // The first round warms the operating system's caches.
   for (let round = 0; round <= twins.rounds; round++) {
     const a = await sample(twins.ours(round));
     const b = await sample(twins.theirs(round));

@@ -54,7 +54,7 @@ const put = (i: number, lease = 0n): RequestOp =>
   RequestOp.create({ requestPut: PutRequest.create({ key: keyAt(i), value, lease }) });
 const txn = (success: RequestOp[]): Promise<Uint8Array> => call("KV/Txn", TxnRequest.encode({ success }));
 
-/** Jobs 0 to n-1, so many at a time. */
+/** Runs jobs 0 to n-1, `atOnce` at a time. */
 async function each(n: number, atOnce: number, job: (i: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
@@ -63,7 +63,7 @@ async function each(n: number, atOnce: number, job: (i: number) => Promise<unkno
   await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
-/** Sends all at once on one stream, and waits for as many answers. */
+/** Sends all messages at once on one stream, and waits for as many responses. */
 function stream(method: string, messages: readonly Uint8Array[]): Promise<void> {
   return new Promise((resolve, reject) => {
     let left = messages.length;

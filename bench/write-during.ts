@@ -9,7 +9,7 @@ interface SteadyLoad {
   readonly valueBytes: number;
 }
 
-/** Latencies in milliseconds, sorted, and how many puts of them failed. */
+/** The sorted put latencies in milliseconds, and the number of failed puts. */
 interface Written {
   readonly latencies: number[];
   readonly failures: number;
@@ -18,9 +18,9 @@ interface Written {
 }
 
 /**
- * Puts at a steady rate from a process of its own until `until` settles; latencies in milliseconds. Puts are started on
- * time, whether earlier ones came back or not. A process of its own, because what this one receives in a phase would
- * hold up a writer on the same loop.
+ * Puts at a steady rate until `until` settles, and returns the latencies in milliseconds. Puts start on schedule, even
+ * if earlier ones have not returned. The writer is a separate process, because the responses that this process receives
+ * during a phase would delay a writer on the same event loop.
  */
 export async function writeDuring(server: Server, load: SteadyLoad, until: () => Promise<unknown>): Promise<Written> {
   const writer = fork(

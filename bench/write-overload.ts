@@ -25,7 +25,7 @@ const { values: options } = parseArgs({
 const SECONDS = 12;
 const CONNECTIONS = 20;
 const PROBE_PAUSE_MS = 100;
-/** That of etcdctl. */
+/** etcdctl's default timeout. */
 const CALL = { timeoutMs: 5000 };
 const { put, range } = KVService;
 
@@ -44,7 +44,7 @@ const LOADS = (["single member", "leader", "follower"] as const).flatMap((at): L
 const putOf = (key: string, bytes: number): Uint8Array =>
   put.request.encode({ key: utf8(key), value: new Uint8Array(bytes) });
 
-/** Each writer sends its next put when the last has ended, however it did. */
+/** Each writer sends its next put when the previous one has succeeded or failed. */
 async function write(url: string, { writers, valueBytes }: Load): Promise<object> {
   const channels = await Promise.all(Array.from({ length: CONNECTIONS }, () => dial(url)));
   const request = putOf("large", valueBytes);
@@ -63,7 +63,7 @@ async function write(url: string, { writers, valueBytes }: Load): Promise<object
   return { "puts/s": Math.round((1000 * succeeded) / (performance.now() - startMs)), failed };
 }
 
-/** The median time of calls that come at a steady rate. One that fails counts with its timeout. */
+/** The median latency of calls sent at a steady rate. A failed call counts with its timeout. */
 async function probeMs(url: string, path: string, request: Uint8Array): Promise<number> {
   const channel = await dial(url);
   const calls: Promise<number>[] = [];

@@ -21,11 +21,11 @@ export interface Load {
 
 export interface Traffic {
   readonly updatesPerSecond: number;
-  /** Of updates. One that failed counts with its time until then. */
+  /** The latency of updates. A failed update counts with the time until it failed. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly longestMs: number;
-  /** Updates, consistent gets and watches. */
+  /** The number of failed updates, consistent gets and watches. */
   readonly failed: number;
 }
 
@@ -64,7 +64,7 @@ export class ApiServers {
     this.#child.kill("SIGKILL");
   }
 
-  /** Of the calls that began in this period of Date.now(). Complete only after {@link stop}. */
+  /** The figures of the calls that began in this period of Date.now(). Complete only after {@link stop}. */
   traffic({ fromMs, toMs }: { readonly fromMs: number; readonly toMs: number }): Traffic {
     const calls = this.#calls.filter(({ atMs }) => atMs >= fromMs && atMs < toMs);
     const updates = calls.filter(({ kind }) => kind === "update");

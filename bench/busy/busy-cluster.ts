@@ -8,7 +8,7 @@ import { type Kind, ProcessCluster, type ProcessMember } from "../../test/real/p
 import { type MemoryGroup, memoryGroup } from "../../test/support/control-group.ts";
 import { QUOTA_FLAG, restorePods } from "./pod-database.ts";
 
-/** More than any machine has: the group only measures. */
+/** More memory than any machine has, so the cgroup only measures usage. */
 const UNLIMITED_MEGABYTES = 2 ** 24;
 const POLL_MS = 250;
 const CALL_MS_MAX = 600_000;
@@ -19,7 +19,7 @@ export interface BusyClusterOptions {
   /** The memory limit of our members. etcd has none. */
   readonly megabytes: number;
   readonly ours: readonly string[];
-  /** How long a member may take to be level. */
+  /** How long a member may take to catch up. */
   readonly patienceMs: number;
   readonly network?: MemberNetwork;
   /** A folder that receives the members' logs at the end. */
@@ -27,14 +27,14 @@ export interface BusyClusterOptions {
 }
 
 export interface Return {
-  /** From the start of the process until it is level. NaN if it never was. */
+  /** The time from the start of the process until it has caught up. NaN if it never did. */
   readonly seconds: number;
   readonly snapshots: number;
 }
 
 export class BusyCluster {
   readonly processes: ProcessCluster;
-  /** The most anonymous memory that each member has had, in bytes. */
+  /** Each member's peak anonymous memory, in bytes. */
   readonly peakBytes: number[];
   readonly #options: BusyClusterOptions;
   readonly #groups: MemoryGroup[];
@@ -80,7 +80,7 @@ export class BusyCluster {
     return await this.#return(member);
   }
 
-  /** With a client of the running members that has time for maintenance. */
+  /** Runs `work` with a client of the running members, whose timeout is long enough for maintenance. */
   async withClient<T>(work: (client: EtcdClient) => Promise<T>): Promise<T> {
     const client = new EtcdClient({ endpoints: this.processes.endpoints, timeoutMs: CALL_MS_MAX });
     return await work(client).finally(() => client.close());
@@ -122,7 +122,7 @@ export class BusyCluster {
     return { ...address, command: [...group.command, ...namespace] };
   }
 
-  /** A member is level when it has applied what the others had committed one poll earlier. */
+  /** A member has caught up when it has applied what the others had committed one poll earlier. */
   async #return(member: ProcessMember): Promise<Return> {
     const others = this.processes.running;
     const logLength = this.processes.log(member).length;
@@ -141,7 +141,7 @@ export class BusyCluster {
       seconds = (performance.now() - startMs) / 1000;
       break;
     }
-    // From the log, since a member serves no metrics before it has caught up.
+    // Read from the log, since a member serves no metrics before it has caught up.
     const logged = this.processes.log(member).slice(logLength);
     return { seconds, snapshots: logged.split("received and saved database snapshot").length - 1 };
   }

@@ -16,7 +16,7 @@ const run = promisify(execFile);
 
 export interface Pods {
   readonly pods: number;
-  /** The mean. Sizes range from 0.4 to 1.6 times that. */
+  /** The mean pod size. Sizes range from 0.4 to 1.6 times that. */
   readonly podBytes: number;
 }
 

@@ -95,7 +95,7 @@ for (let round = 1; round <= Number(options.rounds); round++) {
     console.error(JSON.stringify(server.rounds.at(-1)));
     recordFigures(server === etcd ? "etcd" : "ours", server.rounds.at(-1)!);
   }
-  // Rotated, so that a drift in the machine's speed favours nobody.
+  // The order rotates, so that a drift in the machine's speed favours no server.
   order.push(order.shift()!);
 }
 

@@ -63,7 +63,7 @@ func loadRunningCluster() {
 				o.revision = response.Header.Revision
 				return
 			}
-			// An earlier update failed, and was applied all the same.
+			// An earlier update reported a failure, but was applied.
 			o.revision = response.Responses[0].GetResponseRange().Kvs[0].ModRevision
 		}
 	}

@@ -32,7 +32,7 @@ const { values: options } = parseArgs({
 const PORT = 23_950;
 const DATA = "data";
 const STATUS = "/etcdserverpb.Maintenance/Status";
-/** What an object takes in the file, with the unused ends of pages. */
+/** The space that an object takes in the file, including the unused ends of pages. */
 const OBJECT_FILE_BYTES = 6000;
 const STEP_MS_MAX = 3_600_000;
 const databaseBytes = Math.round(Number(options.gib) * 2 ** 30);
@@ -118,7 +118,7 @@ function stepsWithTraffic({ etcdctl }: Programs): Record<string, (server: Server
   };
 }
 
-/** The signal or exit code of a member that has ended, or null. A large process exits well after its sockets close. */
+/** The signal or exit code of a member that has exited, or null. A large process exits well after its sockets close. */
 async function endOf({ child, channel }: Server): Promise<string | number | null> {
   const end = (): string | number | null => child.signalCode ?? child.exitCode;
   try {

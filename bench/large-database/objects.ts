@@ -10,7 +10,7 @@ const PAGE_KEYS = 500;
 const LIST_TIMEOUT_MS = 600_000;
 const noise = randomBytes(1 << 20);
 
-/** Of 2 to 8 kB. Neighbours in key order lie far apart in the file. */
+/** An object of 2 to 8 kB. Adjacent keys lie far apart in the file. */
 export function objectOf(i: number): { key: Uint8Array; value: Uint8Array } {
   const key = `/registry/resource${i % RESOURCES}/namespace-${i % 101}/web-${scattered(i)}-${i}`;
   const start = i % (noise.length - 8000);

@@ -4,7 +4,7 @@ import { type EtcdClient, op } from "../../src/client/index.ts";
 const BATCH = 100;
 const WORKERS = 4;
 
-/** Puts `value` under at least so many keys. A second call overwrites the same keys. */
+/** Puts `value` under at least `keys` keys. A second call overwrites the same keys. */
 export async function fill(client: EtcdClient, keys: number, value: Uint8Array): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {

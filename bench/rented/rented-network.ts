@@ -39,7 +39,7 @@ export class RentedNetwork implements MemberNetwork {
     return { ...address, peerUrl: relay?.url ?? address.peerUrl, command: groups.flatMap(({ command }) => command) };
   }
 
-  /** A member advertises its relay, and listens behind it. */
+  /** A member advertises its relay's address, and the relay forwards to the member's listener. */
   flagsOf(at: number): string[] {
     return [`--listen-peer-urls=${this.#listenUrls[at]}`];
   }

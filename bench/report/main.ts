@@ -34,7 +34,7 @@ import { runSection } from "./run-section.ts";
 import { SECTIONS, type Section } from "./sections.ts";
 
 const PAGE = "docs/reference/performance.md";
-/** Of --minutes, for the cleanup after the last section and for writing. */
+/** The part of --minutes that is reserved for cleaning up after the last section, and for writing the pages. */
 const RESERVE_SECONDS = 10;
 
 const { values: options, positionals: names } = parseArgs({

@@ -10,7 +10,7 @@ import { SICK_TABLES } from "../sick-member/tables.ts";
 import { commandOf, SECTIONS } from "./sections.ts";
 import { PAGE_TABLES, README_TABLES, type Row, SICK_SECTION, sectionFigures } from "./tables.ts";
 
-/** Results belong on one page only if all of this is equal. */
+/** Results may share a page only if all these fields are equal. */
 export interface Setup {
   readonly processor: string;
   readonly cores: number;

@@ -9,18 +9,18 @@ import { repository } from "../../test/support/repository.ts";
 import { missingFigures, type Sample } from "./render.ts";
 import type { Section } from "./sections.ts";
 
-/** For a benchmark that is stopped to remove its mounts, namespaces and control groups. */
+/** The time that a stopped benchmark gets to remove its mounts, namespaces and control groups. */
 const CLEANUP_MS = 8000;
 
 export interface SectionOptions {
-  /** Runs the benchmark, and through it the servers. */
+  /** The Node.js that runs the benchmark, and through it the servers. */
   readonly node: string;
   readonly logFile: string;
   readonly limitSeconds: number;
   readonly signal: AbortSignal;
 }
 
-/** A failure is worded to follow the section's name. */
+/** A failure's text is worded so that it can be printed after the section's name. */
 export async function runSection(
   { name, file, args, ignoresExitCode }: Section,
   { node, logFile, limitSeconds, signal }: SectionOptions,

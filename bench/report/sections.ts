@@ -7,7 +7,7 @@ export interface Section {
   readonly args: readonly string[];
   /** Appended in a smoke run. The last value of an option counts. */
   readonly smokeArgs: readonly string[];
-  /** On two quiet cores. */
+  /** The duration on two idle cores. */
   readonly expectedSeconds: number;
   /** For a benchmark that also exits with 1 when it misses a target of its own. */
   readonly ignoresExitCode?: boolean;

@@ -9,7 +9,7 @@ export interface Row {
   readonly figure: string;
 }
 
-/** From figure to label. */
+/** `labels` maps each figure to its label. */
 function rows(section: string, labels: Readonly<Record<string, string>>): Row[] {
   return Object.entries(labels).map(([figure, label]) => ({ label, section, figure }));
 }
@@ -137,7 +137,7 @@ export const README_TABLES: Readonly<Record<string, readonly Row[]>> = {
   "Rented headline": rented(RENTED_PUTS),
 };
 
-/** Its tables have other columns, and are in sick-member/tables.ts. */
+/** This section's tables have different columns, and are in sick-member/tables.ts. */
 export const SICK_SECTION = "sick-member";
 
 /** The figures that the tables need from a section. */

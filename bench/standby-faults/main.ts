@@ -126,7 +126,7 @@ async function disturb(run: Run, flags: readonly string[], databaseMiB: number):
   });
   second.remove();
 
-  // Its WAL takes two files of 64 MB.
+  // The standby's WAL takes two files of 64 MB.
   const small = await start(Math.ceil(128 + databaseMiB / 2));
   await phase("disk too small for a snapshot", small);
   small.remove();
@@ -151,14 +151,14 @@ async function disturb(run: Run, flags: readonly string[], databaseMiB: number):
   first.remove();
 }
 
-/** Failures count as those of the load's calls do. */
+/** Maintenance failures are counted like failed calls of the load. */
 async function maintain(run: Run, client: EtcdClient): Promise<void> {
   const every = async (seconds: number, firstSeconds: number, act: () => Promise<void>): Promise<void> => {
     for (let at = firstSeconds; at < TOTAL_SECONDS; at += seconds) {
       await sleepUntil(run.startMs + 1000 * at);
       const atMs = Date.now();
       await act().catch((error: unknown) => {
-        // The members end with the load.
+        // The members exit together with kubeload.
         const hasEnded = Date.now() >= run.startMs + 1000 * TOTAL_SECONDS;
         if (!hasEnded) run.calls.push({ kind: "maintenance", atMs, tookMs: 0, error: String(error) });
       });
@@ -176,11 +176,11 @@ async function maintain(run: Run, client: EtcdClient): Promise<void> {
     try {
       for (const endpoint of URLS) await client.maintenance.defragment({ endpoint });
     } finally {
-      // For the calls that have queued.
+      // The extra second covers calls that were queued.
       window.toMs = Date.now() + 1000;
     }
   };
-  // With the default times, one falls into each fault, after it has begun.
+  // With the default times, one defragmentation falls into each fault, after the fault has begun.
   const firstSeconds = (option("copy-seconds") + FAULT_SECONDS / 3) % option("defrag-seconds");
   await Promise.all([
     every(option("compact-seconds"), 0, compact),
@@ -210,7 +210,7 @@ async function measure(hasStandby: boolean): Promise<Run> {
     ["-trace", "-idle-seconds=1", `-seconds=${TOTAL_SECONDS}`, ...flags, REAL_ETCD],
     { stdio: ["ignore", "pipe", "inherit"], env: { TMPDIR: work } },
   );
-  // Its members end with it.
+  // kubeload's members exit with it.
   process.once("exit", () => load.kill("SIGKILL"));
   const ended = once(load, "close").then(([code]) => {
     if (code !== 0) throw new Error(`kubeload has failed ${hasStandby ? "with" : "without"} a standby`);

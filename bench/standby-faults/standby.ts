@@ -25,7 +25,7 @@ export interface StandbyOptions {
 }
 
 export class Standby {
-  /** From the source, in all its lives. */
+  /** Bytes received from the source, across all restarts of the standby. */
   receivedBytes = 0;
   starts = 0;
   onReceived: () => void = () => undefined;
@@ -95,7 +95,7 @@ export class Standby {
     });
   }
 
-  /** Nothing crosses any more, and neither side gets an error. */
+  /** Silently stops all traffic to and from the source: neither side gets an error. */
   cut(): void {
     this.#isCut = true;
     for (const socket of this.#sockets) socket.unpipe().pause();
@@ -112,7 +112,7 @@ export class Standby {
 
   fillDisk(): void {
     const { blocks, bfree, bsize } = statfsSync(this.#disk.path);
-    // It may be writing.
+    // Leaves some free space, because the standby may be writing during the remount.
     execFileSync("mount", ["-o", `remount,size=${(blocks - bfree) * bsize + 2 ** 26}`, this.#disk.path]);
     execFileSync("bash", ["-c", 'cat /dev/zero >"$0/ballast" 2>/dev/null; true', this.#disk.path]);
   }
@@ -120,7 +120,7 @@ export class Standby {
   /** Its state, lag and number of snapshots, or that it does not respond. */
   async status(): Promise<string> {
     const args = this.#inNamespace("etcdctl", ["follow", "status", "-w", "json", "--command-timeout=2s"]);
-    // It exits with 1 in all states but one.
+    // `follow status` exits with 1 in all states but one.
     const { stdout } = await promisify(execFile)("nsenter", args).catch((error: { stdout: string }) => error);
     if (stdout === "") return "does not respond";
     const { state, lagSeconds, snapshotsCopied } = JSON.parse(stdout);

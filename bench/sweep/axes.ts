@@ -9,12 +9,12 @@ import type { Point } from "./point.ts";
 import { measureServing, type Setting } from "./serving-point.ts";
 
 const ROUND_TRIPS_MS = [0, 2, 6, 14, 30, 50, 70, 100];
-/** A pod. */
+/** The size of a pod. */
 const OBJECT_BYTES = 7000;
-/** The reads come first, so that each finds the same database whichever works are repeated. */
+/** The reads come first, so that each finds the same database whichever workloads are repeated. */
 const CLIENT_WORKS = ["gets", "list", "pages", "history", "watch", "puts"];
 const MEMBER_WORKS = ["gets", "watch", "puts", "restart"];
-/** Of etcd and the load generator together. */
+/** The memory per connection, of etcd and the load generator together. */
 const CONNECTION_BYTES = 200_000;
 const SPARE_DESCRIPTORS = 1000;
 

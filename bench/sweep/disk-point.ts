@@ -1,4 +1,7 @@
-/** A point of the disk axis: a member starts on an aged database on a slow disk, and gets its first work at once. */
+/**
+ * A point of the disk axis: a member starts on an aged database on a slow disk, and gets its first workload
+ * immediately.
+ */
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -12,12 +15,12 @@ import type { Subject } from "./point.ts";
 export interface DiskSetting {
   readonly cache: "cold" | "warm";
   readonly signal: "SIGTERM" | "SIGKILL";
-  /** A memory limit. With one, the works read only a part of the keys: each may take a read of the disk. */
+  /** A memory limit. If set, the workloads read only some of the keys, because each key may need a disk read. */
   readonly megabytes?: number;
 }
 
 export const SLOW_DISK: Machine = { iops: 500, readBytesPerSecond: 100e6 };
-/** Enough for a saved index. */
+/** Enough keys for the member to save its index. */
 const KEYS = 20_000;
 const DATA = { keys: KEYS, valueBytes: 7000, callers: 256 };
 
@@ -66,7 +69,10 @@ export async function measureDisk(
   }
 }
 
-/** Leaves the newest revisions in the holes of a compaction. Resolves to the first of them. */
+/**
+ * Fragments the database: the newest revisions fill the pages that a compaction freed. Resolves to the first of these
+ * revisions.
+ */
 async function age({ members }: ProcessCluster): Promise<number> {
   const member = members[0]!;
   await runLoad(member, "fill", { ...DATA, count: KEYS, seed: 2 });
@@ -77,7 +83,7 @@ async function age({ members }: ProcessCluster): Promise<number> {
   return revision + 1;
 }
 
-/** As a reboot does, but only for these files. */
+/** Evicts the folder's files from the page cache, as a reboot would. */
 function dropFromCache(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);

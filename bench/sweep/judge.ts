@@ -1,9 +1,9 @@
 /** Decides which cells of the sweep are worse than etcd's, and which need another round. Pure. */
 
-/** Milliseconds by the name of the figure, or why the work failed. */
+/** Milliseconds by the name of the figure, or why the workload failed. */
 export type Outcome = { readonly figures: Readonly<Record<string, number>> } | { readonly failure: string };
 
-/** One work, measured on both servers. */
+/** One workload, measured on both servers. */
 export interface Round {
   readonly etcd: Outcome;
   readonly ours: Outcome;
@@ -16,7 +16,7 @@ export interface Cell {
   readonly oursMs: number;
   /** "suspect" needs another round. "failed" is a failure of etcd-ts in any round, whatever etcd did. */
   readonly verdict: "fine" | "suspect" | "worse" | "failed";
-  /** Of etcd-ts with the verdict "failed". Otherwise of etcd, in the first round. */
+  /** The failure of etcd-ts if the verdict is "failed". Otherwise etcd's failure in the first round, if any. */
   readonly failure?: string | undefined;
 }
 
@@ -39,7 +39,7 @@ export function judge(rounds: readonly Round[]): Cell[] {
   return [{ figure: "requests", etcdMs: Number.NaN, oursMs: Number.NaN, verdict: "failed", failure }, ...cells];
 }
 
-/** A failure is repeated once, to tell a rule from an accident. It is reported either way. */
+/** A failed round is repeated once, to see whether the failure is reproducible. It is reported either way. */
 export function needsRound(rounds: readonly Round[]): boolean {
   if (rounds.length === 0) return true;
   const isOpen = ({ verdict }: Cell): boolean => verdict === "suspect" || (verdict === "failed" && rounds.length === 1);
@@ -63,7 +63,7 @@ function judgeFigure(figure: string, rounds: readonly Round[]): Cell {
   };
 }
 
-/** Of an even number, the lower one: noise only adds time. */
+/** For an even count, takes the lower of the middle values, because noise only adds time. */
 function median(values: readonly number[]): number {
   const sorted = values.filter((value) => !Number.isNaN(value)).sort((a, b) => a - b);
   return sorted[(sorted.length - 1) >> 1] ?? Number.NaN;

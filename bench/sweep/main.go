@@ -1,4 +1,4 @@
-// sweepload runs one work of the sweep against one member and prints its figures as JSON, for load.ts.
+// sweepload runs one workload of the sweep against one member and prints its figures as JSON, for load.ts.
 //
 // It uses the gRPC transport of etcd's Go client, and so its flow control, but not its retries: a failed request ends
 // the program with the error. All figures are milliseconds.

@@ -33,7 +33,7 @@ const { values: options, positionals } = parseArgs({
 });
 const ours = [options.node, join(resolve(options.dist), "cli/etcd.js")];
 
-/** The rounds of each work of a point. */
+/** The rounds of each workload of a point. */
 type Rounds = Map<string, Round[]>;
 
 function chosenPoints(): Map<Point, Rounds> {

@@ -1,4 +1,4 @@
-/** A point of the sweep: one setting of the axes, and the works that are measured there. */
+/** A point of the sweep: one setting of the axes, and the workloads that are measured there. */
 import type { Kind } from "../../test/real/process-cluster.ts";
 import type { Outcome } from "./judge.ts";
 
@@ -14,6 +14,6 @@ export interface Point {
   readonly works: readonly string[];
   /** Why this machine cannot run it. */
   obstacle?(): string | undefined;
-  /** Starts new members and runs these of its works. Rejects if the members cannot be started or filled. */
+  /** Starts new members and runs these workloads. Rejects if the members cannot be started or filled. */
   measure(subject: Subject, works: readonly string[]): Promise<Map<string, Outcome>>;
 }

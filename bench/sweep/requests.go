@@ -1,4 +1,4 @@
-// The works that consist of unary requests. `fill` writes the keys under key/, which the others read.
+// The workloads that consist of unary requests. `fill` writes the keys under key/, which the others read.
 package main
 
 import (

@@ -25,13 +25,15 @@ export interface Setting {
   readonly connections?: number;
 }
 
-/** About what the keys hold, and what a work writes or reads. */
+/** The approximate size of the stored data, and of what one workload writes or reads. */
 const DATA_BYTES = 24e6;
 const WATCH_SECONDS = 2;
-/** These are so short that their first run would measure V8's compiler: it takes twice the CPU of the second. */
+/**
+ * These workloads are so short that their first run would measure V8's compiler: it takes twice the CPU of the second.
+ */
 const REHEARSED = ["list", "pages", "history"];
 
-/** Sized so that a work takes etcd about a second at most, at any distance and value size. */
+/** Sized so that a workload takes etcd about a second at most, at any round-trip time and value size. */
 function flagsOf(setting: Setting, work: string): LoadFlags {
   const { valueBytes, clientRoundTripMs = 0, memberRoundTripMs = 0, watchers = 1, connections = 1 } = setting;
   const fitting = (bytes: number, countMax: number): number => Math.min(countMax, Math.ceil(bytes / valueBytes));
@@ -92,14 +94,14 @@ async function warmUp(member: ProcessMember): Promise<void> {
   await runLoad(member, "gets", flags);
 }
 
-/** So that a member which the kernel has killed fails one work, and not all later ones. */
+/** Restarts members that the kernel has killed, so that a kill fails only one workload. */
 async function restartKilled(cluster: ProcessCluster): Promise<void> {
   const killed = cluster.members.filter((member) => member.process === undefined);
   for (const member of killed) cluster.spawn(member, "existing");
   if (killed.length > 0) await cluster.ready();
 }
 
-/** A follower is stopped, misses as much as the keys hold, and starts again. */
+/** Stops a follower, writes as much data as the keys hold, and starts the follower again. */
 async function catchUp(cluster: ProcessCluster, setting: Setting): Promise<Figures> {
   const leader = await cluster.ready();
   const follower = cluster.members.findLast((member) => member !== leader)!;

@@ -1,5 +1,5 @@
-// The works with watchers. They use the bare stream: etcd's client creates one watcher per round trip, and spends more
-// CPU on an event than a server does.
+// The workloads with watchers. They use the bare stream: etcd's client creates one watcher per round trip, and spends
+// more CPU on an event than a server does.
 package main
 
 import (
