@@ -6,10 +6,11 @@ import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { type EchoTransport, echoTransport } from "./echo-transport.ts";
 
 export interface AbusedTransports {
-  /** Of all tests, and of the bystander. */
+  /** The transport that all tests and the well-behaved client share. */
   readonly server: EchoTransport;
   /**
-   * One for a single test. It is closed with the others: a test that failed before its end must not keep the process.
+   * Starts a transport for a single test. It is closed with the others, so that a failed test cannot keep the process
+   * alive.
    */
   readonly startOwn: typeof echoTransport;
 }

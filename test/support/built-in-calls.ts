@@ -3,7 +3,7 @@
  * reject arrays, and do not restore methods with symbol keys.
  */
 
-/** What the method of this prototype returned, call by call, while `work` ran. */
+/** The results of all calls to this prototype's method while `work` ran. */
 export function resultsDuring(prototype: object, name: PropertyKey, work: () => void): unknown[] {
   const original = Reflect.get(prototype, name) as (...args: unknown[]) => unknown;
   const results: unknown[] = [];

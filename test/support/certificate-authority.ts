@@ -18,7 +18,7 @@ export interface TestCertificateOptions {
   readonly notAfterMs?: number;
   readonly serverAuth?: boolean;
   readonly clientAuth?: boolean;
-  /** Its private key; a new one unless given. */
+  /** The certificate's private key. By default a new one is generated. */
   readonly key?: KeyObject;
 }
 
@@ -41,7 +41,7 @@ export class CertificateAuthority implements TestCertificate {
   readonly serial: Uint8Array;
   readonly #key: KeyObject;
 
-  /** Its own issuer unless another authority is given. */
+  /** The authority is self-signed unless `issuer` is given. */
   constructor(commonName: string, issuer?: CertificateAuthority) {
     this.commonName = commonName;
     this.#key = newKey();
@@ -63,7 +63,7 @@ export class CertificateAuthority implements TestCertificate {
     this.cert = pemText("CERTIFICATE", der);
   }
 
-  /** For localhost and 127.0.0.1, for servers and clients, valid now, unless said otherwise. */
+  /** By default, the certificate is valid now, for localhost and 127.0.0.1, and for both servers and clients. */
   issue(options: TestCertificateOptions = {}): TestCertificate {
     const key = options.key ?? newKey();
     const serial = newSerial();

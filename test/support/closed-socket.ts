@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 
 /**
- * Resolves when the socket is closed, whatever it ends by. (`once(socket, "close")` rejects when an error comes first,
- * and one comes now and then: a server that closes before it has read everything resets the connection.)
+ * Resolves when the socket closes, even after an error. `once(socket, "close")` would reject on the connection reset
+ * that occurs when a server closes before it has read everything.
  */
 export function closedSocket(socket: Socket): Promise<void> {
   return new Promise((resolve) => {

@@ -20,7 +20,7 @@ export interface Command {
   readonly words: readonly string[];
   /** key=value words in order; keys may repeat. */
   readonly pairs: readonly (readonly [key: string, value: string])[];
-  /** The same by key: the last value of each. */
+  /** The last value of each key in `pairs`. */
   readonly options: ReadonlyMap<string, string>;
   readonly line: string;
 }

@@ -8,8 +8,8 @@ import type { Store } from "../../src/core/mvcc/store.ts";
 const seen = new WeakMap<CompactionJob, Uint8Array>();
 
 /**
- * A step of the oldest compaction, or of another one; once the index is done, a batch of so many entries. The last one
- * answers with Done.
+ * Runs one step of a compaction, by default the oldest. Once the index is compacted, a step is a batch of `batchLimit`
+ * entries. The last step returns Done.
  */
 export function compactionStep(
   { backend, compaction }: Store,

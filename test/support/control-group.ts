@@ -6,14 +6,14 @@ const CPU_PERIOD_US = 100_000;
 
 export interface ControlGroup {
   readonly path: string;
-  /** What a command is put behind to run in the group, as the same process. */
+  /** A command prefix that runs the command in the group, under the same process ID. */
   readonly command: readonly string[];
-  /** Its processes must have ended. */
+  /** Removes the group. Its processes must have exited. */
   remove(): void;
 }
 
 export interface MemoryGroup extends ControlGroup {
-  /** Memory of the group that the kernel cannot take back, in bytes: all but the pages of files. */
+  /** The group's anonymous memory in bytes. Unlike the page cache, the kernel cannot reclaim it. */
   anonymousBytes(): number;
 }
 
@@ -41,7 +41,7 @@ function controlGroup(controller: "blkio" | "cpu" | "memory", settings: Record<s
   };
 }
 
-/** A new group in which the kernel kills what needs more memory, or why there is none. */
+/** Creates a group with a memory limit, which the OOM killer enforces. Returns the reason if it cannot be created. */
 export function memoryGroup(megabytes: number): MemoryGroup | string {
   try {
     const group = controlGroup("memory", { limit_in_bytes: megabytes * 2 ** 20, swappiness: 0 });
@@ -54,7 +54,7 @@ export function memoryGroup(megabytes: number): MemoryGroup | string {
   }
 }
 
-/** A new group with the time of so many cores: 0.25 is a pod's `limits.cpu: 250m`. Throws if none can be made. */
+/** Creates a group with a CPU quota in cores: 0.25 is a pod's `limits.cpu: 250m`. Throws on failure. */
 export function cpuGroup(cpus: number): CpuGroup {
   const group = controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US });
   const limit = (cpus: number): void =>
@@ -64,13 +64,13 @@ export function cpuGroup(cpus: number): CpuGroup {
 }
 
 /**
- * A new group with so many reads, and as many writes, a second on the disk of `path`. Throws if none can be made.
+ * Creates a group limited to `iops` reads and `iops` writes per second on the disk of `path`. Throws on failure.
  * `readBytesPerSecond` is unlimited if 0.
  */
 export function diskGroup(path: string, iops: number, readBytesPerSecond = 0): DiskGroup {
   const { dev } = statSync(path);
   const device = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
-  // Only a whole disk takes a limit.
+  // A limit can be set only on a whole disk, not on a partition.
   const disk = readFileSync(existsSync(`${device}/partition`) ? `${device}/../dev` : `${device}/dev`, "utf8").trim();
   const group = controlGroup("blkio", { "throttle.read_bps_device": `${disk} ${readBytesPerSecond}` });
   const limit = (iops: number, writeBytesPerSecond = 0): void => {

@@ -3,7 +3,7 @@
  * busy machine.
  */
 
-/** Milliseconds that this process has computed, on all its threads. */
+/** The CPU time of all threads of this process, in milliseconds. */
 export function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

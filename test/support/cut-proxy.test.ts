@@ -16,7 +16,7 @@ test("a connection that is being shut down can be broken off", async (t) => {
   socket.on("error", (error) => errors.push(error));
   const closed = once(socket, "close");
   socket.end();
-  // The shutdown is asked for in the next tick and done in the next turn of the loop.
+  // The shutdown is requested in the next tick, and completes in the next event-loop iteration.
   process.nextTick(() => process.nextTick(() => breakOff(socket)));
   await closed;
   assert.deepEqual(errors, []);

@@ -5,7 +5,7 @@ export class CutProxy {
   readonly #server: Server;
   readonly #sockets: Set<Socket>;
   readonly #targetPort: number;
-  /** Connections taken so far. */
+  /** The number of connections accepted so far. */
   connections: number;
   /** While true, connections are refused as soon as they are made. */
   refuses: boolean;
@@ -58,8 +58,8 @@ export class CutProxy {
   }
 
   /**
-   * Carries nothing more on the connections there are, and leaves them open. `answers`: only what comes from the target
-   * is held back.
+   * Stops forwarding on the existing connections, and leaves them open. With `answers`, only data from the target is
+   * held back.
    */
   freeze(what: "all" | "answers" = "all"): void {
     for (const socket of this.#sockets) {
@@ -74,8 +74,8 @@ export class CutProxy {
 }
 
 /**
- * Resets a connection. One that is being shut down is closed instead: Node 20 would never let go of it, and the process
- * would spin at its end.
+ * Resets a connection. One that is shutting down is closed instead: Node 20 would never release it, and the process
+ * would spin on exit.
  */
 export function breakOff(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();

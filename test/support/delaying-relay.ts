@@ -22,7 +22,7 @@ export async function delayingRelay(
   return { url: `http://${host}:${(server.address() as AddressInfo).port}`, close: () => server.close() };
 }
 
-/** Timers of one length fire in order. */
+/** Data stays in order, because timers with equal delays fire in order. */
 function forward(from: Socket, to: Socket, delayMs: number): void {
   from.on("data", (chunk) => setTimeout(() => to.write(chunk), delayMs));
   from.on("close", () => setTimeout(() => to.end(), delayMs));

@@ -33,7 +33,7 @@ export async function checked(backend: BoltBackend): Promise<void> {
   assert.deepEqual(report.problems, []);
 }
 
-/** Its keys, and of each value the length and how it begins. */
+/** Lists the backend's keys, each with the length and the start of its value. */
 export function dump(backend: Pick<BackendReader, "scan">): string {
   const out: string[] = [];
   backend.scan(

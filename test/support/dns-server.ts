@@ -27,7 +27,7 @@ const SRV = 33;
 const NAME_ERROR = 3;
 const HEADER_BYTES = 12;
 
-/** Rejects when the address cannot be bound (port 53 wants privileges). */
+/** Rejects if the address cannot be bound. Port 53 requires privileges. */
 export async function startDnsServer(address: string, records: readonly DnsRecord[], port = 53): Promise<DnsServer> {
   const socket = createSocket("udp4");
   await new Promise<void>((resolve, reject) => {
@@ -69,7 +69,7 @@ function answer(question: Uint8Array, records: readonly DnsRecord[]): Uint8Array
       data,
     ]);
   });
-  // Response, recursion asked for and available.
+  // Flags: response, recursion desired, recursion available.
   const flags = uint16(0x8180 | (found.length === 0 ? NAME_ERROR : 0));
   const counts = [1, found.length, 0, 0].map(uint16);
   return Buffer.concat([

@@ -10,10 +10,10 @@ import { GrpcServerReply } from "../../src/net/transport/server/grpc-server-repl
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const numbers = (message: Uint8Array): number[] => text(message).split(" ").map(Number);
 
-/** Of the methods that wait for their client. */
+/** Tracks the calls of the methods that wait for their client. */
 export interface WaitingCalls {
   readonly open: Set<ServerCall>;
-  /** What ended with a cancellation, in order. */
+  /** The calls that were cancelled, in order. */
   readonly cancelled: string[];
 }
 
@@ -62,7 +62,7 @@ function replyWithMetadata(call: ServerCall, message: Uint8Array): void {
   call.reply(Buffer.from(String(call.metadata(text(message)))));
 }
 
-/** With a code and a message. */
+/** Fails with the code and message that the request gives. */
 function failAsAsked(call: ServerCall, message: Uint8Array): void {
   const [code, ...words] = text(message).split(" ");
   call.fail({ code: Number(code) as GrpcCode, message: words.join(" ") });
@@ -73,7 +73,7 @@ function throwAsAsked(_call: ServerCall, message: Uint8Array): void {
   throw new Error("a bug");
 }
 
-/** So many bytes, in pieces of so many. */
+/** Sends one message in chunks. The request gives the total size and the chunk size. */
 function replyInPieces(call: ServerCall, message: Uint8Array): void {
   const [bytes = 0, piece = 1] = numbers(message);
   let left = bytes;
@@ -95,8 +95,8 @@ function replyInPieces(call: ServerCall, message: Uint8Array): void {
 }
 
 /**
- * So many pieces of so many bytes, in the same memory again and again; each is filled with its number. Ends with one
- * byte: how many memories it took.
+ * Sends one message in chunks from `call.lend()`, each filled with its index. The request gives their count and size. A
+ * final byte holds the number of distinct buffers that were used.
  */
 function replyInLentPieces(call: ServerCall, message: Uint8Array): void {
   const [chunks = 0, bytes = 0] = numbers(message);
@@ -118,7 +118,7 @@ function replyInLentPieces(call: ServerCall, message: Uint8Array): void {
   more();
 }
 
-/** Replies with how many messages came, and how many bytes. */
+/** Responds with the number of messages and bytes received. */
 function countMessages(call: ServerCall, done: () => void): void {
   let bytes = 0;
   let messages = 0;
@@ -132,7 +132,7 @@ function countMessages(call: ServerCall, done: () => void): void {
   };
 }
 
-/** So many messages of so many bytes. */
+/** Sends a stream of messages. The request gives their count and size. */
 function sendMany(call: ServerCall, done: () => void): void {
   call.onMessage = (message) => {
     const [count = 0, bytes = 0] = numbers(message);
@@ -147,7 +147,7 @@ function sendMany(call: ServerCall, done: () => void): void {
   };
 }
 
-/** So many messages of so many bytes, so many in a run. One buffer is used for all runs. */
+/** Sends messages in batches, reusing one buffer. The request gives their count, their size and the batch size. */
 function sendRuns(call: ServerCall, done: () => void): void {
   call.onMessage = (message) => {
     const [count = 0, bytes = 0, perRun = 1] = numbers(message);
@@ -173,7 +173,7 @@ function sendRuns(call: ServerCall, done: () => void): void {
   };
 }
 
-/** Each message as it came; "fail" ends the call. */
+/** Echoes each message; "fail" ends the call. */
 function sendBack(call: ServerCall, done: () => void): void {
   call.onMessage = (message) => {
     if (text(message.subarray(0, 4)) !== "fail") {

@@ -19,7 +19,7 @@ export function dial(port: number, options: Partial<ChannelOptions> = {}): Promi
   return GrpcChannel.dial({ clock: new NodeClock(), address: { host: "127.0.0.1", port }, ...options });
 }
 
-/** The methods of `echo-transport.ts`, as far as the shared tests call them, on grpc-js. */
+/** Starts a grpc-js server with those methods of `echo-transport.ts` that the shared tests call. */
 export async function grpcJsServer(options: grpc.ServerOptions = {}): Promise<Target> {
   const definition = (name: string, requestStream: boolean, responseStream: boolean): object => ({
     path: `/test.Echo/${name}`,
@@ -99,7 +99,7 @@ export async function ownServer(): Promise<Target> {
   return { port, stop: () => transport.close(200) };
 }
 
-/** Collects a call. */
+/** Records the events of a call. */
 export class Collector implements CallListener {
   readonly messages: Uint8Array[] = [];
   headers: readonly string[] | undefined;

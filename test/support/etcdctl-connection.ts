@@ -25,11 +25,11 @@ export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {
 export class PlayedConnection {
   readonly clock: HandClock = new HandClock();
   config: Omit<ConnectionConfig, "endpoints"> = PLAIN_CONNECTION;
-  /** Of the newest stream; `call.sent` has its requests. */
+  /** The call of the newest stream; `call.sent` has its requests. */
   call: FakeCall = new FakeCall();
   listener: CallListener | undefined;
   metadata: unknown;
-  /** The kinds of failures after which a new token was asked for. */
+  /** The kinds of failures after which a new token was requested. */
   readonly renewedAfter: unknown[] = [];
 
   get connection(): Connection {
@@ -45,7 +45,7 @@ export class PlayedConnection {
     this.renewedAfter.push(kind);
     return true;
   }
-  /** Ends the stream, and lets half a second pass for the next one. */
+  /** Ends the stream, and advances the clock by half a second so that the next one opens. */
   async breakOff(code: GrpcCode = GrpcCode.Unavailable, message = ""): Promise<void> {
     this.listener!.onEnd({ code, message, trailers: [], unprocessed: false });
     await turn();

@@ -61,7 +61,7 @@ export class EventHistory implements EventSource {
   }
 
   /**
-   * As etcd: keeps the newest version at or below the revision of each live key, and what happened at exactly that
+   * As in etcd, keeps each live key's newest version at or below the revision, and the changes at exactly that
    * revision.
    */
   compact(revision: number): void {

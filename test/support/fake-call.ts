@@ -24,7 +24,7 @@ export class FakeCall implements ServerCall {
   readonly bufferedBytes = 0;
   readonly charge: Charge = new Charge();
   isCongested = false;
-  /** Those who wait for the end of the congestion. */
+  /** Callbacks that wait for the congestion to end. */
   readonly delayed: (() => void)[] = [];
   cancelled = false;
   onMessage: ((message: Uint8Array) => void) | undefined;
@@ -32,12 +32,12 @@ export class FakeCall implements ServerCall {
   onCancel: (() => void) | undefined;
   onDrain: (() => void) | undefined;
   readonly sent: Uint8Array[] = [];
-  /** Sends left until `send` asks to wait. */
+  /** The number of sends until `send` signals backpressure. */
   room: number = Number.POSITIVE_INFINITY;
   ended = false;
   error: { readonly code: GrpcCode; readonly message: string } | undefined;
   receiving = true;
-  /** Of the message that comes in pieces. */
+  /** The chunks of the message that is being sent. */
   readonly #pieces: Uint8Array[] = [];
   #missingBytes = 0;
 
@@ -51,7 +51,7 @@ export class FakeCall implements ServerCall {
     this.sent.push(Buffer.concat(parts));
     return --this.room > 0;
   }
-  /** A call that is to take so many messages gets them one by one. */
+  /** Zero if `room` is limited, so that the sender passes messages one at a time. */
   get freeSendBytes(): number {
     return Number.isFinite(this.room) ? 0 : Number.POSITIVE_INFINITY;
   }
@@ -144,14 +144,14 @@ export class HandClock implements Clock {
   get timers(): number {
     return this.#timers.length;
   }
-  /** Runs one turn; false when there was nothing to do. */
+  /** Runs one event-loop iteration. Returns false if there was nothing to do. */
   turn(): boolean {
     const turns = this.#turns;
     this.#turns = [];
     for (const callback of turns) callback();
     return turns.length > 0;
   }
-  /** Turns until there is nothing to do. */
+  /** Runs iterations until there is nothing to do. */
   settle(): void {
     while (this.turn());
   }
@@ -167,7 +167,8 @@ export class HandClock implements Clock {
 }
 
 /**
- * Admits all; identities are given by `identity`, at once or, with `later`, when the test calls the collected settlers.
+ * A gate that admits every call as `identity`. If `later` is set, the identification completes only when the test calls
+ * the callbacks collected there.
  */
 export class OpenGate implements CallGate {
   identity: AuthInfo | undefined;
@@ -192,7 +193,7 @@ export class OpenGate implements CallGate {
   }
 
   whilePermitted(): void {
-    // Nothing changes users or roles behind this gate.
+    // Users and roles never change in tests that use this gate.
   }
 
   holdToken(): () => void {

@@ -10,7 +10,7 @@ import { decodeMeta } from "../../src/codec/bolt/meta.ts";
 /** The files of a data directory, by their paths within it. */
 export type Image = Map<string, Uint8Array>;
 
-/** One member's directory at the end, from before the last writes, and as a restore of that time leaves it. */
+/** One member's data directory in three states: current, from before the last writes, and restored from that time. */
 export interface Images {
   readonly current: Image;
   readonly old: Image;
@@ -20,7 +20,7 @@ export interface Images {
 /** A member as it is about to start. */
 export interface Prepared {
   files: Image;
-  /** Reads of files whose path has this part fail with EIO, until the file is replaced. */
+  /** Reads of files whose path contains one of these fail with EIO, until the file is replaced. */
   unreadable: string[];
   isForced: boolean;
 }
@@ -29,7 +29,7 @@ const DATABASE = "member/snap/db";
 const MARK = "member/wal-mark";
 const isSegment = (path: string): boolean => path.endsWith(".wal");
 
-/** In every value. */
+/** Every value contains this text. */
 export const VALUE_TEXT = "value of ";
 
 function edit({ files }: Prepared, path: string | undefined, change: (bytes: Buffer) => Uint8Array | undefined): void {
@@ -54,7 +54,7 @@ function replace(member: Prepared, from: Image, matches: (path: string) => boole
   ]);
 }
 
-/** In the order in which a pair is applied. */
+/** The two faults of a pair are applied in the order of this table. */
 const FAULTS: Record<string, (member: Prepared, images: Images) => void> = {
   "old volume": (member, { old }) => replace(member, old, () => true),
   "unmounted volume": (member) => member.files.clear(),
@@ -99,7 +99,7 @@ export interface Plan {
   readonly size: 1 | 3;
   /** --initial-cluster-state=auto, or default flags. */
   readonly isAuto: boolean;
-  /** By member. */
+  /** The faults of each member. */
   readonly faults: readonly (readonly Fault[])[];
   /** The first member starts long after the others. Otherwise the victim does. */
   readonly isFirstLate: boolean;
@@ -144,7 +144,10 @@ export function prepare(images: Images, faults: readonly Fault[]): Prepared {
 }
 
 export interface Expectation {
-  /** Why nobody can see that writes are missing, or why the operator has asked for that. Then nothing is required. */
+  /**
+   * Set if lost writes are acceptable, because no member can detect the loss or the operator chose it. Gives the
+   * reason.
+   */
   readonly excuse: string | undefined;
   /** The members that must serve in the end. */
   readonly serving: readonly number[];
@@ -156,7 +159,7 @@ export function expectationOf(plan: Plan): Expectation {
   const keepsLog = (own: readonly Fault[]): boolean =>
     !own.some((fault) => [...OPERATOR, ...WAL_LOST, "short WAL"].includes(fault));
   if (size === 1) return { excuse, serving: faults[0]!.every((fault) => HARMLESS.includes(fault)) ? [0] : [] };
-  // The operator has given up the others, and they could not object.
+  // The operator forced a new cluster while the other members were down and could not object.
   if (isFirstLate && faults.flat().includes("forced")) return { excuse, serving: [] };
   if (faults[0]!.length > 0) return { excuse, serving: faults.every(keepsLog) ? [0, 1, 2] : [] };
   const victim = faults[1]!;
@@ -171,16 +174,17 @@ function excuseOf(
 ): string | undefined {
   const volume = own.findLast((fault) => fault !== "forced" && OPERATOR.includes(fault));
   const has = (...list: readonly Fault[]): boolean => own.some((fault) => list.includes(fault));
-  // A cluster from `auto` has a random ID, so a restore makes another one, which serves once it has a quorum.
+  // A cluster bootstrapped with `auto` has a random ID, so a restore creates a different cluster, which serves once it
+  // has a quorum.
   const hasQuorum = has("forced") || faults.filter((each) => each.includes("restored")).length > 1;
   if (volume === "restored" && isAuto && hasQuorum) return "the operator has restored it";
-  // Nobody that has the last writes runs when this member starts.
+  // No member that has the last writes is running when this member starts.
   const isUnwatched = size === 1 || (isFirstLate && member === 1) || member === 0;
   if (!isUnwatched) return undefined;
   if (volume === "old volume" && !has(...WAL_LOST)) return "a whole volume was rolled back";
   if (volume === "restored" && !has(...WAL_LOST, ...DATABASE_LOST) && (size === 1 || has("forced")))
     return "the operator has restored it";
-  // The faults that follow put old files there.
+  // Faults that are applied after the volume fault put old files on the volume.
   if (volume !== undefined && has("short WAL")) return "the WAL, the database and the mark are all old or gone";
   if (volume === "unmounted volume" && size === 1 && !has("old database"))
     return "the only member's directory is empty";

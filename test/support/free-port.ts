@@ -12,7 +12,7 @@ const BLOCK = 64;
 const FIRST_BLOCK = 20_480 / BLOCK;
 const LAST_BLOCK = 32_768 / BLOCK - 1;
 
-/** Undefined when somebody else listens there. */
+/** Resolves to undefined if the port is in use. */
 async function listenOn(port: number): Promise<Server | undefined> {
   const server = createServer().listen(port, "127.0.0.1");
   try {

@@ -5,21 +5,21 @@ import { runInNewContext } from "node:vm";
 setFlagsFromString("--expose-gc");
 const gc = runInNewContext("gc") as (options?: { type: "minor" }) => void;
 
-/** Of the whole heap. */
+/** Runs a full garbage collection. */
 export function collectGarbage(): void {
   gc();
 }
 
-/** Of the heap and of array buffers, without garbage. */
+/** The bytes in use on the heap and in array buffers, after garbage collection. */
 export function liveBytes(): number {
   collectGarbage();
-  // Buffers that the first one found are given back by now.
+  // By the second collection, the buffers that the first one found dead have been freed.
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }
 
-/** How many objects of a class are no garbage. */
+/** The number of live instances of a class. */
 export function instancesOf(kind: { readonly prototype: object }): number {
   return queryObjects(kind as () => void, { format: "count" });
 }
@@ -31,7 +31,7 @@ function oldBytes(): number {
 const ROUNDS = 20;
 
 /**
- * Bytes that a round leaves in V8's old generation, on average. What exists before is made old first, as in a program
+ * The average bytes that a round promotes to V8's old generation. Existing objects are promoted first, as in a program
  * that has run for a while.
  */
 export async function promotedBytes(round: () => unknown): Promise<number> {
@@ -43,7 +43,7 @@ export async function promotedBytes(round: () => unknown): Promise<number> {
     const before = oldBytes();
     await round();
     gc({ type: "minor" });
-    // Less than before: the whole heap was collected.
+    // The old generation shrinks if a full collection ran meanwhile.
     promoted += Math.max(0, oldBytes() - before);
   }
   return promoted / ROUNDS;

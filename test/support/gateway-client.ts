@@ -2,7 +2,7 @@
 import type { Etcd } from "../../src/server/index.ts";
 import { type Answer, http1 } from "./http-client.ts";
 
-/** A text as the gateway has bytes. */
+/** Encodes text in base64, as the gateway represents bytes. */
 export const text64 = (text: string): string => Buffer.from(text).toString("base64");
 
 export function post(
@@ -14,7 +14,7 @@ export function post(
   return http1(etcd.clientUrl + path, { body: JSON.stringify(body), headers });
 }
 
-/** The fields of the answer, and its `status`. */
+/** The fields of the response, and its `status`. */
 export async function json(
   etcd: Pick<Etcd, "clientUrl">,
   path: string,

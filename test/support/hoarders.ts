@@ -26,7 +26,7 @@ const { authenticate } = AuthService;
 const { observe } = ElectionService;
 
 /**
- * The key "large" has a megabyte, and there are many keys below "small/". Resolves to what another client's calls need.
+ * Writes the key "large" with one megabyte, and many keys under "small/". Resolves to what another client's calls need.
  */
 export async function fillForHoarders(channel: GrpcChannel, hoarder?: Hoarder): Promise<CallOptions> {
   await channel.unary(put.path, put.request.encode({ key: utf8("large"), value: new Uint8Array(MEGABYTE) }));
@@ -46,7 +46,7 @@ export async function fillForHoarders(channel: GrpcChannel, hoarder?: Hoarder): 
   return { metadata: { token: authenticate.response.decode(login).token } };
 }
 
-/** Each request is a stream with so many watches, each of a key of its own. Its replies are read. */
+/** Each request is a stream with `count` watches, each on its own key. The responses are read. */
 function watches(count: number, keyBytes: number): Hoarder["begin"] {
   const request = (name: string): Uint8Array =>
     enveloped(WatchService.watch.request.encode({ createRequest: { key: utf8(name.padEnd(keyBytes)) } }));
@@ -79,7 +79,7 @@ const WRITE_AND_2000_GETS = txn.request.encode({
 const LONG_TEXT = "x".repeat(MEGABYTE);
 const putOf = (bytes: number): Uint8Array =>
   enveloped(put.request.encode({ key: utf8("k"), value: new Uint8Array(bytes) }));
-/** The member waits for the login behind it. */
+/** A token with a future Raft index, so the member waits for its login to be applied. */
 export const FUTURE_TOKEN: readonly string[] = ["token", "aaaaaaaaaaaaaaaa.1000000000"];
 const loginOf = (password: string): Uint8Array => enveloped(authenticate.request.encode({ name: "root", password }));
 const EMPTY_GETS = {

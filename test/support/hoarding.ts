@@ -14,24 +14,24 @@ export const MEGABYTE = 1_000_000;
 export const WIDE_WINDOW_BYTES: number = 2 ** 30;
 const FRAME_BYTES = 16_384;
 const CANCEL = Uint8Array.of(0, 0, 0, 8);
-/** A server that takes nothing for so long has stopped reading. */
+/** A server that accepts no data for this long has stopped reading. */
 const STALL_MS = 1000;
 
 export interface Hoarder {
   readonly name: string;
-  /** What one request would make a server hold that has no bound, about. */
+  /** The approximate memory that one request would hold in a server without limits. */
   readonly bytesPerRequest: number;
   /** Infinity: one for each request. */
   readonly connections: number;
-  /** It sends more than etcd's windows allow, so etcd ends it for that. */
+  /** The client exceeds etcd's flow-control windows, so etcd disconnects it. */
   readonly needsOurWindows?: true;
-  /** What bounds it is the memory of the process, not the budget for clients. */
+  /** Only the process's memory limit bounds this client, not the memory budget for clients. */
   readonly needsContainer?: true;
-  /** It has no password, and the server asks for one. */
+  /** The client has no password, and the server requires one. */
   readonly needsAuth?: true;
-  /** It leaves what arrives in its socket. */
+  /** The client never reads from its socket. */
   readonly readsNothing?: true;
-  /** For a new connection: what is sent first, and what for each request. */
+  /** For a new connection, returns the bytes to send first and a function that gives the bytes of each request. */
   begin(): { readonly first: Uint8Array; next(): Uint8Array };
 }
 
@@ -62,7 +62,7 @@ function headOf(encoder: HpackEncoder, path: string, extra: readonly string[] = 
   return encoder.encode([...fields, ...extra]);
 }
 
-/** Each request is a stream with this body, or that for its number. */
+/** Each request is a stream with this body, or with the body that is computed from its number. */
 export function streams(
   path: string,
   body: Uint8Array | ((id: number) => Uint8Array),
@@ -90,8 +90,8 @@ export function connectionsWith(...parts: (string | Uint8Array)[]): Hoarder["beg
 }
 
 /**
- * Sends requests worth `bytes`, or as many as the server takes. Resolves to the sockets, which stay as they are; the
- * caller destroys them. `isOver` ends it early.
+ * Sends requests that would hold `bytes` of memory, or as many as the server accepts. Resolves to the open sockets,
+ * which the caller destroys. `isOver` stops it early.
  */
 export async function hoard(
   hoarder: Hoarder,
@@ -118,7 +118,7 @@ export async function hoard(
   return sockets;
 }
 
-/** False when the server takes no more. */
+/** Resolves to false if the server has stopped reading. */
 function written(socket: Socket, bytes: Uint8Array): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, STALL_MS, false);

@@ -9,7 +9,7 @@ import { FrameReader } from "../../src/api/http/websocket-frames.ts";
 export interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** As they were written. */
+  /** The names in their original spelling. */
   readonly headerNames: readonly string[];
   readonly body: string;
 }
@@ -92,7 +92,7 @@ export function http2(url: string, asked: Asked = {}): Promise<Answer> {
   });
 }
 
-/** The value of a sample on a server's page of metrics. */
+/** The value of a sample on a server's metrics page. */
 export async function metric(server: { readonly clientUrl: string }, name: string): Promise<number> {
   const { body } = await http1(`${server.clientUrl}/metrics`);
   const line = body.split("\n").find((each) => each.startsWith(`${name} `));
@@ -100,7 +100,7 @@ export async function metric(server: { readonly clientUrl: string }, name: strin
   return Number(line.slice(name.length + 1));
 }
 
-/** A request whose answer goes on: lines as they come, and more to send. */
+/** A streaming request: reads the response line by line, and can send more messages. */
 export class LineStream {
   readonly #lines: string[] = [];
   readonly #waiting: ((line: string | undefined) => void)[] = [];
@@ -196,7 +196,7 @@ export class LineStream {
   }
 }
 
-/** Masks what a server sent (it does not), so that the server's own reader can be used. */
+/** Masks the unmasked frames that a server sends, so that the server's own frame reader can parse them. */
 class ServerFrames {
   #buffer = Buffer.alloc(0);
   readonly #reader: FrameReader;

@@ -37,7 +37,7 @@ export class KvModel {
   raftTerm = 3;
   revision = 1;
   compactRevision = -1;
-  /** Everything that ever happened, in order; nothing is forgotten. */
+  /** Every change in order, including compacted ones. */
   readonly changes: ModelChange[] = [];
   readonly leases: Set<bigint> = new Set();
   #open: ModelChange[] = [];
@@ -94,7 +94,7 @@ export class KvModel {
       request.minCreateRevision,
       request.maxCreateRevision,
     ];
-    // A sort target without an order sorts too, but only what the limit lets through and one more (etcd's rangeLimit).
+    // A sort target without an order also sorts, but only the first limit + 1 keys (etcd's rangeLimit).
     const fetched =
       request.limit > 0 && isDefaultOrder && bounds.every((n) => n === 0) ? request.limit + 1 : all.length;
     let kvs = all
@@ -147,7 +147,7 @@ export class KvModel {
       createRevision: previous?.createRevision ?? main,
       modRevision: main,
       version: (previous?.version ?? 0) + 1,
-      // The key may be gone when an unbounded deletion before it in the transaction took it: etcd panics there.
+      // An unbounded deletion earlier in the transaction may have removed the key. etcd panics in that case.
       value: request.ignoreValue ? (previous?.value ?? EMPTY_BYTES) : request.value,
       lease: request.ignoreLease ? (previous?.lease ?? 0n) : request.lease,
     });
@@ -210,7 +210,7 @@ export class KvModel {
     return [response, this.#end()];
   }
 
-  /** Depth first: whether each transaction on the way succeeds. */
+  /** Whether each nested transaction on the executed path succeeds, in depth-first order. */
   #path(request: TxnRequest): boolean[] {
     const succeeded = request.compare.every((compare) => this.#holds(compare));
     const path = [succeeded];

@@ -39,7 +39,7 @@ export const RANDOM_LEASES: readonly bigint[] = [1n, 77n, 0x7fff_ffff_ffff_fff0n
 
 const NAMES = ["a", "b", "k", "\0", "\0\0", "\xff", "\xff\xff", "\x80\x7f"];
 
-/** What makes requests meet what is there. */
+/** The parts of the model that let requests target existing data. */
 type RandomRequestsModel = Pick<KvModel, "revision" | "compactRevision" | "inRange">;
 
 export class RandomRequests {
@@ -118,7 +118,7 @@ export class RandomRequests {
       target: dice.below(5) as CompareTarget,
       rangeEnd: dice.chance(80) ? EMPTY_BYTES : dice.pick(this.#ends),
     });
-    // Half of them hit what is there; a wrong member of the union counts as zero.
+    // Half of the compares use an existing key's state. A value in the wrong member of the union counts as zero.
     const existing = dice.chance(50) ? model.inRange(model.revision, compare.key, EMPTY_BYTES)[0] : undefined;
     const target = dice.chance(95) ? compare.target : dice.below(5);
     if (target === 0) compare.version = existing?.version ?? dice.below(3);

@@ -1,4 +1,4 @@
-/** Findings of `doctor` that say that the test's machine is busy, and nothing about what a test has staged. */
+/** The `doctor` findings that a busy test machine can cause, whatever the test has set up. */
 import type { Report } from "../../src/doctor/report.ts";
 
 const LOAD_CODES: readonly string[] = ["slow-disk", "slow-peer", "short-of-cpu", "member-sick"];

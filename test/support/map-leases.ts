@@ -57,7 +57,7 @@ export class MapLeases implements LeaseHooks {
   }
 }
 
-/** Tells of each key whose lease is looked up, or that is detached at once. */
+/** Calls `count` for each lookup of a key's lease, and for each key that is detached immediately. */
 export class CountedLeases extends MapLeases {
   readonly #count: () => void;
 

@@ -176,7 +176,7 @@ export class MemoryBackend implements Backend {
     return new MemoryReader(this.#durable);
   }
 
-  /** Grows only, until {@link defragment}. */
+  /** The size never shrinks, except in {@link defragment}. */
   get sizeBytes(): number {
     return this.#fileBytes;
   }
@@ -194,7 +194,7 @@ export class MemoryBackend implements Backend {
     this.#fileBytes = bytesOf(this.#durable);
   }
 
-  /** The backend that a restart after a power loss finds: what the last commit() saw. */
+  /** Returns the backend as a restart after a power loss finds it: the state at the last commit(). */
   crash(): MemoryBackend {
     return new MemoryBackend(this.#durable);
   }

@@ -37,7 +37,7 @@ class Inode {
   }
 }
 
-/** Which call fails next: the n-th from now of that operation, with that errno. */
+/** A planned failure: the n-th next call of the operation fails with the errno. */
 interface Failure {
   readonly operation: string;
   countdown: number;
@@ -48,7 +48,7 @@ export class MemoryDisk implements FileSystem {
   readonly #files: Map<string, Inode>;
   /** Whether files keep their events. */
   readonly #recording: boolean;
-  /** Most bytes that all files may have together. */
+  /** The maximum total size of all files. */
   capacityBytes: number;
   #failure: Failure | undefined;
   /** Runs before each operation settles: lets a test look at or change things in between. */
@@ -178,7 +178,7 @@ class MemoryFile implements File {
   }
 
   async writev(parts: readonly Uint8Array[], position: number): Promise<void> {
-    // The bytes are taken late: who changes a buffer before the write settles is found out.
+    // The bytes are read late, which exposes a caller that changes its buffer before the write completes.
     await later();
     this.#write(parts, position);
   }
@@ -270,8 +270,8 @@ function later(): Promise<void> {
 }
 
 /**
- * A file as a power loss after `events` may leave it: all that was synced, and of what came after the last sync any set
- * of sectors, in any order; the length is one of those that the file had since.
+ * A possible image of a file after `events` and a power loss: all synced data, plus any subset of the sectors written
+ * after the last sync, in any order. Its length is one that the file has had since that sync.
  */
 export function crashImage(events: readonly DiskEvent[], random: Prng): Uint8Array {
   let bytes = new Uint8Array(0);

@@ -15,7 +15,7 @@ print(struct.unpack("iII", sender)[0], text.decode())
 `;
 
 export interface NotifySocket extends Disposable {
-  /** The first message, as `PID TEXT`. */
+  /** Resolves to the first message, as `PID TEXT`. */
   readonly heard: Promise<string>;
 }
 

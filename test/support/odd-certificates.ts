@@ -44,7 +44,7 @@ export const subjectKeyId = (id: number): Uint8Array =>
 export const authorityKeyId = (id: number): Uint8Array =>
   extension("2.5.29.35", derSequence(der(0x80, Uint8Array.of(id))));
 export const FOR_LOCALHOST: Uint8Array = extension("2.5.29.17", derSequence(der(0x82, utf8("localhost"))));
-/** Of an authority that may not vouch for localhost. */
+/** Name constraints for a CA that may not issue certificates for localhost. */
 export const ONLY_ELSEWHERE: Uint8Array = extension(
   "2.5.29.30",
   derSequence(der(0xa0, derSequence(der(0x82, utf8("elsewhere"))))),
@@ -52,16 +52,16 @@ export const ONLY_ELSEWHERE: Uint8Array = extension(
 export const UNKNOWN_CRITICAL: Uint8Array = extension("1.2.3.4", derSequence(), true);
 
 export interface OddOptions {
-  /** Default: itself. */
+  /** By default the certificate is self-signed. */
   readonly issuer?: Pick<OddCertificate, "name" | "privateKey"> | undefined;
-  /** Null: version 1. */
+  /** Null creates a version 1 certificate. */
   readonly extensions?: readonly Uint8Array[] | null | undefined;
-  /** Of an issuer it must be an EC key. */
+  /** An issuer's key must be an EC key. */
   readonly privateKey?: KeyObject | undefined;
-  /** From and to which day it is valid; today is 0. */
+  /** The first and last day of validity; today is 0. */
   readonly days?: readonly [number, number] | undefined;
   readonly digest?: "sha1" | "sha256" | undefined;
-  /** These are written as they are, in place of well-made ones. */
+  /** Raw bytes that replace the well-formed fields. */
   readonly encoded?: Partial<Record<"serial" | "subject" | "keyInfo", Uint8Array>> | undefined;
 }
 
@@ -95,7 +95,7 @@ export class OddCertificate {
   }
 }
 
-/** As a peer sends them, its own first. */
+/** The chain as a peer sends it, leaf first. */
 export function offered([leaf, ...issuers]: readonly { readonly raw: Uint8Array }[]): OfferedChain {
   return { raw: leaf?.raw ?? new Uint8Array(0), issuers: () => issuers };
 }

@@ -40,7 +40,7 @@ export class OperatedCluster {
     this.cluster.spawn(member, "new", among);
   }
 
-  /** The first line of the member's present life that has this text. */
+  /** The first log line with this text since the member's last start. */
   async logged(member: ProcessMember, text: string): Promise<Record<string, string>> {
     const lines = (): string[] => this.cluster.log(member).split("--- starts").at(-1)!.split("\n").slice(0, -1);
     const find = (): string | undefined => lines().find((line) => line.includes(text));

@@ -21,7 +21,7 @@ export class RememberingServer implements PeerServer {
   readonly databases: Map<number, Uint8Array> = new Map();
   removals = 0;
   clusterMembers: Member[] = [createMember({ id: 1n, name: "a", peerURLs: ["http://127.0.0.1:1"] })];
-  /** What questions reject with. */
+  /** If set, the fake member rejects peer requests with this error. */
   refusal: Error | undefined = undefined;
   promoted: { id: bigint; token: string | undefined } | undefined = undefined;
 
@@ -95,7 +95,7 @@ export interface PeerNode {
   readonly server: RememberingServer;
   readonly network: PeerNetwork;
   readonly dialer: NodeDialer;
-  /** Stops the listener, as a process that ends does; the network goes on dialing. */
+  /** Closing it stops the listener, as when a process exits; the network keeps dialing. */
   readonly transport: Transport;
   close(): Promise<void>;
 }

@@ -7,7 +7,7 @@ import * as rpc from "../../src/proto/generated/rpc.ts";
 
 const [KEY, KEY2, FIRST, END, OUTSIDE] = [utf8("k1"), utf8("k2"), utf8("k"), utf8("l"), utf8("z")];
 
-/** Of every user. */
+/** Every user's password. */
 export const PASSWORD = "a password";
 
 export interface Caller {
@@ -23,9 +23,9 @@ export interface Case {
   request(caller: Caller, n: number): Uint8Array;
   /** Done by root before each call. */
   before?(root: RootCalls, n: number): Promise<void>;
-  /** Streams: the first message answers. */
+  /** For a stream, the first response message decides the result. */
   readonly isStream?: boolean;
-  /** Finds a refusal inside of a reply. */
+  /** Finds an error that is reported inside a successful response. */
   refusalIn?(reply: Uint8Array): string | undefined;
 }
 
@@ -59,14 +59,14 @@ function fixed(name: string, path: string, bytes: Uint8Array, more: Partial<Case
   return { name, path, request: () => bytes, ...more };
 }
 
-/** A lease of that number with a key attached. */
+/** Grants the lease with this ID, and attaches the key to it. */
 async function leaseWith(root: RootCalls, id: number, key: Uint8Array): Promise<void> {
   const grant = rpc.LeaseGrantRequest.create({ id: BigInt(id), ttl: 600 });
   await root.unary(`${LEASE}LeaseGrant`, rpc.LeaseGrantRequest.encode(grant));
   await root.unary(`${KV}Put`, rpc.PutRequest.encode(put({ key, lease: BigInt(id) })));
 }
 
-/** Leases that `n` keeps apart: on k2, and on z. */
+/** Each caller `n` has its own leases: one on k2, inside the granted range, and one on z, outside it. */
 const insideLease = (n: number): bigint => BigInt(10_000 + n);
 const outsideLease = (n: number): bigint => BigInt(20_000 + n);
 const withLeases = (): Pick<Case, "before"> => ({
@@ -430,7 +430,7 @@ function concurrencyCases(): Case[] {
   ];
 }
 
-/** Only those who are refused: root would switch it off. */
+/** Only for callers who are refused, because root's call would disable authentication. */
 export const DISABLE: Case = fixed("AuthDisable, refused to all but root", `${AUTH}AuthDisable`, new Uint8Array(0));
 
 export function permissionCases(): Case[] {

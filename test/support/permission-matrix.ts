@@ -82,13 +82,13 @@ class MatrixClient {
         stream.cancel();
       });
       stream.write(Buffer.from(request));
-      // Keepalive and watch streams end with their client's side.
+      // Keepalive and watch streams stay open, because they end when the client half-closes them.
       if (!/KeepAlive|Watch/.test(path)) stream.end();
     });
   }
 }
 
-/** Fills a fresh server with users, turns authentication on and calls everything as everybody. */
+/** Adds users to a new server, enables authentication, and calls every RPC as every caller. */
 export async function permissionMatrix(endpoint: string): Promise<PermissionMatrix> {
   const channel = new Client(endpoint, credentials.createInsecure(), { "grpc.max_receive_message_length": -1 });
   try {

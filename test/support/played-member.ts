@@ -10,7 +10,7 @@ import type { Init, MethodInfo } from "../../src/proto/message-codec.ts";
 import { echoTransport } from "./echo-transport.ts";
 import { repository } from "./repository.ts";
 
-/** A method that gives these answers in turn, the last one from then on, and keeps its requests. */
+/** A method that returns these responses in turn, then repeats the last one. It records its requests. */
 export function played<Q extends object, R extends object>(
   info: MethodInfo<Q, R>,
   ...answers: (Init<R> | "timeout")[]
@@ -28,7 +28,7 @@ export function played<Q extends object, R extends object>(
   return { path: info.path, method, requests };
 }
 
-/** The flag that names a member with these methods. */
+/** Starts a member with these methods, and returns the etcdctl flag that points to it. */
 export async function member(t: TestContext, ...methods: { path: string; method: GrpcMethod }[]): Promise<string> {
   const { transport, port } = await echoTransport({ router: new Map(methods.map((m) => [m.path, m.method])) });
   t.after(() => transport.close(0));

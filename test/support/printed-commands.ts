@@ -15,7 +15,7 @@ import { grpcProxyCommand } from "../../src/cli/proxy/grpc-proxy-command.ts";
 /** Stands for a value that is inserted at run time. */
 export const INSERTED = "…";
 
-/** No command is run, so none uses its surroundings. */
+/** No command is run, so their dependencies can be left empty. */
 const UNUSED = {} as never;
 const PROGRAMS: Readonly<Record<string, ProgramSpec>> = {
   etcdctl: { ...withExtensions(ETCDCTL, ETCDCTL_EXTENSIONS), prefixMatching: false },
@@ -34,7 +34,7 @@ const SAMPLE_VALUES: readonly string[] = ["1", "1s", "http://a:1"];
 
 export interface Template {
   readonly effect: string;
-  /** On one line, with its insertions. */
+  /** The template on one line, including its interpolations. */
   readonly text: string;
   readonly words: readonly string[];
 }

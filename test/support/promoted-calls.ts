@@ -25,7 +25,7 @@ async function bytesPerCall(call: () => Promise<unknown>): Promise<number> {
   return Math.round((await promotedBytes(round)) / (CALLERS * CALLS_EACH));
 }
 
-/** A stream that is cancelled after its first answer. Rejects when it ends without one. */
+/** Opens a stream and cancels it after its first response. Rejects if it ends without one. */
 function askOnce(path: string, request: Uint8Array): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const call = channel.open(path, {
@@ -44,7 +44,7 @@ const watch = WatchRequest.encode({ createRequest: { key: utf8("key") } });
 const range = RangeRequest.encode({ key: utf8("key") });
 const { signal } = new AbortController();
 await client.put("key", "value");
-// Its reply has more than one frame, and so waits in a queue.
+// The response for this key spans several frames, and so waits in a queue.
 await client.put("large", new Uint8Array(20_000));
 const largeRange = RangeRequest.encode({ key: utf8("large") });
 const bytes = {

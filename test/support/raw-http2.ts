@@ -38,7 +38,7 @@ export class RawHttp2 implements FrameSink {
   readonly #reader: FrameReader;
   closed: Promise<unknown>;
   isClosed = false;
-  /** Answers the server's PINGs. */
+  /** Whether to acknowledge the server's PINGs. */
   acknowledges = true;
 
   private constructor(target: number | string) {
@@ -104,7 +104,7 @@ export class RawHttp2 implements FrameSink {
     return fields;
   }
 
-  /** The first frame that fits, among those here and those to come. */
+  /** Resolves to the first matching frame, already received or still to come. */
   async next(fits: (frame: RawFrame) => boolean): Promise<RawFrame> {
     for (;;) {
       const found = this.frames.find(fits);

@@ -15,7 +15,7 @@ export interface Contents {
   readonly isAuthEnabled: boolean;
 }
 
-/** With `reportPath`, as `--salvage` reads it. */
+/** If `reportPath` is given, reads the source as `--salvage` does. */
 export async function contentsOf(location: string, reportPath?: string): Promise<Contents> {
   const environment = { ...processContext().environment, logger: SILENT_LOGGER };
   const salvage = reportPath === undefined ? undefined : { entryCheck, reportPath };
@@ -34,7 +34,7 @@ export function editFile(path: string, edit: (bytes: Buffer) => unknown): void {
   writeFileSync(path, bytes);
 }
 
-/** Overwrites every page that holds the text, free ones too. */
+/** Overwrites every page that holds the text, including free pages. */
 export function spoilPages(path: string, text: string): void {
   editFile(path, (bytes) => {
     for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text))

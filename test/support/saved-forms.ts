@@ -12,7 +12,7 @@ export const SAVED_TEXT_FORMS: Readonly<Record<string, Save>> = {
   "UTF-16 without a byte order mark": (text) => Buffer.from(text, "utf16le"),
 };
 
-/** Each takes one PEM block. */
+/** Each form converts one PEM block. */
 export const SAVED_PEM_FORMS: Readonly<Record<string, Save>> = {
   ...SAVED_TEXT_FORMS,
   "PEM within other text": (pem) => Buffer.from(`0 Bag Attributes: é\n${pem.replace(/^(?=.)/gm, "  ")}the end\n`),

@@ -31,7 +31,7 @@ export interface Simulation {
   readonly disk: SimulatedDisk;
 }
 
-/** A disk with the folder that the log's will be in. */
+/** Creates a simulated clock, and a disk that has the parent folder of the WAL directory. */
 export async function simulation(seed: number, latencyMs?: number): Promise<Simulation> {
   const clock = new SimulatedClock();
   const random = new SeededRandom(seed);
@@ -48,7 +48,7 @@ export function simulated(name: string, run: (s: Simulation) => Promise<void>, l
   });
 }
 
-/** `fileSystem`: what a crash left, when it is not the disk itself. */
+/** `fileSystem` replaces the simulated disk, for example with a crash image. */
 export function optionsOf(s: Simulation, segmentBytes = 4096, fileSystem: FileSystem = s.disk): WalOptions {
   return { fileSystem, clock: s.clock, log: SILENT_LOGGER, directory: DIRECTORY, segmentBytes };
 }
@@ -80,6 +80,6 @@ export async function withEntries(fileSystem: FileSystem, contents: WalContents)
   return { ...contents, entries: await readEntries(fileSystem, contents.log) };
 }
 
-/** Entries in few words, to compare them and to show the difference. */
+/** A short text for each entry, for comparisons with readable diffs. */
 export const plain = (list: readonly Entry[]): string[] =>
   list.map((e) => `${e.term}/${e.index}:${e.data.length}:${e.data[0]}`);

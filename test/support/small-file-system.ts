@@ -6,14 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { until } from "./until.ts";
 
-/** ramfs has no size, and tells no numbers. ext3 cannot reserve space. */
+/** ramfs has no size limit, and reports no usage. ext3 cannot preallocate space. */
 export type FileSystemType = "tmpfs" | "ramfs" | "ext3" | "ext4" | "xfs";
 
 export interface SmallFileSystem {
   readonly path: string;
-  /**
-   * Drops all that has not been sent to the disk, and mounts what is left once no file is open. For ext3, ext4 and xfs.
-   */
+  /** Drops all data that has not reached the disk, and remounts once no file is open. Only for ext3, ext4 and xfs. */
   losePower(): Promise<void>;
   remove(): void;
 }
@@ -28,7 +26,7 @@ function failureOf(program: string, ...args: string[]): string | undefined {
   return status === 0 ? undefined : `${program}: ${error?.message ?? stderr.trim()}`;
 }
 
-/** A mounted file system of that size, or why there is none. */
+/** Mounts a file system of this size. Returns the reason if that is not possible. */
 export function smallFileSystem(megabytes: number, type: FileSystemType = "tmpfs"): SmallFileSystem | string {
   if (process.getuid?.() !== 0) return `only root mounts ${type}`;
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-disk-"));
@@ -66,7 +64,7 @@ export function smallFileSystem(megabytes: number, type: FileSystemType = "tmpfs
   };
 }
 
-/** Takes all the space that is left. */
+/** Uses up all free space. */
 export function fill(path: string): void {
   const file = openSync(path, "w");
   const piece = Buffer.alloc(65536, 1);

@@ -5,7 +5,7 @@ export interface SteppedClock {
   /** Only `now` and `nextTurn`. */
   readonly clock: Clock;
   readonly pass: (ms: number) => void;
-  /** Calls what was scheduled before, in order. */
+  /** Runs the callbacks that were scheduled before this call, in order. */
   readonly nextTurn: () => void;
 }
 

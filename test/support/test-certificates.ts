@@ -1,9 +1,9 @@
 /**
- * Certificates for tests of TLS, valid until 2126 (openssl, prime256v1). The keys are no secret: nothing but these
- * tests uses them.
+ * Certificates for TLS tests, valid until 2126 (openssl, prime256v1). The keys are not secret: only these tests use
+ * them.
  */
 
-/** Vouches for the others. */
+/** The CA that issued the other certificates. */
 export const CA_CERTIFICATE: string = `-----BEGIN CERTIFICATE-----
 MIIBfDCCASGgAwIBAgIURMsOkqv/pCF/JXKpk9ydtvWJu9QwCgYIKoZIzj0EAwIw
 EjEQMA4GA1UEAwwHdGVzdCBDQTAgFw0yNjExMjIxNDIxNDVaGA8yMTI2MTAyOTE0

@@ -1,6 +1,6 @@
 /**
- * A collector of OpenTelemetry traces: our gRPC server with the one method that exporters call. Messages are read by
- * protobufjs, so what is tested was decoded by code that knows nothing of the encoder.
+ * A collector of OpenTelemetry traces: our gRPC server with the one method that exporters call. protobufjs decodes the
+ * messages, so the decoder is independent of the encoder under test.
  */
 import { EventEmitter, once } from "node:events";
 import protobuf from "protobufjs";
@@ -9,7 +9,7 @@ import { NodeClock } from "../../src/io/node/clock.ts";
 import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
 import { Transport } from "../../src/net/transport/server/transport.ts";
 
-/** opentelemetry/proto/{trace,common,resource}/v1 and collector/trace/v1: what spans use of them. */
+/** The parts of opentelemetry/proto/{trace,common,resource}/v1 and collector/trace/v1 that spans use. */
 const SCHEMA = `syntax = "proto3";
 message Request { repeated ResourceSpans resource_spans = 1; }
 message ResourceSpans { Resource resource = 1; repeated ScopeSpans scope_spans = 2; string schema_url = 3; }
@@ -35,7 +35,7 @@ const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export
 export interface CollectedSpan {
   readonly traceId: string;
   readonly spanId: string;
-  /** Empty for a root. */
+  /** Empty for a root span. */
   readonly parentSpanId: string;
   readonly traceState: string;
   readonly flags: number;
@@ -51,7 +51,7 @@ export interface CollectedSpan {
   readonly resource: { readonly attributes: readonly string[]; readonly schemaUrl: string };
 }
 
-/** What one call of an exporter brought. */
+/** The contents of one export call. */
 export interface Export {
   readonly headers: (name: string) => string | undefined;
   readonly spans: readonly CollectedSpan[];
@@ -60,7 +60,7 @@ export interface Export {
 export class TraceCollector {
   readonly port: number;
   readonly exports: Export[];
-  /** What is done with a call besides keeping it; replies OK when absent. */
+  /** Handles a call after it is recorded. By default the collector responds with OK. */
   answer: ((call: ServerCall) => void) | undefined;
   readonly #transport: Transport;
   readonly #arrivals: EventEmitter;
@@ -78,7 +78,7 @@ export class TraceCollector {
     const transport = new Transport({
       clock: new NodeClock(),
       logger: SILENT_LOGGER,
-      // As collectors have it.
+      // The default limit of real collectors.
       limits: { messageBytesMax: 4 * 1024 * 1024 },
       router: new Map([
         [EXPORT_PATH, { kind: "unary", handle: (call, message) => collector!.#receive(call, message) }],
@@ -104,7 +104,7 @@ export class TraceCollector {
     this.#arrivals.emit("export");
   }
 
-  /** Resolves when the spans satisfy the condition; rejects after `ms`, naming what there is. */
+  /** Resolves when the spans satisfy the condition. Rejects after `ms`, listing the spans received. */
   async until(what: string, isMet: (spans: readonly CollectedSpan[]) => boolean, ms = 20_000): Promise<void> {
     const end = AbortSignal.timeout(ms);
     while (!isMet(this.spans)) {

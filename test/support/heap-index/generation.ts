@@ -4,7 +4,7 @@
  */
 
 /**
- * When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys
+ * When push() outgrows an array, V8 reserves space for 17 more numbers: too much for the few revisions that most keys
  * have.
  */
 const COPIED_NUMBERS_MAX = 16;
@@ -23,15 +23,13 @@ export class Generation {
     this.revisions = revisions;
   }
 
-  /** True when a compaction at a revision leaves something of it. */
+  /** Whether any part of the generation survives a compaction at the revision. */
   outlasts(atRevision: number): boolean {
     return tombstoneMain(this) >= atRevision;
   }
 }
 
-/**
- * The older part of a very long generation. In the place of a tombstone it has the put with which the next part begins.
- */
+/** The older part of a very long generation. Instead of a tombstone, it ends with the first put of the next part. */
 export class GenerationPart extends Generation {
   override outlasts(atRevision: number): boolean {
     return tombstoneMain(this) > atRevision;
@@ -54,8 +52,8 @@ export function withRevision(revisions: number[], main: number, sub: number): nu
 }
 
 /**
- * Removes so many revisions, in place: copies for a million keys would all outlive their scavenges, which then take 30
- * ms each.
+ * Removes the first `count` revisions in place. Copies for a million keys would all survive V8's scavenges, which then
+ * take 30 ms each.
  */
 export function dropFirst(revisions: number[], count: number): void {
   if (count <= 0) return;
@@ -68,7 +66,10 @@ export function tombstoneMain(generation: Generation): number {
   return generation.revisions[generation.revisions.length - 2]!;
 }
 
-/** Binary search for the first generation that passes, as all behind it do; the length of the array when none does. */
+/**
+ * Binary search for the first generation that passes; all later ones must pass too. Returns the array's length if none
+ * does.
+ */
 export function firstOf(generations: readonly Generation[], passes: (generation: Generation) => boolean): number {
   let low = 0;
   let high = generations.length;

@@ -10,19 +10,19 @@
  */
 import type { KeyEntry } from "./key-entry.ts";
 
-/** For so few a search each takes fewer comparisons than sorting the block. */
+/** Up to this many new entries, a binary search for each takes fewer comparisons than sorting the block. */
 const SEARCHED_MAX = 16;
 
 export class KeyBlock {
   /** Entries whose key exists now. */
   live: number;
-  /** Revision of the last creation or deletion of a key in here. */
+  /** Revision of the last creation or deletion of a key in this block. */
   changedAt: number;
   readonly #entries: KeyEntry[];
   #unordered: number;
   /**
-   * The last count of a past revision, and that revision: all pages of a list ask for the same one. No key exists at
-   * revision 0.
+   * Caches the last count at a past revision, with that revision: all pages of a list request the same one. No key
+   * exists at revision 0.
    */
   #pastCount: number;
   #pastRevision: number;
@@ -62,7 +62,7 @@ export class KeyBlock {
     return this.#pastCount;
   }
 
-  /** The key must not be here. */
+  /** The key must not be in the block yet. */
   add(entry: KeyEntry): void {
     this.#entries.push(entry);
     this.#unordered++;
@@ -79,12 +79,12 @@ export class KeyBlock {
     return entries;
   }
 
-  /** Position in {@link inOrder} of the first entry at or behind the key. */
+  /** Position in {@link inOrder} of the first entry at or after the key. */
   lowerBound(key: string): number {
     return lowerBound(this.inOrder(), key);
   }
 
-  /** Gives the upper half of the keys to a new block. */
+  /** Moves the upper half of the keys to a new block. */
   split(): KeyBlock {
     const upper = this.inOrder().splice(this.size >>> 1);
     let upperLive = 0;

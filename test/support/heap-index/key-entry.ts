@@ -24,17 +24,17 @@ import {
   withRevision,
 } from "./generation.ts";
 
-/** Reading and copying them takes about as long as deleting a key. */
+/** Reading and copying this many bytes takes about as long as deleting a key. */
 export const BYTES_PER_WEIGHT = 2048;
 
 const DEAD = -1;
 /**
- * Of a million revisions. V8 ends the process when an array outgrows 112 million numbers, for which 4 GB of database
- * are enough.
+ * The size of a generation part: a million revisions. V8 aborts when an array outgrows 112 million numbers, which a
+ * database of 4 GB can reach.
  */
 const PART_NUMBERS = 2 ** 21;
 
-/** Where a key stood at a revision; filled by {@link KeyEntry.find}, reused by callers. */
+/** A key's state at a revision; filled by {@link KeyEntry.find}, and reused by callers. */
 export class FoundRevision {
   main = 0;
   sub = 0;
@@ -58,7 +58,7 @@ export class KeyEntry {
   #older: number[] | undefined;
   #closed: Generation[] | undefined;
 
-  /** An entry whose only revision known is this put. */
+  /** Creates an entry whose only known revision is this put. */
   constructor(key: string, main: number, sub: number, created: number, version: number, newestBytes: number) {
     this.key = key;
     this.modMain = main;
@@ -70,14 +70,14 @@ export class KeyEntry {
     this.#closed = undefined;
   }
 
-  /**
-   * For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value.
-   */
+  /** The entry's cost, counted in keys, for sliced work that may read values: 1, or more for a large value. */
   get weight(): number {
     return 1 + Math.floor(this.newestBytes / BYTES_PER_WEIGHT);
   }
 
-  /** An entry whose only revision known is a tombstone, as a restart after a compaction at the tombstone finds it. */
+  /**
+   * Creates an entry whose only known revision is a tombstone, as after a compaction at the tombstone and a restart.
+   */
   static ofTombstone(key: string, main: number, sub: number): KeyEntry {
     const entry = new KeyEntry(key, main, sub, 0, DEAD, 0);
     entry.#closed = [new Generation(0, 1, [main, sub])];
@@ -89,7 +89,7 @@ export class KeyEntry {
     return this.version !== DEAD;
   }
 
-  /** It knows a tombstone, or more than one revision. */
+  /** Whether the entry has a tombstone, or more than one revision. */
   get hasHistory(): boolean {
     return this.#older !== undefined || this.#closed !== undefined;
   }
@@ -222,8 +222,8 @@ export class KeyEntry {
   }
 
   /**
-   * True when (main, sub) is known here. After {@link compact} that is what stays of the revisions at or below its
-   * target: one, or two when the key was deleted and put again in the transaction of exactly that revision (DIVERGES:
+   * Whether the entry holds (main, sub). After {@link compact}, it holds one revision at or below the target, or two if
+   * the key was deleted and put again in the transaction of exactly that revision (DIVERGES:
    * etcd keeps the tombstone only and cannot read the key any more; ADR 0011).
    */
   retains(main: number, sub: number): boolean {

@@ -9,7 +9,7 @@ import { assert } from "../../../src/base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
 import { CountCursor, type IndexCompaction, OrderedKeys } from "./ordered-keys.ts";
 
-/** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
+/** Receives the results of {@link KeyIndex.collect}; `found` is reused for the next key. */
 export interface HitSink {
   add(entry: KeyEntry, found: FoundRevision): void;
 }
@@ -17,7 +17,7 @@ export interface HitSink {
 export class KeyIndex {
   readonly #entries: Map<string, KeyEntry> = new Map();
   readonly #order: OrderedKeys = new OrderedKeys();
-  /** Of the key that a range has come to. */
+  /** Reused for the state of the key that a range scan is visiting. */
   readonly #found: FoundRevision = new FoundRevision();
 
   /** Known keys, including deleted ones that are not compacted yet. */
@@ -122,8 +122,8 @@ export class KeyIndex {
   }
 
   /**
-   * The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not
-   * empty here.
+   * Like {@link count}, but in slices: visits about `entriesMax` entries or blocks, and returns true when the range is
+   * counted. `end` must not be empty.
    */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
     return this.#order.countSome(cursor, entriesMax);

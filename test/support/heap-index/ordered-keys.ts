@@ -18,19 +18,19 @@ import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
 
 export const BLOCK_ENTRIES_MAX = 256;
-/** To put an entry in its place costs a slice as much as to look at so many. */
+/** Sorting one entry into place uses as much of a slice's budget as visiting this many entries. */
 const ORDERING_ENTRIES = 5;
-/** To add the count of a block that knows it costs as much as to look at so many. */
+/** Adding a block's cached count costs as much as visiting this many entries. */
 const KNOWN_COUNT_ENTRIES = 0.25;
 
 /** The end that means "no upper bound". */
 export const FROM_KEY = "\0";
 
-/** What a compaction of the index finds out. */
+/** The results of an index compaction. */
 export interface IndexCompaction {
   /** Revisions at or below the target that stay. */
   kept: number;
-  /** Is shown each entry as it was before. */
+  /** Receives each entry before it is compacted. */
   history?: { note(entry: KeyEntry): void } | undefined;
 }
 
@@ -44,7 +44,7 @@ export class OrderedKeys {
     return this.#live;
   }
 
-  /** Takes in an entry whose key is not here. */
+  /** Adds an entry whose key is not present yet. */
   add(entry: KeyEntry): void {
     const block = this.#freeDiskSpace(entry.key);
     block.add(entry);
@@ -56,11 +56,11 @@ export class OrderedKeys {
       block.live++;
       this.#live++;
     }
-    // The newest change of a key is at or behind its last coming or going.
+    // A key's newest change is at or after its last creation or deletion.
     if (block.changedAt < entry.modMain) block.changedAt = entry.modMain;
   }
 
-  /** A key came (1) or went (-1) at a revision. */
+  /** Records that a key was created (1) or deleted (-1) at a revision. */
   changeLive(key: string, main: number, by: 1 | -1): void {
     const block = this.#blocks[this.#blockOf(key)]!;
     block.live += by;
@@ -81,7 +81,7 @@ export class OrderedKeys {
     return low - 1;
   }
 
-  /** The block that is to take a new key. */
+  /** The block into which a new key is inserted. */
   #freeDiskSpace(key: string): KeyBlock {
     const blocks = this.#blocks;
     const firstKeys = this.#firstKeys;
@@ -90,7 +90,7 @@ export class OrderedKeys {
     const block = blocks[at]!;
     if (at === 0 && key < firstKeys[0]!) firstKeys[0] = key;
     if (block.size < BLOCK_ENTRIES_MAX) return block;
-    // Keys that come in order fill their blocks to the brim.
+    // Keys that arrive in order fill their blocks completely.
     if (at === blocks.length - 1 && block.inOrder().at(-1)!.key < key) return this.#appendBlock(key);
     const upper = block.split();
     const upperKey = upper.inOrder()[0]!.key;
@@ -107,8 +107,7 @@ export class OrderedKeys {
   }
 
   /**
-   * Index in a block from which on its keys are not below `end` any more; their number when the range goes on behind
-   * it.
+   * The index of a block's first key at or after `end`, or its number of keys if the range continues past the block.
    */
   #stopIn(at: number, end: string): number {
     const block = this.#blocks[at]!;
@@ -193,8 +192,8 @@ export class OrderedKeys {
   }
 
   /**
-   * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to go on from,
-   * undefined at the end, and adds to `result`. Told of entries with nothing left: `forget`.
+   * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to resume from, or
+   * undefined at the end, and adds to `result`. Calls `forget` for each entry that has no revision left.
    */
   compactSome(
     from: string,
@@ -236,7 +235,7 @@ export class OrderedKeys {
   }
 }
 
-/** How far a count in slices has come. */
+/** The progress of a sliced count. */
 export class CountCursor {
   /** The next key to look at. */
   key: string;
