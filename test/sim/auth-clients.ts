@@ -36,7 +36,7 @@ const TOKEN_REFUSALS: ReadonlySet<string> = new Set([
 ]);
 const PATIENCE_MS = 3000;
 
-/** The answer of a call; undefined when there was none in time. */
+/** The result of a call; undefined if no response arrived in time. */
 export interface Answer {
   readonly message: Uint8Array | undefined;
   readonly error: string | undefined;
@@ -77,7 +77,7 @@ function callMethod(
   return new Promise((resolve) => {
     const timer = cluster.world.setTimer(PATIENCE_MS, () => resolve(undefined));
     const settle = (answer: Answer): void => {
-      // The last words of a process that is gone reach nobody.
+      // A response from a process that has died reaches no client.
       if (!process.alive) return;
       timer.cancel();
       resolve(answer);
@@ -90,7 +90,7 @@ export class AuthWorld {
   readonly cluster: SimulatedCluster;
   readonly #random: SeededRandom;
   #order: number;
-  /** By round: when its permission was there for sure, when its revocation began and was answered. */
+  /** By round: when its grant was acknowledged, when its revocation began, and when that was acknowledged. */
   readonly #granted: (number | undefined)[];
   readonly #revoking: (number | undefined)[];
   readonly #revoked: (number | undefined)[];
@@ -112,7 +112,7 @@ export class AuthWorld {
     this.counts = { allowed: 0, denied: 0, unanswered: 0, rounds: 0, oldPasswords: 0 };
   }
 
-  /** Users and their first permissions, before any harm. */
+  /** Creates the users and their first permissions, before any faults. */
   async setUp(): Promise<void> {
     const node = this.cluster.leader!;
     const must = async (path: string, request: Uint8Array): Promise<void> => {
@@ -161,7 +161,7 @@ export class AuthWorld {
     next();
   }
 
-  /** A role with a key of its own for alice, for a while. */
+  /** Grants alice a new role with its own key, and revokes it after a while. */
   async #round(root: Session): Promise<void> {
     const round = this.#granted.length;
     this.#granted.push(undefined);
@@ -170,7 +170,7 @@ export class AuthWorld {
     const role = `r${round}`;
     const perm = { permType: PermissionType.READWRITE, key: utf8(`a${round}`), rangeEnd: new Uint8Array(0) };
     const user = "alice";
-    // One that was not answered ends the round: whether the permission is there is not known.
+    // A request without a response ends the round, since it is unknown whether the permission exists.
     if (!(await root.did("RoleAdd", AuthRoleAddRequest.encode({ name: role })))) return;
     if (!(await root.did("RoleGrantPermission", AuthRoleGrantPermissionRequest.encode({ name: role, perm })))) return;
     if (!(await root.did("UserGrantRole", AuthUserGrantRoleRequest.encode({ user, role })))) return;
@@ -184,7 +184,7 @@ export class AuthWorld {
 
   async #use(session: Session, isAlice: boolean): Promise<void> {
     if (this.#granted.length === 0) return;
-    // The newest rounds are where something happens.
+    // Prefers the newest rounds, whose permissions are still changing.
     const round = Math.max(0, this.#granted.length - 1 - this.#random.integer(3));
     const key = utf8(`a${round}`);
     const isRead = this.#random.chance(0.4);
@@ -234,7 +234,7 @@ export class AuthWorld {
     const text = `p${this.#tries++}`;
     const request = { name: "carol", password: text, hashedPassword: "" };
     if (!(await root.did("UserChangePassword", AuthUserChangePasswordRequest.encode(request)))) return;
-    // What was answered before is gone for good now.
+    // All earlier passwords are now definitely invalid.
     const now = this.#order++;
     for (const password of this.#passwords) password.replaced ??= now;
     this.#passwords.push({ text, replaced: undefined });
@@ -255,7 +255,7 @@ export class AuthWorld {
   }
 }
 
-/** A user with a token, who logs in again when it is not known any more. */
+/** A user with a token, who logs in again when the token is no longer accepted. */
 class Session {
   readonly #world: AuthWorld;
   readonly #name: string;
@@ -285,14 +285,14 @@ class Session {
     }
     if (node.running === undefined) return undefined;
     const answer = await callMethod(cluster, node, { path, request, token: this.#token });
-    // Not known here (any more), or of an older state of the users: the next call begins with a login.
+    // The member does not know the token, or its auth revision is old: the next call logs in first.
     if (answer?.error !== undefined && answer.error !== DENIED) this.#token = undefined;
     return answer;
   }
 
   /**
-   * An administrator's request that was answered with success; one that was refused for its token did nothing and is
-   * made again.
+   * Whether an administrator's request succeeded. A request that was rejected for its token had no effect, and is
+   * retried.
    */
   async did(path: string, request: Uint8Array): Promise<boolean> {
     for (let attempt = 0; attempt < 8; attempt++) {

@@ -1,6 +1,6 @@
 /**
- * Users, roles, passwords and tokens under faults: what an answer to one client says holds for the others on every
- * member from then on. SIM_SEED and SIM_SEEDS choose the runs. Each planted bug must be found.
+ * Users, roles, passwords and tokens under faults: a change that is acknowledged to one client holds for all clients on
+ * every member from then on. SIM_SEED and SIM_SEEDS choose the runs. Each planted bug must be found.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -45,7 +45,7 @@ const FAULTS: readonly Fault[] = [
   "clock",
 ];
 
-/** Users, roles and whether they count, byte for byte. */
+/** Users, roles and whether authentication is enabled, byte for byte. */
 function authState(node: SimulatedNode): string {
   const { backend } = node.running!.member.state;
   const entries: string[] = [];
@@ -133,7 +133,7 @@ test("the simulation finds: writes are not checked when they are applied", () =>
 
 test("the simulation finds: reads are checked before they have waited for the log", () =>
   findsIt(/a read of a\d+ by alice is (answered behind|denied)/, (running) => {
-    // The read index is never asked for: what is here has to do.
+    // The planted bug: reads use the local state, without requesting a read index.
     running.member.reads.add = (waiter) => waiter(undefined);
   }));
 
@@ -181,7 +181,7 @@ test("a watch gets nothing written after its permission was revoked, even if bot
     RequestField.AuthUserRevokeRole,
     AuthUserRevokeRoleRequest.encode({ name: "alice", role: "root" }),
   );
-  // As from a member that has applied the revocation already.
+  // The put has the auth revision of a member that has already applied the revocation.
   const written = propose(RequestField.Put, PutRequest.encode({ key }), auth.revision + 1);
   await cluster.await(Promise.all([revoked, written]), 1000, "the revocation and the put");
   await cluster.run(100);

@@ -10,19 +10,19 @@ import type { SimulatedCluster } from "./cluster.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SeededRandom } from "./random.ts";
 
-/** Reports what is wrong with the keys; rejects when the file does not read. */
+/** Reports wrong keys as findings; rejects if the file cannot be read. */
 export async function checkBackup({ world, revisions, findings }: SimulatedCluster, bytes: Uint8Array): Promise<void> {
   const disk = new SimulatedDisk({ clock: world, random: new SeededRandom(1) });
   const file = await disk.open("backup", "create");
   await file.writev([bytes], 0);
   const bolt = await BoltFile.open(file, { clock: world, cache: 1 << 20 });
-  /** Of each key its newest revision. */
+  /** The newest revision of each key. */
   const found = new Map<string, number>();
   let newest = 1;
   new BoltPinnedReader(bolt, world).scan(Bucket.Key, new Uint8Array(0), undefined, (key, value) => {
     newest = mainOf(key);
     const name = latin1(KeyValue.decode(value.slice()).key);
-    // The mark of a restoration with a higher revision.
+    // An empty key is the marker of a restore with a revision bump.
     if (name === "") return;
     if (isTombstoneKey(key)) found.delete(name);
     else found.set(name, newest);

@@ -1,4 +1,4 @@
-/** Each piece of a backup is hashed on the event loop, so its size decides how long puts wait beside it. */
+/** Each chunk of a backup is hashed on the event loop, so its size decides how long concurrent puts wait. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterOf, put } from "./serving-cluster.ts";

@@ -11,7 +11,7 @@ import type { SimulatedNode } from "./node.ts";
 import { SlowCall } from "./slow-call.ts";
 import { Violation } from "./violation.ts";
 
-/** From any member that gives one. */
+/** Takes a snapshot from any member that serves one. */
 export async function takeBackup(cluster: SimulatedCluster): Promise<Uint8Array> {
   for (let attempt = 0; attempt < 100; attempt++) {
     await cluster.run(500);

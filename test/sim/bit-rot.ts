@@ -17,9 +17,7 @@ function databaseBytes(disk: SimulatedDisk): Uint8Array {
   }
 }
 
-/**
- * Turns one bit of one of the two meta pages over, the newer one as often as not; false when they are not both sound.
- */
+/** Flips one bit in one of the two meta pages, chosen at random. Returns false unless both were valid. */
 export function damageMetaPage(disk: SimulatedDisk, random: SeededRandom): boolean {
   const bytes = databaseBytes(disk);
   for (const slot of [0, 1])
@@ -28,7 +26,7 @@ export function damageMetaPage(disk: SimulatedDisk, random: SeededRandom): boole
   return true;
 }
 
-/** As if bbolt had written the database last: changes to its pages then pass for that program's. */
+/** Makes the database look as if bbolt had written it last, so that changes to its pages are taken for bbolt's. */
 export function dropChecksums(disk: SimulatedDisk): void {
   const bytes = databaseBytes(disk);
   for (const page of [0, PAGE_BYTES])
@@ -55,7 +53,7 @@ export function lieAboutWrites(disk: SimulatedDisk, lie: Lie, random: SeededRand
   };
 }
 
-/** Turns one bit over in every copy of the text in the database file; returns how many there were. */
+/** Flips one bit in every copy of the text in the database file, and returns the number of copies. */
 export function damageText(disk: SimulatedDisk, text: string): number {
   const bytes = Buffer.from(databaseBytes(disk));
   let found = 0;

@@ -39,7 +39,7 @@ export class BulkClient {
   #lease: bigint;
   #round: number;
   #stopped: boolean;
-  /** Keys that were there when they were taken away, by answered calls. */
+  /** The number of keys that acknowledged calls have deleted. */
   deleted: number;
 
   constructor(name: string, shared: ClientWorld, random: SeededRandom) {
@@ -75,8 +75,8 @@ export class BulkClient {
   }
 
   /**
-   * Goes on with `next` after the answer, or without one when it takes too long. `before` is the newest revision that
-   * was known when the call began.
+   * Makes a call, and continues with `next` after the response or a timeout. `before` is the newest revision that was
+   * known when the call began.
    */
   #call(
     field: RequestField,
@@ -139,7 +139,7 @@ export class BulkClient {
         this.#checkDeletion(DeleteRangeResponse.decode(response), before, requestDeleteRange.prevKv),
       );
     } else if (dice === 1) {
-      // Another client's keys may be among them.
+      // The range may include another client's keys.
       const compare = [
         Compare.create({
           ...ALL,
@@ -161,7 +161,7 @@ export class BulkClient {
           this.#checkDeletion({ ...deletion, header }, before, requestDeleteRange.prevKv, this.#value);
         else this.#checkKeys(responses[0]!.responseRange!.kvs, revision, "a failed transaction");
         const values = this.#valuesAt(revision);
-        // Nothing has no value.
+        // A compare on the value fails for an empty range.
         this.#shared.findings.check(
           succeeded || values.length === 0 || values.some((value) => value !== this.#value),
           () =>
@@ -223,7 +223,7 @@ export class BulkClient {
     findings.check(found === wanted, () => `${what} at revision ${revision} gave [${found}]; there are [${wanted}]`);
   }
 
-  /** Now and then, whatever is under way. */
+  /** Periodically lists and checks the keys, whatever else is in progress. */
   #look(): void {
     this.#shared.world.setTimer(this.#random.integer(200), () => {
       if (this.#stopped) return;

@@ -48,7 +48,7 @@ function metricsPage({ running }: SimulatedNode): string {
   return families.text();
 }
 
-/** Appends reach the follower with so many new entries a second at most. Heartbeats pass. */
+/** Limits the appends that reach the follower to a number of new entries per second. Heartbeats pass. */
 function throttle(t: TestContext, { cluster, follower }: Scene, entriesPerSecond: number): void {
   const { node, raft } = follower.running!.member;
   const step = raft.driver.step.bind(raft.driver);

@@ -17,10 +17,10 @@ interface Event {
 
 const TURNS_PER_BATCH = 32;
 
-/** Most events are turns and timers: one in this many counts as I/O. */
+/** Most events are event-loop iterations and timers: one in this many counts as I/O. */
 const EVENTS_PER_IO = 8;
 
-/** 2024-01-01, so that wall-clock texts look like some. */
+/** 2024-01-01, so that wall-clock times look realistic. */
 const WALL_START_MS = 1_704_067_200_000;
 
 export class SimulatedClock implements Clock {
@@ -88,7 +88,7 @@ export class SimulatedClock implements Clock {
     return Math.floor(this.#handled / EVENTS_PER_IO);
   }
 
-  /** Events that wait. */
+  /** The number of queued events. */
   get pending(): number {
     return this.#events.length;
   }
@@ -111,7 +111,7 @@ export class SimulatedClock implements Clock {
     return handled;
   }
 
-  /** Runs until a promise settles and gives its value; throws when nothing is left that could settle it. */
+  /** Runs until the promise settles, and returns its value. Throws if no event is left that could settle it. */
   async runUntil<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const mark = (): void => {
@@ -129,8 +129,8 @@ export class SimulatedClock implements Clock {
   }
 
   /**
-   * Handles events until none is left or `goOn` says no. It is asked before each event, once the consequences of the
-   * one before are complete; what it throws ends the run.
+   * Handles events until none is left or `goOn` returns false. `goOn` is called before each event, once the promise
+   * jobs of the previous one have finished. If it throws, the run ends.
    */
   runWhile(goOn: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {

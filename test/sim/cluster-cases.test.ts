@@ -1,7 +1,4 @@
-/**
- * Requests while the leadership changes hands, and the versions of a cluster: single situations that the random runs
- * came upon.
- */
+/** Requests during leader changes, and cluster versions: specific situations that the random runs have found. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DowngradeAction } from "../../src/proto/generated/rpc.ts";
@@ -114,7 +111,7 @@ test("a storage version that does not follow the cluster version is found", asyn
   const update = Object.getOwnPropertyDescriptor(VersionKeeper.prototype, "updateStorageVersion")!;
   let calls = 0;
   VersionKeeper.prototype.updateStorageVersion = function (this: VersionKeeper): void {
-    // Follows in the beginning, and never after.
+    // The storage version follows the cluster version at first, and is never updated later.
     if (++calls < 30) (update.value as () => void).call(this);
   };
   try {

@@ -28,17 +28,17 @@ export interface ClusterOptions {
   readonly seed: number;
   readonly members: number;
   readonly config?: Partial<MemberConfig>;
-  /** What a member is started with in place of some of that: called for each of its lives. */
+  /** Overrides parts of `config`. Called at each start of a member. */
   readonly drawConfig?: (() => Partial<MemberConfig>) | undefined;
-  /** Time passes while members work, for some more than for others. */
+  /** Simulates busy machines: time passes while members compute, for some more than for others. */
   readonly busy?: boolean;
-  /** Of some members. */
+  /** Gives some members slow disks. */
   readonly slowDisks?: boolean;
-  /** Called with every member of every life before it starts: where the tests of the simulation plant bugs. */
+  /** Called before each start of each member. The simulation's own tests plant bugs here. */
   readonly plant?: (running: RunningMember) => void;
 }
 
-/** Small, so that snapshots to disk and to followers that lag happen all the time. */
+/** Small limits, so that snapshots to disk and to lagging followers are frequent. */
 export const CONFIG: Partial<MemberConfig> & Pick<MemberConfig, "features"> = {
   heartbeatIntervalMs: 50,
   electionTicks: 10,
@@ -55,13 +55,13 @@ export const CONFIG: Partial<MemberConfig> & Pick<MemberConfig, "features"> = {
   leaseCheckpointMs: 1000,
   watchQueuedBytes: 10_000,
   backendCacheBytes: 1 << 20,
-  // Nothing is corrupt here: none of the checks may say so.
+  // No data is corrupt here, so no corruption check may report any.
   corruptCheckTimeMs: 4000,
   compactHashCheckTimeMs: 1500,
   features: { ...DEFAULT_SERVER_CONFIG.features, CompactHashCheck: true, InitialCorruptCheck: true },
 };
 
-/** What a graceful stop may take, with a disk that stalls. */
+/** The time limit of a graceful stop, which allows for a stalled disk. */
 const STOP_MS = 30_000;
 
 export class SimulatedCluster {
@@ -74,20 +74,20 @@ export class SimulatedCluster {
   readonly raft: RaftChecker;
   readonly revisions: RevisionLog;
   readonly shared: ClientWorld;
-  /** All that are, or should be, members. */
+  /** All current and intended members. */
   nodes: SimulatedNode[];
   readonly #options: ClusterOptions;
   readonly #initial: Map<string, string[]>;
   #nextNode: number;
-  /** Lives that met an injected fault and may end because of it. */
+  /** Nodes whose current process met an injected fault, and may exit because of it. */
   readonly #faulty: Set<SimulatedNode>;
-  /** Whose removal somebody has asked for. */
+  /** Nodes whose removal has been requested. */
   readonly toBeRemoved: Set<SimulatedNode>;
-  /** Told when a member has done a part of a write that takes it many turns. */
+  /** Called when a member has applied part of a write that takes many event-loop iterations. */
   onLongWrite: ((node: SimulatedNode) => void) | undefined;
   crashes: number;
   starts: number;
-  /** The starts that have replayed the WAL into the database first. */
+  /** The number of starts that first replayed the WAL into the database. */
   replays = 0;
   /** The names of the nodes that have begun such a replay since it was last checked. */
   readonly #replaying: Set<string> = new Set();
@@ -192,7 +192,7 @@ export class SimulatedCluster {
     return leaders.sort((a, b) => b.running!.member.header.raftTerm - a.running!.member.header.raftTerm)[0];
   }
 
-  /** Starts a node that is not running. It may end before it has started; then it is to be started again. */
+  /** Starts a node that is not running. If it exits during the start, the caller must start it again. */
   start(node: SimulatedNode): void {
     const options = { network: memberNetwork(this.network, node), config: this.#options.drawConfig?.() ?? {} };
     const { electionTicks, heartbeatIntervalMs } = { ...node.config, ...options.config };
@@ -202,13 +202,13 @@ export class SimulatedCluster {
         node.end ??= error as Error;
         return;
       }
-      // It wrote its own removal down before it was killed.
+      // The member persisted its own removal before it was killed.
       const isRemoval = error instanceof BootstrapError && /permanently removed from the cluster/.test(error.message);
       if (isRemoval && this.toBeRemoved.has(node)) {
         node.end ??= new MemberRemovedError();
         return;
       }
-      // One that was given up may find nobody who knows it.
+      // A node that the cluster has dropped may find no peer that knows it.
       if (this.nodes.includes(node)) this.findings.report(`${node.name} does not start: ${String(error)}`);
     });
   }
@@ -217,15 +217,15 @@ export class SimulatedCluster {
     for (const node of this.nodes) this.start(node);
   }
 
-  /** The next life of a node has another clock. */
+  /** Kills a node. Its next process gets a new clock. */
   crash(node: SimulatedNode, powerLoss: boolean): void {
     this.crashes++;
-    // A disk stays full when the process is gone.
+    // A full disk stays full after the process has exited.
     if (node.disk.capacityBytes === Number.MAX_SAFE_INTEGER) this.#faulty.delete(node);
     node.kill({ powerLoss, clock: this.#drawClock() });
   }
 
-  /** Off, a little fast or slow, and perhaps of a busy machine. */
+  /** Draws a clock with an offset and a slight drift, and possibly the delays of a busy machine. */
   #drawClock(): ProcessClockOptions {
     const rate = 1 + ((this.random.integer(2001) - 1000) / 1000) * (DRIFT_MAX / 2);
     const random = this.random.fork();
@@ -235,8 +235,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * Stops a member gracefully: its process goes on. That must not take long, and leave no file open. Settles never when
-   * it is lost meanwhile.
+   * Stops a member gracefully, while its process keeps running. The stop must be quick and leave no file open. Never
+   * settles if the member crashes meanwhile.
    */
   async stop(node: SimulatedNode): Promise<void> {
     const { process, disk, name } = node;
@@ -256,12 +256,12 @@ export class SimulatedCluster {
     this.findings.check(open.length === 0, () => `${name} was stopped and left files open: ${open.join()}`);
   }
 
-  /** Whether a fault was injected into its disk in this life. */
+  /** Whether a fault was injected into the node's disk since its last start. */
   isDiskBlamed(node: SimulatedNode): boolean {
     return this.#faulty.has(node);
   }
 
-  /** From now on the disk of the node may be to blame. */
+  /** From now on, failures of the node may be attributed to its disk. */
   blameDisk(node: SimulatedNode): void {
     this.#faulty.add(node);
   }
@@ -281,7 +281,7 @@ export class SimulatedCluster {
     return memberId(node.peerUrls, "", Math.floor(this.world.wallNow() / 1000));
   }
 
-  /** Runs events for that long; throws the first finding at the event that made it. */
+  /** Runs events for the duration. Throws the first finding at the event that caused it. */
   async run(durationMs: number): Promise<void> {
     const until = this.world.now() + durationMs;
     this.world.setTimer(durationMs, () => undefined);
@@ -301,7 +301,7 @@ export class SimulatedCluster {
     return true;
   }
 
-  /** Runs until the work is done; a rejection is the caller's. */
+  /** Runs until the work is done. A rejection is passed on to the caller. */
   async await<T>(work: Promise<T>, withinMs: number, what: string): Promise<T> {
     let settled = false;
     const mark = (): void => {

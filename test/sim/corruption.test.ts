@@ -1,7 +1,7 @@
 /**
- * A bit of a value turns over in the database of one member of a cluster that goes on under faults. Each of the checks
- * finds it and names that member; none ever names another one, also while some members cannot be asked. SIM_SEED and
- * SIM_SEEDS choose the runs.
+ * A bit of a value flips in one member's database, while the cluster runs under faults. Each corruption check must find
+ * and name that member, and never another, even while some members are unreachable. SIM_SEED and SIM_SEEDS choose the
+ * runs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,7 @@ const FIRST = Number(process.env.SIM_SEED ?? 1);
 const SEEDS = Number(process.env.SIM_SEEDS ?? 3);
 const TEXT = "a value that is the same everywhere";
 const FAULTS: readonly Fault[] = ["partition", "crash", "transfer", "stop", "weather", "clock"];
-/** Nobody gets the database of another, which would heal it. */
+/** No snapshots are sent, because one would repair the victim. */
 const CONFIG: Partial<MemberConfig> = { snapshotCount: 100_000, snapshotCatchupEntries: 100_000 };
 
 type Check = "periodic" | "compaction" | "initial";
@@ -78,7 +78,7 @@ class Rot {
     this.#writes++;
   }
 
-  /** No member but the victim is named by anybody. */
+  /** No member may blame any member but the victim. */
   checkNames(): void {
     for (const node of this.cluster.nodes)
       for (const id of alarmed(node))
@@ -92,7 +92,7 @@ class Rot {
     }
   }
 
-  /** The value is in the victim's database, and then it is another one. */
+  /** Waits until the value is in the victim's database, and then corrupts it. */
   async damage(): Promise<void> {
     const { cluster, victim } = this;
     await cluster.await(this.put("shared", TEXT), 5000, "a put");
@@ -132,8 +132,8 @@ for (const check of ["periodic", "compaction"] as const)
         rot.work();
         await rot.run(8000);
         rot.nemesis.calm();
-        // Hashes of compactions live in memory: one that started again has none of those before, and once the alarm is
-        // raised nobody compacts.
+        // Compaction hashes are kept in memory, so a restarted member has lost its earlier ones. No compaction runs
+        // once the alarm is raised.
         const mayBeUnknown = check === "compaction" && !isCalm;
         const isNamed = (node: SimulatedNode): boolean => alarmed(node).includes(rot.id);
         const isRaised = (node: SimulatedNode): boolean =>
@@ -154,7 +154,7 @@ test("a member with a flipped bit does not start if its peers are reachable, and
     const rot = await started(seed, "initial");
     const { cluster, victim } = rot;
     try {
-      // Compared is the newest revision that both know.
+      // The check compares the newest revision that both members have.
       await rot.damage();
       const refusal = victim.start({ network: memberNetwork(cluster.network, victim) }).then(
         () => undefined,
@@ -162,7 +162,7 @@ test("a member with a flipped bit does not start if its peers are reachable, and
       );
       const error = await cluster.await(refusal, 20_000, "a start");
       assert.match(String(error), /found data inconsistency with peers/);
-      // Those that start again beside the rest are not refused.
+      // The intact members must still be able to restart.
       cluster.forget(victim);
       for (const node of [...cluster.nodes]) {
         cluster.crash(node, true);

@@ -37,7 +37,7 @@ export class Crowd {
     const written = new Map<string, number>();
     revisions.onChange = (change, atMs) => {
       if (!change.isDelete && change.key.startsWith(KV_PREFIX)) {
-        // Each value is written by one request.
+        // Each value is written by exactly one request.
         const value = storedValue(change.kv)!;
         const before = written.get(value);
         findings.check(
@@ -55,7 +55,7 @@ export class Crowd {
     this.locks.start(LOCK_CLIENTS);
   }
 
-  /** Watches go on: in the end they must have everything. */
+  /** Stops the clients except for the watches, which must receive all events in the end. */
   stop(): void {
     for (const each of [...this.#clients, ...this.leases, ...this.bulk, this.locks]) each.stop();
   }

@@ -1,6 +1,6 @@
 /**
- * A member's disk has damaged its database, which the member does not notice: it has the pages in memory. Copies of
- * that file must not pass for good.
+ * A member's database is damaged on disk, which it does not notice because it has the pages in memory. Copies of that
+ * file must not be accepted as valid.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

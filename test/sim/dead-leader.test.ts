@@ -21,7 +21,7 @@ async function calmCluster(members: number, seed: number, config = {}) {
   return { cluster, leader, others: othersOf(cluster, leader) };
 }
 
-/** The leader does not hand over when one of its links is cut, as etcd's does not. */
+/** Disables the leadership transfer after a cut link, which etcd does not have. */
 function keepLeadership({ running }: SimulatedNode): void {
   running!.member.transferLeader = () => undefined;
 }
@@ -32,7 +32,7 @@ for (const members of [3, 5])
       const { cluster, leader, others } = await calmCluster(members, seed);
       const before = revisionOf(leader);
       const writes = [];
-      // The leader dies with some of them unread, some in its own log only, and some replicated.
+      // The leader dies with some of these writes unread, some in its own log only, and some replicated.
       for (let i = 0; i < 8; i++) {
         writes.push(...others.map((node) => requestPut(node, `${node.name}/${i}`)));
         await cluster.run(1);

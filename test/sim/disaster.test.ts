@@ -1,4 +1,4 @@
-/** Clusters that go on after a disaster. SIM_SEED and SIM_SEEDS choose the runs. */
+/** Clusters that are recovered after a disaster. SIM_SEED and SIM_SEEDS choose the runs. */
 import { test } from "node:test";
 import { loseMajority, restoreBackup } from "./disaster.ts";
 

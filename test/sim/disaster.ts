@@ -3,7 +3,7 @@
  * from a backup (`etcdutl snapshot restore`). The new cluster has its own checkers, which know the old cluster's data.
  * New clients then use it under all kinds of faults.
  */
-// Loaded by the server when it is wanted: that would take time that is not simulated.
+// The server imports this lazily, which would take real time that is not simulated.
 import "../../src/server/member/bootstrap/force-new-cluster.ts";
 import { restore, takeBackup } from "./backup.ts";
 import { SimulatedCluster } from "./cluster.ts";
@@ -17,11 +17,11 @@ const START_MS = 30_000;
 
 export interface DisasterOptions {
   readonly seed: number;
-  /** How long the second cluster is used and harmed. */
+  /** How long the second cluster runs under load and faults. */
   readonly durationMs: number;
 }
 
-/** All but the first member are lost for good, and an operator makes a cluster of that one. */
+/** All members but the first are lost permanently, and an operator forces a new cluster from that one. */
 export async function loseMajority({ seed, durationMs }: DisasterOptions): Promise<ScenarioResult> {
   const lost = new SimulatedCluster({ seed, members: 3, busy: true, config: variantOf(seed) });
   const left = lost.nodes[0]!;
@@ -38,8 +38,8 @@ export async function loseMajority({ seed, durationMs }: DisasterOptions): Promi
     config: variantOf(seed),
     drawConfig: () => ({ forceNewCluster }),
     plant: ({ member }) => {
-      // A database that the leader had sent may have been in place, and not in use yet.
-      // A replay before the start may have made later revisions, which the cluster then records.
+      // The survivor may hold a database from the leader that was installed but not yet in use. A WAL replay before the
+      // start may have created later revisions, which the cluster then records.
       const known = Math.min(lost.revisions.newest, Math.max(revision, member.state.store.revision));
       if (cluster.revisions.newest === 1) cluster.revisions.goOnFrom(lost.revisions, known);
     },
@@ -75,8 +75,8 @@ export async function restoreBackup({ seed, durationMs }: DisasterOptions): Prom
     config: variantOf(seed),
     plant: ({ member }) => {
       const { revision, compactRevision } = member.state.store;
-      // Clients of the lost cluster know later revisions than the backup holds: their watches must end, not pass over
-      // what comes.
+      // Clients of the lost cluster know later revisions than the backup holds. Their watches must be cancelled,
+      // instead of silently skipping new events.
       cluster.findings.check(
         revisionBump === 0 || revision === 1 || compactRevision > lost.revisions.newest,
         () => `${member.config.name} goes on from ${lost.revisions.newest}, which clients know, at ${compactRevision}`,
@@ -87,7 +87,7 @@ export async function restoreBackup({ seed, durationMs }: DisasterOptions): Prom
   return supervise(cluster, async () => {
     const restored = Promise.all(cluster.nodes.map((node) => restore(cluster, node, { backup, revisionBump })));
     await cluster.await(restored, START_MS, "the restoration");
-    // All of it must be durable when the command has ended.
+    // The restored files must be durable once the command has exited.
     for (const node of cluster.nodes) cluster.crash(node, true);
     await startAll(cluster);
     for (const node of cluster.nodes) cluster.crash(node, true);
@@ -112,7 +112,7 @@ async function startAll(cluster: SimulatedCluster): Promise<void> {
   if (!(await cluster.runUntil(isServing, START_MS))) throw new Violation("the new cluster does not serve");
 }
 
-/** The power fails at one disk operation or another of the start. */
+/** Starts the node, and cuts the power at a random disk operation of the start. */
 async function startAndLose(cluster: SimulatedCluster, node: SimulatedNode): Promise<void> {
   const { process, disk } = node;
   disk.dieAt(disk.operations + 1 + cluster.random.integer(150), () => process.kill());

@@ -1,4 +1,4 @@
-/** Members of a cluster whose disks stand still, are full or were damaged. One member alone: disk-faults.test.ts. */
+/** Members of a cluster whose disks are stalled, full or damaged. For a single member, see disk-faults.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -85,7 +85,7 @@ test("a member reports a stalled disk in its log and its health checks for as lo
 test("members whose disks stall together keep their leader", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
-    // A disk that had written more, the first entries of a new cluster say, would be worth an election.
+    // Lets all disks write the first entries. A follower whose disk had written more would justify an election.
     await cluster.run(1000);
     for (const node of cluster.nodes) {
       const stallMs = node === leader ? 780 : 800;
@@ -101,7 +101,7 @@ test("members whose disks stall together keep their leader", async () => {
 
 test("busy members whose disks stall together keep their leader, even if the followers have written more", async () => {
   for (let seed = 1; seed <= 5; seed++) {
-    // One that is slow falls behind, and may write nothing while the others' disks begin to stand still.
+    // No busy machines: a slow member falls behind, and may be writing nothing when the others' disks stall.
     const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
     const { member } = leader.running!;
     const term = member.header.raftTerm;
@@ -126,7 +126,7 @@ test("busy members whose disks stall together keep their leader, even if the fol
   }
 });
 
-/** Each sync of that file takes about so long from now on. */
+/** From now on, each sync of that file takes about `stallMs`. */
 function slowDown(cluster: SimulatedCluster, node: SimulatedNode, path: string, aboutMs: number): void {
   node.disk.inject({
     operations: ["datasync"],
@@ -156,8 +156,8 @@ test("members whose WALs are all slow keep their leader, so leases expire, until
 });
 
 test("a leader is elected even if each WAL write takes longer than an election timeout", async () => {
-  // Elections are given up after 500 to 1000 ms. One of three members needs two writes in a row: the candidate's, then
-  // a voter's.
+  // Elections time out after 500 to 1000 ms. With three members, an election needs two consecutive writes: the
+  // candidate's, then a voter's.
   for (const { members, stallMs } of [
     { members: 1, stallMs: 1100 },
     { members: 3, stallMs: 550 },
@@ -176,12 +176,12 @@ test("a leader is elected even if each WAL write takes longer than an election t
 test("of two candidates on slow disks, the one that gets the third vote waits for it", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed, {}, { busy: false });
-    // Past the entries of the start: a leader with a longer log would refuse both.
+    // Waits until the entries of the start are replicated: a leader with a longer log would reject both candidates.
     await cluster.run(1000);
     await settled(cluster);
     const term = leader.running!.member.header.raftTerm;
     for (const node of cluster.nodes) slowDown(cluster, node, ".wal", 300);
-    // As if each had been asked to take over: they stand at once, and the leader votes.
+    // As if each had received a leadership transfer: both campaign at once, and the leader votes.
     const { memberId: from } = leader.running!.member;
     for (const { member } of cluster.nodes.filter((node) => node !== leader).map(({ running }) => running!))
       member.raft.driver.step({ ...newMessage(MessageType.MsgTimeoutNow, member.memberId), from, term });
@@ -257,7 +257,7 @@ test("members whose disks are full lose nothing: a leader hands over, and a foll
   }
 });
 
-/** A stream at that member whose client insists on a leader, or the text of its refusal. */
+/** Opens a stream that requires a leader on that member. Returns the stream, or the text of its rejection. */
 function insisting({ running }: SimulatedNode): FakeCall | string {
   const call = Object.assign(new FakeCall(), {
     metadata: (name: string) => (name === "hasleader" ? "true" : undefined),
@@ -289,7 +289,7 @@ test("a follower that lags because of a full disk rejects clients that require a
 });
 
 test("members whose database lost a meta page while they were down come back with everything", async () => {
-  // Which seeds draw the fault changes with the sources: three runs that had it count.
+  // Which seeds trigger the fault changes with the code, so this continues until three runs have had it.
   for (let seed = 1, damaged = 0; damaged < 3; seed++) {
     const { faults } = await runScenario({
       seed,
@@ -329,7 +329,7 @@ for (const members of [1, 3])
       const options = { fileSystem: disk, clock: torn.world, log: SILENT_LOGGER, directory, segmentBytes: 65536 };
       const write = async (): Promise<void> => {
         const wal = await Wal.create(options, metadata);
-        // The hard state stood behind them.
+        // The lost HardState came after the entries.
         await wal.save(undefined, entries.slice(0, 1));
         await wal.close();
       };
@@ -465,7 +465,7 @@ test("a leader whose database is behind takes a bounded amount of its followers'
   const { member } = leader.running!;
   leader.disk.inject({ operations: ["datasync"], path: "snap/db", stallMs: 5000 });
   cluster.blameDisk(leader);
-  // As when nobody takes over.
+  // Simulates a leadership transfer that no member accepts.
   t.mock.method(member, "transferLeader", () => undefined);
   let heldMax = 0;
   for (let i = 0; i < 90; i++) {

@@ -9,7 +9,7 @@ import type { SeededRandom } from "./random.ts";
 
 export const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;
-/** What a torn sector is cut at: memory buses and disks move whole words. */
+/** A torn sector is cut at a word boundary, because memory buses and disks move whole words. */
 const WORD_BYTES = 8;
 
 interface Dirty {
@@ -17,7 +17,7 @@ interface Dirty {
   platter: Uint8Array | undefined;
   /** Number of the last write to the sector. */
   write: number;
-  /** A sync of it failed: the system forgot that it is dirty, so no later sync saves it. */
+  /** A sync of the sector failed. The kernel marked it clean, so no later sync saves it. */
   forgotten: boolean;
 }
 
@@ -56,7 +56,7 @@ export class DiskContent {
     return pages * PAGE_BYTES;
   }
 
-  /** Space that writing this range would take beyond {@link allocatedBytes}. */
+  /** The additional space, beyond {@link allocatedBytes}, that writing this range would take. */
   newBytes(position: number, length: number): number {
     let pages = 0;
     for (let page = Math.floor(position / PAGE_BYTES); page * PAGE_BYTES < position + length; page++)
@@ -116,7 +116,7 @@ export class DiskContent {
     this.#size = Math.max(this.#size, size);
   }
 
-  /** Of the whole file, or of the sectors that hold some of a range. */
+  /** Begins a sync of the whole file, or of the sectors that overlap a range. */
   beginSync(position: number = 0, length: number = Number.POSITIVE_INFINITY): SyncPoint {
     const sectors = new Map<number, Uint8Array>();
     for (const [sector, { forgotten }] of this.#dirty) {
@@ -137,7 +137,7 @@ export class DiskContent {
     this.#durableSize = point.size;
   }
 
-  /** A sync failed: whatever was dirty may or may not have arrived, and the system takes all of it for clean. */
+  /** Fails a sync: each dirty sector may or may not have reached the disk, and the kernel marks all of them clean. */
   failSync(point: SyncPoint): void {
     for (const sector of point.sectors.keys()) {
       const dirty = this.#dirty.get(sector);
@@ -154,7 +154,7 @@ export class DiskContent {
   }
 
   /**
-   * What the next process finds. Without power loss: all that was written, and no more of it is durable than before.
+   * The contents that the next process finds. Without power loss, all writes are visible, but none has become durable.
    */
   afterCrash(
     random: SeededRandom,
@@ -180,8 +180,8 @@ export class DiskContent {
       }
       after.#putSector(sector, old);
     }
-    // The length goes with the file's other data: it is the old one, the new one, or one in between of a file that grew
-    // piece by piece.
+    // The length is as uncertain as the data: it is the old one, the new one, or, if the file grew in steps, one in
+    // between.
     if (this.#size !== this.#durableSize) {
       const low = Math.min(this.#size, this.#durableSize);
       const high = Math.max(this.#size, this.#durableSize);
@@ -206,7 +206,7 @@ export class DiskContent {
       });
     } else {
       dirty.write = this.#write;
-      // Written again after a failed sync: dirty again, on top of an unknown platter.
+      // A write after a failed sync makes the sector dirty again, while its durable contents are unknown.
       dirty.forgotten = false;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * One member on a disk that fails, stalls, fills and rots. Whatever happens: acknowledged writes stay, damage is named
- * and not written over, a full disk refuses writes and nothing else.
+ * One member on a disk that fails, stalls, fills and corrupts data. In every case, acknowledged writes survive, damage
+ * is reported and not overwritten, and a full disk rejects only writes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,10 +31,10 @@ import { dumpState, makeScript } from "./script.ts";
 // The same every time, so that the counts at the end hold; SIM_SEED (a number or "random") explores.
 const SEED = seedOr(4242);
 
-/** One of the two is enough. */
+/** The size of both meta pages. One valid page is enough. */
 const META_PAGES_BYTES = 8192;
 
-/** A member that refused to start or to go on because of its disk. */
+/** Whether the error means that a member refused to start or to continue because of its disk. */
 function isEnd(error: unknown): boolean {
   const ends = [MemberEndedError, FileError, BackendFatalError, WalWriteError];
   return ends.some((kind) => error instanceof kind);
@@ -73,7 +73,7 @@ test("a failed fsync stops the member, is never retried, and loses nothing that 
       } catch (error) {
         if (!isEnd(error)) throw error;
         ended++;
-        // What is left of it answers nothing any more.
+        // A member that has failed must not respond to anything more.
         const { answered } = progress;
         await world.run(10_000);
         assert.equal(progress.answered, answered);
@@ -121,7 +121,7 @@ test("a compaction that cannot read the database stops the member, because later
       PutRequest.encode(PutRequest.create({ key: utf8("k"), value: new Uint8Array(3000) })),
     );
   await world.run(1000);
-  // What it wrote is in its memory.
+  // Restarts the member, because the pages that it wrote are still cached.
   node.kill();
   await start();
   node.disk.inject({ operations: ["read"], path: "snap/db", code: "EIO" });
@@ -186,7 +186,7 @@ test("writes wait for a database whose disk cannot keep up, and do not fill the 
   const before = member.state.store.revision;
   node.disk.inject({ operations: ["datasync"], path: "snap/db", times: 1e6, stallMs: 3000 });
   const puts: Promise<unknown>[] = [];
-  // One that is committed, what fills a commit of its own behind it, and what has to wait.
+  // Three groups of puts: one in the running commit, enough to fill the next commit, and some that have to wait.
   for (const count of [1, 17, 5]) {
     for (let i = 0; i < count; i++) {
       const put = PutRequest.encode(PutRequest.create({ key: utf8(`k${i}`), value: new Uint8Array(1e6) }));
@@ -223,7 +223,7 @@ test("a full disk refuses writes with NOSPACE, reads go on, and it recovers when
       for (let i = 0; i < 400 && refused < 20; i++) {
         if (kv.hasSpaceForPut(large)) {
           await put();
-          // Small as they are, segments would be filled before it is known that there is no room for the next one.
+          // The segments are so small that they would fill before the member learns that the next one does not fit.
           await world.run(2);
         } else {
           refused++;
@@ -334,7 +334,7 @@ test("damage to either meta page of a database that was defragmented around a sn
   t.diagnostic(`SIM_SEED=${SEED}`);
   for (const slot of [0, 1]) {
     for (const defragmentLast of [true, false]) {
-      // The database is committed for snapshots and by defragmentations alone.
+      // The database is committed only for snapshots and defragmentations.
       const { world, node, log } = machine(SEED, { backendBatchIntervalMs: 1e9 });
       try {
         const { member, maintenance } = await world.runUntil(node.start());

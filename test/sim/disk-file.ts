@@ -8,10 +8,13 @@ import { DiskContent, SECTOR_BYTES } from "./disk-content.ts";
 import type { DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** A file, under any name or none. */
+/** Counts the files created so far, whatever their names. */
 let inodes = 0;
 
-/** Of one width, so that the size of a file that holds it does not depend on earlier simulations. */
+/**
+ * A new file identity. Its width is fixed, so that the size of a file that stores it does not depend on earlier
+ * simulations.
+ */
 export function newIdentity(): string {
   const inode = String(++inodes).padStart(12, "0");
   return `${inode}@${inode}`;
@@ -31,7 +34,7 @@ export interface FileDisk {
   freeBytes(): number;
   isAt(path: string, node: FileNode): boolean;
   closed(file: SimulatedFile): void;
-  /** What a write that succeeds really does. */
+  /** The write that is actually performed, which a fault may have altered. */
   altered(path: string, write: DiskWrite): DiskWrite;
 }
 
@@ -45,9 +48,9 @@ export class SimulatedFile implements File {
   readonly #disk: FileDisk;
   readonly #node: FileNode;
   readonly #writable: boolean;
-  /** Plain writes went through here that no sync has reached: a durable one syncs the whole file. */
+  /** Whether this handle has unsynced plain writes. If so, a durable write syncs the whole file. */
   #hasPlainWrites: boolean;
-  /** Writes and syncs that have not ended. */
+  /** The number of writes and syncs in progress. */
   #changes: number;
   #closed: boolean;
 
@@ -181,14 +184,14 @@ export class SimulatedFile implements File {
 
   close(): Promise<void> {
     const release = (): (() => void) => {
-      // Else they may reach the next file that gets the descriptor.
+      // A pending write could otherwise reach the next file that reuses the descriptor.
       assert.equal(this.#changes, 0, `${this.path} is closed while it is written to`);
       this.#closed = true;
       this.#disk.closed(this);
       if (this.#node.lockedBy === this) this.#node.lockedBy = undefined;
       return () => undefined;
     };
-    // As on Linux, a close that fails gives back the descriptor too.
+    // As on Linux, a failed close still releases the descriptor.
     return this.#disk.operations.run("close", this.path, release, release);
   }
 
@@ -209,11 +212,11 @@ export class SimulatedFile implements File {
     }
   }
 
-  /** A write that fails has written some of its bytes, if there was room. */
+  /** A failed write has written some of its bytes, if there was free space. */
   #putPart(bytes: readonly Uint8Array[], position: number): void {
     const first = bytes[0];
     if (first === undefined || first.length === 0) return;
-    // Up to the end of a sector.
+    // The partial write ends at a sector boundary.
     const end = position + this.#disk.random.integer(first.length);
     const part = first.subarray(0, Math.max(0, Math.floor(end / SECTOR_BYTES) * SECTOR_BYTES - position));
     if (this.#node.content.newBytes(position, part.length) <= this.#disk.freeBytes())

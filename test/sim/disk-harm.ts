@@ -3,7 +3,7 @@ import type { DiskOperation } from "./disk-operations.ts";
 import type { HarmTools } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 
-/** Parts of paths: the database, the log, snapshots of raft's state, databases that are received. */
+/** Path fragments of the database, the WAL, Raft snapshots, and received databases. */
 const KINDS_OF_FILES = ["snap/db", "/wal/", ".snap.tmp", "snap/tmp"];
 
 const TAKES_ROOM: readonly DiskOperation[] = ["write", "preallocate"];
@@ -21,7 +21,7 @@ export class DiskHarm {
     const path = random.chance(0.5) ? "/wal/" : "/snap/";
     const operations = random.chance(0.5) ? (["write"] as const) : (["datasync"] as const);
     node.disk.inject({ operations, path, skip: random.integer(6), code: "EIO" });
-    // An operator looks after it when it has ended.
+    // An operator clears the fault later, and restarts the member if it has exited.
     later(4000, () => {
       node.disk.clearFaults();
       if (node.end !== undefined) crash(node);
@@ -35,7 +35,7 @@ export class DiskHarm {
     later(8000, () => this.freeDiskSpace(node));
   }
 
-  /** There is room for small files, or on another volume, but none for those. */
+  /** Fails writes to one kind of file with ENOSPC, as if only small files fit or the others were on another volume. */
   fillFor(node: SimulatedNode): void {
     const { cluster, random, later } = this.#tools;
     cluster.blameDisk(node);
@@ -68,7 +68,7 @@ export class DiskHarm {
       });
   }
 
-  /** The next databases take long to be put in place and opened. */
+  /** Slows down installing and opening the next databases. */
   openSlowly(node: SimulatedNode): void {
     const { random } = this.#tools;
     for (const operations of [["open", "rename", "syncDirectory"], ["read"]] as const)

@@ -25,21 +25,21 @@ export const DISK_OPERATIONS = [
 ] as const;
 export type DiskOperation = (typeof DISK_OPERATIONS)[number];
 
-/** Something to go wrong. */
+/** A fault to inject into disk operations. */
 export interface DiskFault {
-  /** Any of these; a durable write counts as "write" and then as "datasync". */
+  /** The operations that it affects. A durable write counts as "write" and then as "datasync". */
   readonly operations: readonly DiskOperation[];
   /** Only paths that contain this. */
   readonly path?: string;
-  /** How many matching operations pass before it strikes; default 0. */
+  /** How many matching operations succeed before the fault triggers; default 0. */
   readonly skip?: number;
-  /** How often it strikes; default once. */
+  /** How often the fault triggers; default once. */
   readonly times?: number;
-  /** errno name: the operation fails with it. A write has done a part then. */
+  /** The errno name with which the operation fails. A failed write is partially done. */
   readonly code?: string;
   /** The operation takes this much longer. */
   readonly stallMs?: number;
-  /** Is injected when this one has struck for the last time. */
+  /** Another fault to inject once this one has triggered for the last time. */
   readonly followedBy?: DiskFault | undefined;
   readonly onStrike?: () => void;
 }
@@ -71,12 +71,12 @@ export class DiskOperations {
     this.#crashPoint = undefined;
   }
 
-  /** How many have begun. */
+  /** The number of operations that have begun. */
   get count(): number {
     return this.#count;
   }
 
-  /** An operation has failed, and its caller has yet to hear of it. */
+  /** Whether an operation has failed, and its caller has not received the error yet. */
   get isFailing(): boolean {
     return this.#failing > 0;
   }
@@ -85,7 +85,7 @@ export class DiskOperations {
     this.#isDead = true;
   }
 
-  /** When this operation (counted from 1) begins, the disk is dead before it does anything, and `callback` is told. */
+  /** Crashes the disk just before this operation (counted from 1), and calls `callback`. */
   dieAt(operation: number, callback: () => void): void {
     this.#crashPoint = { operation, callback };
   }
@@ -100,8 +100,8 @@ export class DiskOperations {
   }
 
   /**
-   * `begin` acts at once and returns what completes it after the latency. A fault fails it instead; `failed` then does
-   * what a failing operation leaves behind.
+   * `begin` acts immediately, and returns a function that completes the operation after the latency. If a fault fails
+   * the operation instead, `failed` applies its partial effects.
    */
   run<T>(kind: DiskOperation, path: string, begin: () => () => T, failed?: () => void): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -143,8 +143,8 @@ export class DiskOperations {
   }
 
   /**
-   * As {@link run}, but done when it returns. False when it cannot be: a crash or a stall waits for it, and takes the
-   * operation that follows in its place.
+   * Like {@link run}, but synchronous. Returns false if a crash or a stall is pending, which then hits the asynchronous
+   * operation that the caller uses instead.
    */
   runNow(kind: DiskOperation, path: string, act: () => void, failed: () => void): boolean {
     if (this.#isDead || this.#crashPoint?.operation === this.#count + 1) return false;
@@ -159,7 +159,7 @@ export class DiskOperations {
     return true;
   }
 
-  /** A read that holds the loop takes no time, and is nothing to die at: it can only fail. */
+  /** A synchronous read takes no simulated time and is no crash point: it can only fail. */
   readNow(path: string): void {
     const fault = this.#strike("readSync", path);
     if (fault?.code !== undefined) throw new FileError("read", path, fault.code);

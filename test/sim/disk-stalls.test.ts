@@ -1,4 +1,4 @@
-/** A member whose disk stands still serves what the others have made durable, and stores nothing early (ADR 0068). */
+/** A member whose disk stalls serves what the others have made durable, and stores nothing early (ADR 0068). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

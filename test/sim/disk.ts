@@ -22,9 +22,9 @@ export interface SimulatedDiskOptions {
   readonly random: SeededRandom;
   /** Default: no limit. */
   readonly capacityBytes?: number;
-  /** Longest time of an operation; each takes 0..this. Default 1 ms. */
+  /** The maximum latency of an operation; each takes from 0 to this. Default 1 ms. */
   readonly latencyMs?: number;
-  /** Power loss may also leave a part of a sector. */
+  /** Whether a power loss may leave a sector partially written. */
   readonly tornSectors?: boolean;
 }
 
@@ -32,19 +32,19 @@ class FolderNode {
   readonly kind = "folder";
   identity: string = newIdentity();
   readonly entries: Map<string, Node> = new Map();
-  /** What power loss would leave. */
+  /** The entries that would survive a power loss. */
   readonly durable: Map<string, Node> = new Map();
 }
 
 type Node = FileNode | FolderNode;
 
-/** A change of names that is not durable yet: entries to set or, with undefined, to remove. */
+/** A directory change that is not durable yet: entries to set or, with undefined, to remove. */
 interface NameChange {
   readonly edits: readonly { readonly folder: FolderNode; readonly name: string; readonly node: Node | undefined }[];
 }
 
 export class SimulatedDisk implements FileSystem {
-  /** Somebody has moved everything elsewhere: open files work, and no path names anything. It is back after a crash. */
+  /** Simulates a moved data directory: open files still work, but no path resolves. A crash resets this. */
   isMovedAway: boolean;
   /** Makes the disk lie: it reports success, and writes what this returns. Until the next crash. */
   alterWrite: ((path: string, write: DiskWrite) => DiskWrite) | undefined;
@@ -76,14 +76,14 @@ export class SimulatedDisk implements FileSystem {
     };
   }
 
-  /** How many operations have begun: the place for a crash "at the n-th operation". */
+  /** The number of operations that have begun, for choosing a crash point. */
   get operations(): number {
     return this.#operations.count;
   }
 
   /**
-   * Of the files that are open, each as often as it is; by the name that it was opened with. `named`: without those
-   * that were removed or replaced since.
+   * The paths with which the open files were opened, once per handle. `named` omits files that were removed or replaced
+   * since.
    */
   openPaths(which: "all" | "named"): string[] {
     const found: string[] = [];
@@ -91,7 +91,7 @@ export class SimulatedDisk implements FileSystem {
     return found;
   }
 
-  /** When this operation (counted from 1) begins, the disk is dead before it does anything, and `callback` is told. */
+  /** Crashes the disk just before this operation (counted from 1), and calls `callback`. */
   dieAt(operation: number, callback: () => void): void {
     this.#operations.dieAt(operation, callback);
   }
@@ -127,7 +127,7 @@ export class SimulatedDisk implements FileSystem {
     this.#file("flip", path).content.flipBit(position, bit);
   }
 
-  /** The bytes of a file as written, at once. For the checks of a test. */
+  /** Synchronously returns the written bytes of a file, for a test's checks. */
   contents(path: string): Uint8Array {
     const { content } = this.#file("read", path);
     const bytes = new Uint8Array(content.size);
@@ -136,8 +136,8 @@ export class SimulatedDisk implements FileSystem {
   }
 
   /**
-   * Ends this disk and gives the one that is found afterwards. Without power loss (kill -9) all that was written is
-   * there, and what of it was not durable can still be lost by the next crash.
+   * Crashes this disk, and returns the disk that the next process finds. Without power loss (kill -9) all writes are
+   * kept, and those that were not durable can still be lost in the next crash.
    */
   crash(options: { readonly powerLoss?: boolean; readonly clock?: Pick<Clock, "setTimer"> } = {}): SimulatedDisk {
     const powerLoss = options.powerLoss ?? true;
@@ -263,7 +263,7 @@ export class SimulatedDisk implements FileSystem {
   syncDirectory(path: string): Promise<void> {
     return this.#operations.run("syncDirectory", path, () => {
       const folder = this.#folder("syncDirectory", path);
-      // Another folder's sync may end meanwhile and take its changes away.
+      // Copied, because another folder's sync may complete meanwhile and remove its changes from the list.
       const begun = new Set(this.#changes);
       return () => {
         this.#changes = this.#changes.filter((change) => {
@@ -276,7 +276,7 @@ export class SimulatedDisk implements FileSystem {
   }
 
   freeBytes(): number {
-    // Counting is a walk over all files, so it is left out where nothing can run out.
+    // Counting walks all files, so it is skipped if the capacity is unlimited.
     if (this.#capacityBytes === Number.MAX_SAFE_INTEGER) return this.#capacityBytes;
     return Math.max(0, this.#capacityBytes - this.usedBytes);
   }

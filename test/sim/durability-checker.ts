@@ -31,7 +31,7 @@ export class DurabilityChecker {
     return CHECKERS.get(member)!;
   }
 
-  /** Watches a member for one life, before it ticks. */
+  /** Observes one run of a member. Must be created before the member's first tick. */
   constructor(member: Member, findings: Findings) {
     const { wal, storage } = member.stored;
     CHECKERS.set(member, this);
@@ -58,7 +58,7 @@ export class DurabilityChecker {
     member.onApplied.add(() => this.#watchDatabase());
   }
 
-  /** For a test that makes the member believe in writes that never reach its WAL. */
+  /** Excuses the member, for a test that acknowledges writes which never reach its WAL. */
   excuse(): void {
     this.#openedIndex = Number.POSITIVE_INFINITY;
   }

@@ -1,6 +1,6 @@
 /**
- * A member within a program that outlives it, on a disk that fails at each operation of a start, a short script and a
- * stop in turn. The member must give back every file and timer, or the program could neither start it again nor end.
+ * An embedded member on a disk that fails at each operation of a start, a short script and a stop in turn. The member
+ * must release every file and timer, or its host program could neither restart it nor exit.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ import { dumpState, makeScript, type Step } from "./script.ts";
 const SEED = seedOr(4242);
 const SCRIPT = [...makeScript(SEED, 12).filter(({ kind }) => kind === "request"), { kind: "defragment" } as const];
 const CONFIG = { snapshotCount: 10, backendCacheBytes: 1 << 20, walSegmentBytes: 16_384 };
-/** By `disk.operations`. */
+/** The operations that `disk.operations` counts. */
 const COUNTED = DISK_OPERATIONS.filter((kind) => kind !== "readSync");
 const INJECTED = /input\/output error|stale file handle/;
 const STALE = { code: "ESTALE", times: Number.POSITIVE_INFINITY };
@@ -48,7 +48,7 @@ async function withTornLog(): Promise<Scripted> {
   return made;
 }
 
-/** Gives the error of the start, or else that of the stop. */
+/** Returns the error of the start, or else that of the stop. */
 async function startRunStop({ world, node, life }: Scripted): Promise<string | undefined> {
   let failure: string | undefined;
   try {
@@ -101,7 +101,7 @@ for (const [name, prepare, logged] of [
       }
     };
     let failures = 0;
-    // Until a life has ended before the operation that was to fail.
+    // Repeats until a run finishes before it reaches the operation that was to fail.
     for (let skip = 0; skip === struck; skip++) {
       await failureAt(skip, FAILING_ALL);
       const failure = await failureAt(skip, undefined);
@@ -116,7 +116,7 @@ for (const [name, prepare, logged] of [
 test("a start that cannot read a page of its database again keeps nothing open", async () => {
   const made = newMember({ walSegmentBytes: 4 << 20, snapshotCount: 100 });
   const { world, node, life } = made;
-  // So much that the pages which a start reads first have left the cache at its end.
+  // Enough data that the pages which a start reads first are evicted from the cache by its end.
   const puts = Array.from({ length: 600 }, (_, i): Step => {
     const bytes = PutRequest.encode({ key: utf8(`k${i}`), value: new Uint8Array(3000) });
     return { kind: "request", field: RequestField.Put, bytes };
@@ -155,7 +155,7 @@ test("a follower whose disk fails while it takes a snapshot keeps nothing open, 
         follower.disk.inject({ operations: COUNTED, skip, code: "EIO", followedBy });
         assert.ok(await cluster.runUntil(() => follower.disk.operations > before + skip, 10_000));
         await cluster.run(100);
-        // One failure that it outlives must not leave it behind.
+        // A follower that survives a single failure must not be left lagging.
         if (follower.end !== undefined) ends++;
         else if (followedBy === undefined) await checkSame(cluster, leader, follower);
         await cluster.await(cluster.stop(follower), 10_000, "the stop");

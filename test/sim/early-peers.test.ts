@@ -1,5 +1,5 @@
 /**
- * A member dials its peers while it starts, and they may answer faster than its disk. The simulated network delivers
+ * A member dials its peers while it starts, and they may respond faster than its disk. The simulated network delivers
  * only to members that have started, so these tests use the real peer network over a scripted dialer.
  */
 import assert from "node:assert/strict";
@@ -15,7 +15,10 @@ import { SimulatedClock } from "./clock.ts";
 import { LogRing, SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";
 
-/** Answers a request for a stream with `status` in the next turn. A message stream begins with a heartbeat. */
+/**
+ * Responds to a stream request with `status` in the next event-loop iteration. A message stream begins with a
+ * heartbeat.
+ */
 function promptPeer(clock: SimulatedClock, status: number): PeerDialer {
   const answer = ({ url, headers }: DialRequest): DialResponse => ({
     status,
@@ -37,7 +40,7 @@ function promptPeer(clock: SimulatedClock, status: number): PeerDialer {
   };
 }
 
-/** Brings a member with a slow disk as far as the server does before it listens, and lets 100 ms pass. */
+/** Starts a member with a slow disk up to the point at which the server would listen, and lets 100 ms pass. */
 async function startBeside(status: number) {
   const clock = new SimulatedClock();
   const random = new SeededRandom(1);

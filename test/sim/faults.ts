@@ -42,10 +42,10 @@ type ClusterFault =
   | "downgrade"
   | "members"
   | "replace";
-/** What is done to one member. */
+/** The faults that affect a single member. */
 export type MemberFault = Exclude<Fault, ClusterFault>;
 
-/** How often each comes, relative to the others. */
+/** The relative frequency of each fault. */
 const WEIGHTS: Readonly<Record<Fault, number>> = {
   crash: 10,
   crashAtDisk: 8,
@@ -75,7 +75,7 @@ const WEIGHTS: Readonly<Record<Fault, number>> = {
   replace: 3,
 };
 
-/** One of these, by weight. */
+/** Picks one of the faults at random, by weight. */
 export function drawFault(faults: readonly Fault[], random: SeededRandom): Fault {
   const total = faults.reduce((sum, fault) => sum + WEIGHTS[fault], 0);
   let dice = random.integer(total);

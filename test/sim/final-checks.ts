@@ -18,25 +18,25 @@ import { Violation } from "./violation.ts";
 import type { WatchClient } from "./watch-client.ts";
 
 const SETTLE_MS = 60_000;
-/** The leader looks at versions every four seconds. */
+/** The leader checks versions every four seconds. */
 const VERSIONS_MS = 30_000;
-/** A lease lives on for up to its time to live at each change of the leader, and is revoked at a limited rate. */
+/** Each leader change extends a lease by up to its TTL, and revocations are rate-limited. */
 const LEASES_MS = 23_000;
 
 /**
- * It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it
- * (docs/guide/runbook.md).
+ * Whether the member was removed and restarted before it learned of any peer, so that it cannot find out. The operator
+ * wipes it (docs/guide/runbook.md).
  */
 function isRemovedUnaware({ running }: SimulatedNode, leader: SimulatedNode): boolean {
   if (running === undefined || running.member.state.cluster.members().length > 0) return false;
   return leader.running!.member.state.cluster.isRemoved(running.member.memberId);
 }
 
-/** After the harm a leader comes up, and all members come to the same applied index. */
+/** After the faults, a leader must be elected and all members must reach the same applied index. */
 export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promise<void> {
   const settled = (): boolean => {
     for (const node of cluster.nodes) {
-      // A removed one ends, and one that was never added finds nobody who knows it.
+      // A removed member exits, and one that was never added finds no peer that knows it.
       if (node.end instanceof MemberRemovedError) cluster.forget(node);
       else if (node.end !== undefined) nemesis.calm();
     }
@@ -51,10 +51,10 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       applied: leader.running!.member.appliedIndex,
     };
     if (leader.running!.member.committedIndex !== applied || applied < cluster.raft.committedIndex) return false;
-    // It has removed itself a moment ago, and the others have yet to elect one.
+    // The leader has just removed itself, and the others have yet to elect a new one.
     if (!members.some(({ id }) => id === leader.running!.member.memberId)) return false;
     const known = new Set(cluster.nodes.flatMap(({ peerUrls }) => peerUrls));
-    // Its disk was lost, or the answer that it had been added.
+    // A listed member has no node if its disk was lost, or the response to its MemberAdd was.
     const missing = members.find(({ peerURLs }) => !known.has(peerURLs[0]!));
     if (missing !== undefined) {
       leader.running!.cluster.removeMember(missing.id).catch(ignore);
@@ -62,16 +62,16 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
     }
     for (const node of cluster.nodes) {
       const listed = members.find(({ peerURLs }) => peerURLs.includes(node.peerUrls[0]!));
-      // A successor has no place while the member that it is to replace is listed.
+      // A replacement cannot start while the member that it replaces is still listed.
       if (listed === undefined || (node.lives === 0 && listed.clientURLs.length > 0)) cluster.forget(node);
       else if (isRemovedUnaware(node, leader)) cluster.forget(node);
-      // Added by a request whose answer was lost with the process that was asked: the operator sees it in the list, and
+      // The MemberAdd took effect, but its response was lost in a crash. The operator sees the member in the list, and
       // starts it.
       else if (node.lives === 0) cluster.start(node);
     }
-    // A change that waited for a leader may be on its way yet.
+    // A change that waited for a leader may still be in flight.
     const isDone = ({ appliedIndex, raft }: Member): boolean => appliedIndex === applied && raft.pending.size === 0;
-    // So may the error of a slow disk, which can still end its member.
+    // An error from a slow disk may also be in flight, and can still stop its member.
     return cluster.nodes.every((node) => node.alive && !node.disk.isFailing && isDone(node.running!.member));
   };
   if (!(await cluster.runUntil(settled, SETTLE_MS))) {
@@ -85,7 +85,7 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
   }
 }
 
-/** Once no downgrade is wanted any more, cluster and files of all members come back to the version that they run. */
+/** Once no downgrade is requested, the cluster version and all storage versions must return to the running version. */
 export async function checkVersions(cluster: SimulatedCluster): Promise<void> {
   const wanted = versionText(SERVER_MINOR_VERSION);
   const versions = (): string[] =>
@@ -101,13 +101,13 @@ export async function checkVersions(cluster: SimulatedCluster): Promise<void> {
   };
   if (!(await cluster.runUntil(isBack, VERSIONS_MS)))
     throw new Violation(`versions ${VERSIONS_MS} ms after the last downgrade: ${versions().join("; ")}`);
-  // What was proposed for it is applied everywhere.
+  // Waits until the version changes are applied on all members.
   const settled = (): boolean =>
     cluster.nodes.every(({ running }) => running!.member.appliedIndex === cluster.raft.committedIndex);
   if (!(await cluster.runUntil(settled, 10_000))) throw new Violation("members do not come to the same applied index");
 }
 
-/** The hash of the key space is the same on all members, and so is what the history says is in it. */
+/** All members must have the same KV hash, and their keys must match the revision log. */
 export async function checkEqual(cluster: SimulatedCluster): Promise<void> {
   const { findings, revisions, shared } = cluster;
   const leader = cluster.leader!;
@@ -140,10 +140,10 @@ async function checkHashes(cluster: SimulatedCluster): Promise<void> {
       cluster.findings.check(isSame, () => `hashes at revision ${revision}: ${texts.join("; ")}`);
       return;
     }
-    // A compaction went through in between: leases end, and databases that outgrew their quota are cared for. If it was
-    // one of the newest revision, some know that one's hash from before it.
+    // A compaction happened in between, which lease expiry and quota handling can cause. If it compacted the newest
+    // revision, some members still have that revision's earlier hash, so create a new revision.
     await put(cluster, cluster.leader!, "one more", "revision").catch((error: unknown) => {
-      // The quota may be reached just now; the room keeper sees to that.
+      // The quota may have just been reached; `room-keeper.ts` handles that.
       if (!(error instanceof EtcdError && error.kind === "NoSpace")) throw error;
     });
     await cluster.run(500);
@@ -155,7 +155,7 @@ export async function checkWatches(cluster: SimulatedCluster, watches: readonly 
   const caughtUp = (): boolean => watches.every((watch) => watch.nextRevision > cluster.revisions.newest);
   const where = (): string => watches.map(({ nextRevision }) => nextRevision).join();
   // On the busiest machine an event takes 14 ms, and thousands may be left, also for other watchers that are served
-  // first. They must not stand still.
+  // first. So the check only requires that the watchers keep making progress.
   for (let before = where(); !(await cluster.runUntil(caughtUp, 60_000)); before = where())
     if (where() === before) throw new Violation(`watches stand at ${before}, the store at ${cluster.revisions.newest}`);
 }
@@ -166,7 +166,7 @@ export async function checkLeases(cluster: SimulatedCluster, leases: readonly Le
     throw new Violation(`leases of ${held().join()} have not ended`);
 }
 
-/** `past`: the revision at which the clients came. */
+/** Checks that the calls to each key are linearizable. `past` is the revision at which the clients started. */
 export function checkHistory({ shared, revisions }: SimulatedCluster, past: number): void {
   shared.endAll();
   for (const [key, calls] of shared.calls)

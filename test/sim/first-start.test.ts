@@ -1,7 +1,7 @@
 /**
- * A new cluster whose members lose their power together, at one disk operation or another of their first start: it
- * comes up when they are started again. `npm test` tries some of the operations; SIM_EVERY=1 tries all, SIM_SEED
- * another run of the dice that say what was written.
+ * All members of a new cluster lose power together, at some disk operation of their first start. The cluster must come
+ * up when they restart. `npm test` tries some of the operations, and SIM_EVERY=1 all. SIM_SEED changes which unsynced
+ * writes survive.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import { supervise } from "./scenario.ts";
 const EVERY = Number(process.env.SIM_EVERY ?? 9);
 const SEED = Number(process.env.SIM_SEED ?? 1);
 
-/** False when the members serve before they have done so many operations. */
+/** False if the members serve before they reach that disk operation. */
 async function losesPowerAt(operation: number, members: number): Promise<boolean> {
   const cluster = new SimulatedCluster({ seed: SEED * 1000 + operation, members });
   return supervise(cluster, async () => {

@@ -1,6 +1,6 @@
 /**
- * A database that is ahead of the log and has another history: a backup that was put in its place by hand, or a copy
- * that was made after that of the log.
+ * A database that is ahead of the WAL and has a different history: a backup that was put in place by hand, or a copy
+ * that was made later than the WAL's.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

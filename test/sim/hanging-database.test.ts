@@ -1,7 +1,4 @@
-/**
- * Members whose database is on a disk that stands still while their log, on another one (--wal-dir), is written (ADR
- * 0032).
- */
+/** Members whose database is on a stalled disk, while their WAL is written to another (--wal-dir, ADR 0032). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimulatedCluster } from "./cluster.ts";

@@ -6,15 +6,15 @@ import type { SeededRandom } from "./random.ts";
 export interface HarmTools {
   readonly cluster: SimulatedCluster;
   readonly random: SeededRandom;
-  /** False once the harm is over. */
+  /** False once fault injection has stopped. */
   readonly isActive: () => boolean;
   /** Any member that runs. */
   readonly any: () => SimulatedNode | undefined;
-  /** Within that time, unless the harm is over by then. */
+  /** Runs the action after a random delay of up to `maxMs`, unless fault injection has stopped by then. */
   readonly later: (maxMs: number, action: () => void) => void;
-  /** Loses a member and brings it back. */
+  /** Crashes a member, and restarts it later. */
   readonly crash: (node: SimulatedNode) => void;
 }
 
-/** Refusals and lost answers are what clients live with. */
+/** Ignores errors: clients must expect rejections and lost responses. */
 export function ignore(): void {}

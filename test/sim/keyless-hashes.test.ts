@@ -23,7 +23,7 @@ async function emptied(): Promise<{ cluster: SimulatedCluster; leader: Simulated
   return { cluster, leader, follower: cluster.nodes.find((node) => node !== leader)! };
 }
 
-/** The member gets no entries any more, but asks and answers. */
+/** The member receives no more entries, but still sends and serves other requests. */
 function stall({ running }: SimulatedNode): void {
   running!.member.raft.stop();
 }

@@ -37,11 +37,11 @@ export class ClientWorld {
   readonly revisions: RevisionLog;
   /** Members that a client may call. */
   readonly nodes: () => readonly SimulatedNode[];
-  /** The newest revision that any client was told of. */
+  /** The newest revision that any client has seen. */
   acknowledgedRevision: number;
-  /** Calls by key, for the search for a linear order. */
+  /** Calls by key, for the linearizability check. */
   readonly calls: Map<string, TimedCall[]>;
-  /** Those that are waited for. */
+  /** The calls in flight. */
   readonly #open: Set<Call>;
   /** The election timeouts that members were started with. */
   readonly electionsMs: Set<number>;
@@ -94,7 +94,7 @@ export class ClientWorld {
     }
   }
 
-  /** Nobody calls any more: what is still waited for has no outcome, but may have had an effect. */
+  /** Ends the history: calls still in flight get an unknown outcome, and may have taken effect. */
   endAll(): void {
     for (const call of this.#open) this.ended(call, Number.POSITIVE_INFINITY);
   }
@@ -106,12 +106,12 @@ export const KV_PREFIX = "kv/";
 const KV_PREFIX_END = "kv0";
 
 interface Call {
-  /** What reports name. */
+  /** The name of the call's key in reports. */
   readonly key: string;
-  /** Those whose history it is part of. */
+  /** The keys whose histories include this call. */
   readonly keys: readonly string[];
   readonly start: number;
-  /** Newest revision that anyone had been told of when the call began. */
+  /** The newest revision that any client had seen when the call began. */
   readonly before: number;
   readonly what: KeyCall;
 }
@@ -185,10 +185,7 @@ export class KvClient {
     return { key, keys, start: this.#shared.nextOrder(), before: this.#shared.acknowledgedRevision, what };
   }
 
-  /**
-   * Calls `done` once, with whether there was an answer in time; late answers are dropped, as those of a connection
-   * that is gone.
-   */
+  /** Runs a call with a timeout, and settles it once. A late response is dropped, as on a closed connection. */
   #patience(node: SimulatedNode, call: Call, body: (settle: (answer: (() => void) | undefined) => void) => void): void {
     const { world } = this.#shared;
     this.#shared.begun(call);
@@ -211,7 +208,7 @@ export class KvClient {
     const timer = world.setTimer(1000 + this.#random.integer(4000), () => finish(undefined));
     const { process } = node;
     body((answer) => {
-      // The last words of a process that is gone reach nobody.
+      // A response from a process that has died reaches no client.
       if (process.alive) finish(answer);
     });
   }
@@ -239,8 +236,8 @@ export class KvClient {
   }
 
   /**
-   * A write that was answered with a revision of its own: it is there, alone, and after all that was answered before it
-   * began.
+   * Checks a write that was acknowledged with a new revision. That revision must hold exactly this write, and come
+   * after everything that was acknowledged before the write began.
    */
   #checkWrite(call: Call, revision: number, written: { readonly isDelete: boolean; readonly value: string }): void {
     const { findings, revisions } = this.#shared;
@@ -259,7 +256,10 @@ export class KvClient {
     this.#acknowledge(revision);
   }
 
-  /** What a read gave must be the state at its revision, and that no older than what was answered before. */
+  /**
+   * A read must return the state at its revision, which must not be older than any that was acknowledged before the
+   * read began.
+   */
   #checkRead(call: Call, revision: number, value: string | undefined, what: string): void {
     const { findings, revisions } = this.#shared;
     findings.check(
@@ -302,7 +302,7 @@ export class KvClient {
     });
   }
 
-  /** In one request, for which a member may take several turns. */
+  /** Deletes all keys in one request, which may take a member several event-loop iterations. */
   #deleteAll(node: SimulatedNode, running: RunningMember): void {
     const keys = Array.from({ length: KEYS }, (_, i) => `${KV_PREFIX}${i}`);
     const call = this.#begin("all keys", { kind: "delete" }, keys);
@@ -324,7 +324,7 @@ export class KvClient {
     });
   }
 
-  /** Exchanges what a serializable read found, which may be old, for a new value. */
+  /** A compare-and-swap on the value from a serializable read, which may be stale. */
   #exchange(node: SimulatedNode, running: RunningMember, key: string): void {
     const found = this.#read(running, key).value;
     const value = this.#newValue();
@@ -383,7 +383,7 @@ export class KvClient {
     });
   }
 
-  /** All keys at one revision. */
+  /** Reads all keys at one revision. */
   #list(node: SimulatedNode, running: RunningMember): void {
     const call = this.#begin("", { kind: "get", result: undefined });
     this.#patience(node, call, (settle) => {
@@ -413,7 +413,7 @@ export class KvClient {
     });
   }
 
-  /** May be old, but is what was there at its revision. */
+  /** A serializable read may be stale, but must match the state at its revision. */
   #serializable(running: RunningMember, key: string): void {
     const { revision, value } = this.#read(running, key);
     this.#checkValue(key, revision, value, "a serializable read");
@@ -421,7 +421,7 @@ export class KvClient {
   }
 }
 
-/** The value of stored bytes. */
+/** Extracts the value from an encoded KeyValue. */
 export function storedValue(kv: Uint8Array | undefined): string | undefined {
   return kv === undefined ? undefined : utf8Text(KeyValue.decode(kv.slice()).value);
 }

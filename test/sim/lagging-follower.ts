@@ -5,10 +5,10 @@ import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";
 
-/** A follower that is a little behind is sent a snapshot. */
+/** With these settings, even a slightly lagging follower is sent a snapshot. */
 export const SNAPSHOTS = { snapshotCount: 10, snapshotCatchupEntries: 2 };
 
-/** A follower that has to catch up by snapshot, and nobody writes any more. */
+/** Sets up a follower that must catch up by snapshot, with no further writes. */
 export async function laggingFollower(
   seed: number,
   config: Partial<MemberConfig> = {},
@@ -19,13 +19,13 @@ export async function laggingFollower(
 }> {
   const { cluster, leader } = await clusterOf(3, seed, { ...SNAPSHOTS, ...config });
   const follower = cluster.nodes.find((node) => node !== leader)!;
-  // A member that has never caught up cannot tell that it is not an old one that has lost its disk.
+  // A member that has never caught up cannot distinguish itself from an old member that has lost its disk.
   await cluster.await(follower.running!.member.ready, 10_000, "the follower's start");
   await fallBehind(cluster, leader, follower);
   return { cluster, leader, follower };
 }
 
-/** `last` is done when the follower has fallen behind and cannot be reached yet. */
+/** `last` runs when the follower has fallen behind and is still unreachable. */
 export async function fallBehind(
   cluster: SimulatedCluster,
   leader: SimulatedNode,

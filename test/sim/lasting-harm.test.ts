@@ -1,6 +1,6 @@
 /**
- * In other runs every fault ends within seconds, so what waits for its end goes unnoticed. Here nobody comes to mend
- * it. SIM_SEED sets the first seed, SIM_SEEDS how many.
+ * In other runs every fault ends within seconds, which hides code that waits for the end of a fault. Here the faults
+ * are permanent. SIM_SEED sets the first seed, and SIM_SEEDS the number of runs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -45,7 +45,7 @@ const HARMS: Readonly<Record<string, Harm>> = {
   },
 };
 
-/** Clients at work, and these faults for some seconds. */
+/** Runs clients under these faults for a few seconds. */
 async function harmed(cluster: SimulatedCluster, faults: readonly Fault[]): Promise<Nemesis> {
   const { random } = cluster;
   const nemesis = new Nemesis(cluster, { random: random.fork(), faults, meanMs: 300 });
@@ -57,7 +57,7 @@ async function harmed(cluster: SimulatedCluster, faults: readonly Fault[]): Prom
   return nemesis;
 }
 
-/** Whether all of these take a write and answer a linearizable read. */
+/** Whether all these nodes accept a write and serve a linearizable read. */
 async function serve(cluster: SimulatedCluster, nodes: readonly SimulatedNode[]): Promise<boolean> {
   let answers = 0;
   for (const node of nodes.filter(({ alive }) => alive)) {
@@ -72,11 +72,11 @@ async function serve(cluster: SimulatedCluster, nodes: readonly SimulatedNode[])
 }
 
 /**
- * Each of these is done to another member, mostly to the one that leads then. The others, one more than those, must
- * serve.
+ * Applies each fault to a different member, usually the current leader. The remaining members, a majority of one, must
+ * keep serving.
  */
 function checkMajorityServes(seed: number, harms: readonly string[]): Promise<void> {
-  // Without the pre-vote a member that hears nobody deposes every leader, as in etcd.
+  // Without pre-vote, a member that receives nothing deposes every leader, as in etcd.
   const config = { ...variantOf(seed), preVote: true, quotaBackendBytes: -1 };
   const cluster = new SimulatedCluster({ seed, members: 2 * harms.length + 1, config });
   return supervise(cluster, async () => {
@@ -120,7 +120,7 @@ test("three members serve while two others are harmed", async (t) => {
 test("members shut down while their disks stay full or unavailable and their peers unreachable", async (t) => {
   const lasting: Fault[] = ["diskFull", "diskFullFor", "moveAway", "diskError", "partition"];
   const work: Fault[] = ["lag", "maintain", "compact", "transfer", "members", "downgrade", "diskStall"];
-  // These runs are short.
+  // These runs are short, so there are ten times as many.
   const endSeed = FIRST + 10 * SEEDS;
   t.diagnostic(`seeds ${FIRST}..${endSeed - 1}`);
   for (let seed = FIRST; seed < endSeed; seed++) {
@@ -131,7 +131,7 @@ test("members shut down while their disks stay full or unavailable and their pee
       const nemesis = await harmed(cluster, [...lasting, ...work.filter(() => random.chance(0.4))]);
       nemesis.leave();
       await cluster.run(random.integer(3000));
-      // Also those that have failed.
+      // Includes the members that have failed.
       const nodes = cluster.nodes.filter(({ alive, running, end }) => alive || (running && end));
       const stopping = new Set(nodes.map(({ process }) => process));
       for (const node of nodes) void cluster.stop(node).then(() => stopping.delete(node.process));

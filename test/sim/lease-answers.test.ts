@@ -1,4 +1,4 @@
-/** Questions about a lease that the leader cannot answer at once. */
+/** Lease requests to which the leader cannot respond immediately. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

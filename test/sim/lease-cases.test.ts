@@ -1,6 +1,4 @@
-/**
- * Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more.
- */
+/** Leases while the leader changes or stalls: none expires early, and a former leader renews none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
@@ -13,7 +11,7 @@ import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";
 import { clusterOf, grant, grantAgainBeforeNextProposal, settled } from "./serving-cluster.ts";
 
-/** What a renewal at this member answers within 100 ms, on a stream, alone or in a batch. */
+/** The response to a renewal at this member within 100 ms: on a stream, alone or in a batch. */
 async function renewedAtOnce(cluster: SimulatedCluster, { running }: SimulatedNode): Promise<number | undefined> {
   let renewed: number | undefined;
   const { leases } = running!;
@@ -36,14 +34,14 @@ test("a leader that was paused renews no lease until it has confirmed its leader
     const { member, leases } = leader.running!;
     await grant(cluster, leader, 77n, 60);
     leader.process.stop();
-    // What others send meanwhile does not reach it in time.
+    // The other members' messages do not reach the leader in time.
     for (const other of cluster.nodes) if (other !== leader) cluster.network.block(other.name, leader.name);
     assert.ok(await cluster.runUntil(() => cluster.leader !== leader, 10_000), "another one leads");
     leader.process.continue();
     await cluster.run(60);
     assert.ok(member.isLeader, "it does not know better yet");
     assert.equal(await renewedAtOnce(cluster, leader), undefined);
-    // With the others in reach it learns who leads, and asks that one.
+    // Once the others are reachable, it learns the new leader and forwards the renewal there.
     cluster.network.healAll();
     assert.ok(await cluster.runUntil(() => !member.isLeader && member.leader !== 0n, 10_000));
     assert.equal(await cluster.await(leases.renew(77n, undefined), 5000, "a renewal"), 60);
@@ -139,7 +137,8 @@ test("a configuration change that Raft ignores does not extend the leases (in et
   await grant(cluster, leader, 77n, 60);
   const expiryMs = (): number | undefined => member.state.lessor.lookup(77n)?.expiryMs;
   const before = expiryMs();
-  // One at a time: of those that come at once all but the first become empty entries, as a leader's first one is.
+  // Raft accepts one change at a time. All but the first of these become empty entries, like a new leader's first
+  // entry.
   for (const { id, peerURLs } of service.members()) service.updateMember(id, peerURLs).catch(() => undefined);
   await cluster.run(1000);
   assert.ok(cluster.log.text(1000).includes("ignoring conf change"));
@@ -156,7 +155,8 @@ test("a revocation that a leader failed to propose in its term does not end a le
       cluster.network.block(name, leader.name);
       cluster.network.block(leader.name, name);
     }
-    // While it hands over it proposes nothing, and with each new attempt it stays the leader of its term.
+    // During a leadership transfer the leader proposes nothing, and each new attempt keeps it in that state in the same
+    // term.
     for (let i = 0; i < 38; i++) {
       member.transferLeader(others[i % 2]!.running!.member.memberId);
       await cluster.run(100);
@@ -258,7 +258,7 @@ test("a follower keeps a hundred leases alive with one request at a time, and le
 });
 
 test("renewals that queue up for a frozen leader go only to the next leader, and free their queue slots", async (t) => {
-  // On a busy machine each look at the clock may take milliseconds.
+  // On a busy machine, each clock read may take milliseconds.
   const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
   const { leases } = cluster.nodes.find((node) => node !== leader)!.running!;
   await grant(cluster, leader, 77n, 60);
@@ -303,7 +303,7 @@ test("a new leader that is still applying an earlier term does not renew a lease
   assert.ok(await cluster.runUntil(() => second!.member.metrics.leasesExpired === 1, 10_000));
   second!.member.transferLeader(member.memberId);
   assert.ok(await cluster.runUntil(() => member.isLeader, 1000));
-  // Its database takes the first entry of the second leader, and is behind again.
+  // Lets the member apply the second leader's first entry, after which it lags again.
   lastIndex++;
   await cluster.run(100);
   assert.ok(member.appliedIndex >= lastIndex && member.state.lessor.has(77n));

@@ -1,4 +1,4 @@
-/** Checkpoints of leases that are on their way through the log: none of them lets the next leader end a lease early. */
+/** Lease checkpoints that are in flight in the log must not let the next leader expire a lease early. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
@@ -9,7 +9,7 @@ import { clusterOf, grant, grantAgainBeforeNextProposal } from "./serving-cluste
 const CHECKPOINTS = { features: { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true }, leaseCheckpointMs: 1000 };
 
 test("a checkpoint that is proposed while a renewal clears the last one does not shorten the renewed lease", async () => {
-  // The renewal comes at each place between two checkpoints.
+  // Tries the renewal at each offset between two checkpoints.
   for (let delayMs = 0; delayMs < 1000; delayMs += 100) {
     const { cluster, leader } = await clusterOf(1, 1, CHECKPOINTS, { busy: false });
     const { leases, member } = leader.running!;

@@ -10,20 +10,20 @@ import type { ClientWorld } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** Clocks of members are at most this much too fast. */
+/** The maximum fraction by which a member's clock runs fast. */
 export const DRIFT_MAX = 0.02;
 
 interface HeldLease {
   readonly id: bigint;
   readonly key: string;
   readonly ttlMs: number;
-  /** Time of the world when the last renewal that was answered began. */
+  /** The simulated time at which the last acknowledged renewal began. */
   renewedMs: number;
-  /** Time of the world until which it lives, as somebody who asked was told. */
+  /** The simulated time until which the lease lives, according to a LeaseTimeToLive response. */
   toldMs: number;
   attached: boolean;
   givenUp: boolean;
-  /** By its client. */
+  /** Whether its client has revoked the lease. */
   isRevoked: boolean;
 }
 
@@ -57,7 +57,7 @@ export class LeaseClient {
     for (const lease of this.#leases.values()) lease.givenUp = true;
   }
 
-  /** Keys that are there as long as their leases. */
+  /** The keys that must exist as long as their leases do. */
   get held(): string[] {
     return [...this.#leases.values()].filter(({ attached }) => attached).map(({ key }) => key);
   }
@@ -77,7 +77,7 @@ export class LeaseClient {
     );
   }
 
-  /** Asks how long it has to live. */
+  /** Calls LeaseTimeToLive. */
   #ask(lease: HeldLease, { process, running }: SimulatedNode): void {
     const { world, findings } = this.#shared;
     const sentMs = world.now();
@@ -92,7 +92,7 @@ export class LeaseClient {
     }, ignore);
   }
 
-  /** Once that is answered its keys are gone. */
+  /** Revokes the lease. Once that is acknowledged, its keys must be gone. */
   #revoke(lease: HeldLease, { process, running }: SimulatedNode): void {
     lease.isRevoked = true;
     const { attached } = lease;
@@ -137,7 +137,7 @@ export class LeaseClient {
     };
     member.proposer.request(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id, ttl })).then(() => {
       this.#leases.set(lease.key, lease);
-      // More than one: the end of a lease may take several turns.
+      // Several keys, so that revoking the lease may take several event-loop iterations.
       const success = [`${lease.key}/b`, lease.key, `${lease.key}/a`].map((key) => ({
         requestPut: PutRequest.create({ key: latin1Bytes(key), value: utf8("held"), lease: id }),
       }));
@@ -175,5 +175,5 @@ export class LeaseClient {
   }
 }
 
-/** Without an answer nothing is known and nothing is expected. */
+/** Ignores a failed call: without a response, nothing is known or expected. */
 function ignore(): void {}

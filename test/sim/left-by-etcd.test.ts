@@ -1,4 +1,4 @@
-/** Data directories that etcd leaves and goes on with, and that no member here would make. */
+/** Data directories that etcd creates and can restart from, but that our members would never create. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { databaseFileName, parseSnapshotFileName } from "../../src/codec/snap/snapshot-file.ts";
@@ -29,7 +29,7 @@ for (const members of [1, 3])
     cluster.startAll();
     assert.ok(await cluster.runUntil(() => cluster.crashes === members, 5000));
     const first = cluster.nodes.find(({ name }) => name === firstName)!;
-    // It would lead alone.
+    // Started with other flags, the member would lead a cluster of its own.
     const options = { network: memberNetwork(cluster.network, first), config: { initialClusterToken: "another" } };
     await assert.rejects(cluster.await(first.start(options), 5000, "the start"), /repeat its flags/);
     cluster.crash(first, false);
@@ -52,7 +52,7 @@ test("the bootstrap is not repeated if the database has more than the first memb
   await cluster.run(5000);
   await put(cluster, cluster.leader!, "key", "value");
   await cluster.run(1000);
-  // All of them, so that no leader remembers what it had acknowledged.
+  // Crashes all members, so that no leader remembers what the member had acknowledged.
   for (const each of cluster.nodes) cluster.crash(each, true);
   // etcd keeps no mark of its WAL.
   await cluster.await(node!.disk.remove("data/member/wal-mark"), 1000, "a removal");

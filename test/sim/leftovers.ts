@@ -15,11 +15,11 @@ const ANSWER_MS = 60_000;
 export async function checkLeftovers(cluster: SimulatedCluster, calls: LongCalls, room: RoomKeeper): Promise<void> {
   if (!(await cluster.runUntil(() => calls.unanswered.length === 0, ANSWER_MS)))
     throw new Violation(`${ANSWER_MS} ms after the faults there is no answer to ${calls.unanswered.join("; ")}`);
-  // A slow member may have many before it: each has its own time.
+  // A slow member may have many defragmentations queued, so each gets its own time limit.
   for (let left = room.unanswered; left > 0; left = room.unanswered)
     if (!(await cluster.runUntil(() => room.unanswered < left, ANSWER_MS)))
       throw new Violation(`none of ${left} defragmentations has ended in ${ANSWER_MS} ms`);
-  // Checks of corruption go on, and hold a reader now and then: each member is left alone at one time or another.
+  // Periodic corruption checks briefly hold a reader, so it is enough that each member is clean at some moment.
   let left = cluster.nodes;
   const areClear = (): boolean => {
     left = left.filter((node) => leftoversOf(node).length > 0);
@@ -27,7 +27,7 @@ export async function checkLeftovers(cluster: SimulatedCluster, calls: LongCalls
   };
   if (!(await cluster.runUntil(areClear, END_MS)))
     throw new Violation(left.map((node) => `${node.name}: ${leftoversOf(node).join(", ")}`).join("; "));
-  // What a stop waits for comes to its end, and gives back every file.
+  // A graceful stop must finish, and close every file.
   await cluster.await(Promise.all(cluster.nodes.map((node) => cluster.stop(node))), 2 * END_MS, "a stop");
   cluster.findings.raise();
 }

@@ -4,7 +4,7 @@ import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";
 import { dumpState, runScript, type ScriptProgress, type Step } from "./script.ts";
 
-/** The member said that it cannot go on. */
+/** The member reported a fatal error. */
 export class MemberEndedError extends Error {
   constructor(cause: Error) {
     super(`the member ended: ${cause}`, { cause });
@@ -12,7 +12,8 @@ export class MemberEndedError extends Error {
 }
 
 /**
- * One life: starts, finds out how far the state has come (`from` -1), runs the rest. Returns the request it began with.
+ * Starts the member and runs the rest of the script. If `from` is -1, the position is derived from the member's state.
+ * Returns the index of the first request that it ran.
  */
 export async function runLife(
   node: SimulatedNode,
@@ -33,7 +34,7 @@ export async function runLife(
     await running.member.ready;
     if (states !== undefined) {
       const state = dumpState(running);
-      // Refused requests leave the state as it is: the last one that fits is as good as any.
+      // Rejected requests leave the state unchanged, so any matching position will do.
       from = states.lastIndexOf(state);
       assert.notEqual(from, -1, `the state is one of the script: ${state.slice(0, 200)}`);
       assert.ok(from >= progress.answered, `state of request ${from} after ${progress.answered} were acknowledged`);

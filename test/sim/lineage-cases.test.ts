@@ -1,4 +1,4 @@
-/** Lines of descent and wrong clocks in chosen situations. */
+/** Backup lineages and wrong clocks, in specific situations. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listArchive } from "../../src/backup/archive/catalog.ts";

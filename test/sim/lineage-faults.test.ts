@@ -1,6 +1,6 @@
 /**
- * An operator wipes, unmounts and returns volumes, moves the clock both ways and restores again and again. Every
- * restore gives the end of the true line or refuses. `SEED=N` replays one run, and `SEEDS=N` makes that many.
+ * An operator repeatedly wipes, unmounts and remounts volumes, moves the clock both ways, and restores. Every restore
+ * must give the end of the true lineage, or refuse. `SEED=N` replays one run, and `SEEDS=N` makes that many.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,16 +15,16 @@ const STEPS = 16;
 const HOUR_MS = 3_600_000;
 const CLOCKS_MS = [0, 0, 0, HOUR_MS, -HOUR_MS, 720 * HOUR_MS, -720 * HOUR_MS, 8760 * HOUR_MS];
 
-/** The truth, kept without histories, clocks or the archive. */
+/** The reference model, which uses no backup histories, clocks or archive. */
 class Operator {
   readonly counts = { restores: 0, refusals: 0, moments: 0 };
   readonly #world: LineageWorld;
   readonly #shelf: SimulatedDisk[] = [];
   /** The state that was last written to or chosen. */
   #newest: readonly string[] = [];
-  /** The writes that nobody has given up. */
+  /** The writes that the operator has not discarded. */
   #wanted = new Set<string>();
-  /** Only one line has run since the last choice, so nothing may be refused or doubted. */
+  /** Only one lineage has run since the last choice, so no restore may refuse or warn. */
   #isPlain = true;
 
   constructor(world: LineageWorld) {

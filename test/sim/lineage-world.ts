@@ -141,7 +141,7 @@ export class LineageWorld {
     return write;
   }
 
-  /** Stops the member once all is shipped, and returns its volume. */
+  /** Stops the member once its backup is fully shipped, and returns its volume. */
   async stop(): Promise<SimulatedDisk> {
     const { node } = this.#running!;
     await this.world.run(1500);
@@ -187,7 +187,7 @@ export class LineageWorld {
     await new StoreWriter(this.archive.store).putNote(history, newNoteName(note, this.random), note);
   }
 
-  /** Every write of the retention window, by the true time, can be restored. */
+  /** Asserts that every write within the retention window, by the true time, can be restored. */
   async assertWindow(): Promise<void> {
     const { histories } = await listArchive(this.archive);
     for (const { key, history, revision, timeMs } of this.writes) {

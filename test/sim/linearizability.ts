@@ -53,13 +53,13 @@ function apply(state: string | undefined, call: KeyCall): string | undefined | n
 export function isLinearizable(history: readonly TimedCall[], initial: string | undefined = ABSENT): boolean {
   const needed = withoutIdle(history);
   if (hasOrder(needed, initial)) return true;
-  // A write that nobody saw may still be why another call found something else than it expected.
+  // A write that no read observed may still explain why a compare-and-swap failed.
   const hasFailed = history.some(({ call }) => call.kind === "cas" && call.succeeded === false);
   return hasFailed && needed.length < history.length && hasOrder(history, initial);
 }
 
 function hasOrder(history: readonly TimedCall[], initial: string | undefined): boolean {
-  // Reads without an outcome say nothing.
+  // Reads without an outcome constrain nothing.
   const calls = history
     .filter(({ call, end }) => end !== Number.POSITIVE_INFINITY || call.kind !== "get")
     .sort((a, b) => a.start - b.start);
@@ -101,8 +101,8 @@ function hasOrder(history: readonly TimedCall[], initial: string | undefined): b
 }
 
 /**
- * Without the calls that need not have happened: they have no outcome, and nobody saw what they wrote. Each would
- * double the search.
+ * Drops the calls that need not have taken effect: their outcome is unknown, and no read observed their write. Each
+ * would double the search.
  */
 function withoutIdle(history: readonly TimedCall[]): TimedCall[] {
   const seen = new Set<string | undefined>();
@@ -117,14 +117,14 @@ function withoutIdle(history: readonly TimedCall[]): TimedCall[] {
   );
 }
 
-/** The calls behind the first open one that are done, as text. */
+/** Encodes as text which calls after the first open one are already linearized. */
 function open(done: Uint8Array, first: number): string {
   let last = done.length;
   while (last > first && done[last - 1] === 0) last--;
   return done.subarray(first, last).join("");
 }
 
-/** The next call behind `after` that may be the first of those that are left. */
+/** The next call after `after` that can be linearized first among the remaining ones. */
 function nextChoice(
   calls: readonly TimedCall[],
   done: Uint8Array,

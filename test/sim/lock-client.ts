@@ -15,8 +15,8 @@ import type { SeededRandom } from "./random.ts";
 import { SlowCall } from "./slow-call.ts";
 
 /**
- * An answer may be under way when its member learns that the lease of whom it is for has ended; it cannot be taken
- * back.
+ * A response may already be in flight when its member learns that the caller's lease has expired. This is the allowance
+ * for that.
  */
 const ANSWER_MS = 500;
 
@@ -24,7 +24,7 @@ interface Kind {
   readonly name: string;
   readonly path: string;
   readonly request: (name: Uint8Array, lease: bigint) => Uint8Array;
-  /** How to let go of it, from what was answered. */
+  /** Builds the release request from the response. */
   readonly release: (answer: Uint8Array) => readonly [path: string, request: Uint8Array];
 }
 
@@ -49,21 +49,21 @@ const KINDS: readonly Kind[] = [
 interface Session {
   readonly lease: bigint;
   readonly ttlMs: number;
-  /** When the last renewal that was answered began. */
+  /** When the last acknowledged renewal began. */
   renewedMs: number;
-  /** It has let go, or is about to. */
+  /** The session has released its lock, or is about to. */
   isOver: boolean;
 }
 
 export class LockClients {
   readonly #shared: ClientWorld;
   readonly #random: SeededRandom;
-  /** Who was given each of them last. */
+  /** The last holder of each lock and election. */
   readonly #holders: Map<Kind, Session>;
   #stopped: boolean;
   /** Calls that wait for their turn. */
   waiting: number;
-  /** How often one was held. */
+  /** How often a lock or election was acquired. */
   held: number;
 
   constructor(shared: ClientWorld, random: SeededRandom) {
@@ -116,7 +116,7 @@ export class LockClients {
     if (answer === undefined) return;
     await this.#pause(this.#random.chance(0.2) ? 4000 : 400);
     session.isOver = true;
-    // Or its lease ends.
+    // Otherwise the lock is released when its lease expires.
     if (this.#random.chance(0.7)) await this.#call(...kind.release(answer), () => undefined);
   }
 
@@ -131,7 +131,7 @@ export class LockClients {
 
   #renew(session: Session): void {
     const { world } = this.#shared;
-    // Some programs stand still while they wait or hold.
+    // Some clients stop renewing while they wait for or hold a lock.
     if (this.#stopped || session.isOver || this.#random.chance(0.05)) return;
     const node = this.#member();
     const sentMs = world.now();
@@ -142,8 +142,8 @@ export class LockClients {
   }
 
   /**
-   * Resolves with the answer; with undefined when there is none: an error, a member that is gone, or no more patience.
-   * `answered` is given the revision that the member had {@link ANSWER_MS} before.
+   * Resolves to the response, or to undefined after an error, a crash of the member or a timeout. `answered` receives
+   * the revision that the member had {@link ANSWER_MS} earlier.
    */
   #call(path: string, request: Uint8Array, answered: (knownRevision: number) => void): Promise<Uint8Array | undefined> {
     const node = this.#member();

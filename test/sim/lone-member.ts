@@ -21,7 +21,7 @@ export interface Machine {
   readonly log: LogRing;
 }
 
-/** A test's own seed, unless SIM_SEED has a number or says "random". */
+/** The test's own seed, unless SIM_SEED is a number or "random". */
 export function seedOr(usual: number): number {
   const { SIM_SEED } = process.env;
   return SIM_SEED === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(SIM_SEED ?? usual);

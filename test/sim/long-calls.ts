@@ -29,7 +29,7 @@ import { SlowCall } from "./slow-call.ts";
 const KV = "/etcdserverpb.KV";
 const MAINTENANCE = "/etcdserverpb.Maintenance";
 
-/** Together more than a range that is answered in one turn. */
+/** Together, these values exceed what a range serves in one event-loop iteration. */
 const LARGE_VALUES = 12;
 const LARGE_VALUE_BYTES = 100_000;
 const LARGE_PREFIX = "large/";
@@ -57,9 +57,9 @@ export class LongCalls {
   readonly #cluster: SimulatedCluster;
   readonly #random: SeededRandom;
   #open: OpenCall[];
-  /** By revision and the compaction below it: the same on every member. */
+  /** Hashes by revision and compact revision. They must be equal on every member. */
   readonly #hashes: Map<string, number>;
-  /** Right answers by kind. */
+  /** The number of correct responses, by kind. */
   readonly answered: Map<Kind, number>;
 
   constructor(cluster: SimulatedCluster, random: SeededRandom) {
@@ -70,20 +70,20 @@ export class LongCalls {
     this.answered = new Map();
   }
 
-  /** Calls without an answer, of members that could give one. */
+  /** The calls that still lack a response, on members that are able to respond. */
   get unanswered(): string[] {
     this.#open = this.#open.filter((call) => call.isOpen());
     return this.#open.map(({ what }) => what);
   }
 
-  /** Writes what makes lists and databases large. */
+  /** Writes large values, to make lists and databases large. */
   fill(): void {
     const { leader } = this.#cluster;
     if (leader?.running?.member.isPublished === true)
       for (let i = 0; i < LARGE_VALUES; i++) this.#writeLarge(leader, i);
   }
 
-  /** So many entries that the leader lets go of older ones. */
+  /** Writes enough entries that the leader compacts its log. */
   writeMany(): void {
     const { leader } = this.#cluster;
     for (let i = 0; i < 120 && leader !== undefined; i++) {
@@ -92,7 +92,7 @@ export class LongCalls {
     }
   }
 
-  /** Asks a member for some things at once, if it serves. */
+  /** Starts several concurrent calls on a member, if it is serving. */
   begin(node: SimulatedNode, calls: number): void {
     if (!node.alive || node.process.stopped || !node.running!.member.isPublished) return;
     for (let i = 0; i < calls; i++) this.#begin(node);
@@ -117,7 +117,7 @@ export class LongCalls {
       case "backup":
         this.#call(node, kind, `${MAINTENANCE}/Snapshot`, SnapshotRequest.encode({}), (messages) => {
           const blobs = messages.map((bytes) => SnapshotResponse.decode(bytes).blob);
-          // The digest stands last.
+          // The last blob is the digest.
           checkBackup(this.#cluster, concatBytes(blobs.slice(0, -1))).catch((error: unknown) =>
             this.#cluster.findings.report(`a backup of ${node.name}: ${String(error)}`),
           );
@@ -193,17 +193,17 @@ export class LongCalls {
     call.onHalfClose?.();
   }
 
-  /** What is no error of etcd's own has the code Unknown. */
+  /** Errors that etcd does not define have the code Unknown, and are expected only in a few cases. */
   #isExpected(
     node: SimulatedNode,
     kind: Kind | undefined,
     error: { readonly code: GrpcCode; readonly message: string },
   ): boolean {
     if (error.code !== Code.Unknown) return true;
-    // As in etcd, a leader that is removed takes no proposal until it ends.
+    // As in etcd, a removed leader drops all proposals until it exits.
     const { state, memberId } = node.running!.member;
     if (error.message === "raft proposal dropped" && state.cluster.isRemoved(memberId)) return true;
-    // A snapshot of the leader takes the place of the database that was to be defragmented.
+    // A snapshot from the leader may replace the database that was to be defragmented.
     return kind === "defragmentation" || this.#cluster.isDiskBlamed(node);
   }
 

@@ -1,4 +1,4 @@
-/** Long lists that their client does not read on, or whose disk stands still. */
+/** Long lists whose client stops reading, or whose disk stalls. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kvMethods } from "../../src/api/grpc/kv.ts";
@@ -81,7 +81,7 @@ test("a transaction that compares many values sees the state at its start, even 
   await fallBehind(cluster, leader, follower);
   const { large } = planReadonlyTxn(kv.store, request, kv.header, { keys: 10, bytes: 1000, entries: 10 });
   assert.ok(large instanceof ConditionalTxn);
-  // It stands for conditions that take so long.
+  // Simulates conditions that take long to evaluate.
   const slow = t.mock.method(large, "prepare", () => false);
   const call = new FakeCall();
   const read = kv.streamLarge(large, call);

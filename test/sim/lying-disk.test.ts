@@ -1,7 +1,7 @@
 /**
- * One member's disk flips, zeroes, loses or misplaces writes of the database and reports success, beside crashes,
- * partitions, snapshots and defragmentations. Whatever that member answers must be what an intact one answers.
- * SIM_SEED and SIM_SEEDS choose the runs.
+ * One member's disk flips, zeroes, loses or misplaces database writes and reports success, alongside crashes,
+ * partitions, snapshots and defragmentations. Every response of that member must equal an intact member's. SIM_SEED and
+ * SIM_SEEDS choose the runs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +24,7 @@ const ROUNDS = 50;
 const CONFIG = { backendCacheBytes: 1, corruptCheckTimeMs: 0, features: DEFAULT_SERVER_CONFIG.features };
 const ALL_KEYS = { key: utf8("k"), rangeEnd: utf8("l"), serializable: true };
 
-/** Resolves to whether the member found damage. Without a lie nothing is damaged. */
+/** Resolves to whether the member found damage. Without a `lie`, nothing is damaged. */
 async function story(seed: number, lie: Lie | undefined, scrubIntervalMs = 1000): Promise<boolean> {
   const { cluster, leader: first } = await clusterOf(3, seed, { ...CONFIG, scrubIntervalMs });
   const random = cluster.random.fork();
@@ -50,7 +50,7 @@ async function story(seed: number, lie: Lie | undefined, scrubIntervalMs = 1000)
     if (lie !== undefined && round >= 10) lieAboutWrites(victim.disk, lie, random);
     for (let i = 0; i < 3; i++) {
       const value = `round ${round} `.repeat(1 + random.integer(random.chance(0.1) ? 900 : 60));
-      // It may meet a change of the leader.
+      // The put may fail during a leader change.
       await put(cluster, intact, `k${random.integer(30)}`, value).catch(() => undefined);
     }
     await cluster.run(random.integer(300));

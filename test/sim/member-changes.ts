@@ -6,11 +6,11 @@ import type { SimulatedNode } from "./node.ts";
 export class MemberChanges {
   readonly #tools: HarmTools;
   readonly #membersMin: number;
-  /** Never started, since nobody knew of their addition. It may be in a log all the same. */
+  /** Nodes that were never started, because their MemberAdd seemed to fail. It may still be in some member's log. */
   readonly #setAside: SimulatedNode[];
   #changes: number;
   #removing: boolean;
-  /** A disk was lost. The next one may be lost when its member has a successor. */
+  /** Set after a disk was lost. No other disk may be lost until that member has been replaced. */
   #replacing: boolean;
 
   constructor(tools: HarmTools) {
@@ -22,10 +22,10 @@ export class MemberChanges {
     this.#replacing = false;
   }
 
-  /** Adds one, or removes one that is too many. */
+  /** Adds a member, or removes one if there are more than the minimum. */
   change(): void {
     const { nodes } = this.#tools.cluster;
-    // Two at a time: the second one is for raft to refuse.
+    // Allows two concurrent changes, so that Raft must reject the second.
     if (this.#changes >= 2) return;
     this.#changes++;
     if (this.#tools.random.chance(0.3)) this.#updateAll();
@@ -36,8 +36,8 @@ export class MemberChanges {
   }
 
   /**
-   * The disk of a member is lost for good. It is removed, and comes back under its name with an empty disk, as a new
-   * member.
+   * Loses a member's disk permanently. The member is removed, and re-added under its name as a new member with an empty
+   * disk.
    */
   async replace(): Promise<void> {
     const { cluster, random, any, isActive } = this.#tools;
@@ -46,9 +46,8 @@ export class MemberChanges {
     // Only the leader knows the voters. A member that lags may still count one that was removed.
     const leader = cluster.leader?.running?.member;
     const voters = leader?.node.confChangeObstacle === undefined ? (leader?.state.cluster.votingMembers() ?? []) : [];
-    // The others must be able to decide without it. Until a new voter has published itself, a crash may make a majority
-    // forget that it was added.
-    // A newcomer that has not caught up is in doubt, and does not vote while another voter is down.
+    // The others must have a quorum without the lost member. Until a new voter has published itself, a crash may make a
+    // majority forget that it was added. A new member that has not caught up does not vote while another voter is down.
     const heard = new Set<bigint>();
     leader?.node.withProgress((progress) => void (progress.match > 0 && heard.add(progress.id)));
     const isBearable =
@@ -57,7 +56,7 @@ export class MemberChanges {
     this.#replacing = true;
     cluster.crash(lost, true);
     cluster.forget(lost);
-    // While nobody runs there is nobody to say that it is gone.
+    // While no member is running, none can confirm the removal.
     while (isActive() && (cluster.alive.length === 0 || this.#memberOf(lost)?.id === id)) {
       any()?.running?.cluster.removeMember(id).catch(ignore);
       await new Promise<void>((resolve) => cluster.world.setTimer(1000, resolve));
@@ -78,8 +77,8 @@ export class MemberChanges {
     try {
       await running.cluster.addMember(createMember({ id, peerURLs: node.peerUrls, isLearner }));
     } catch (error) {
-      // Whether it was added is not known. One that is listed as started is the member that it is to replace: whoever
-      // said that it was gone had not heard of it yet.
+      // It is unknown whether the member was added. If a started member is listed at its URL, that is the one to be
+      // replaced: the member that reported it gone had not heard of it yet.
       const listed = this.#memberOf(node);
       if (listed?.clientURLs.length !== 0) cluster.forget(node);
       if (listed === undefined && node.lives === 0) this.#setAside.push(node);
@@ -87,11 +86,11 @@ export class MemberChanges {
     }
     if (node.lives === 0) cluster.start(node);
     if (isLearner && !(await this.#promote(id))) return;
-    // It takes the place of another one.
+    // The new member replaces another, which the next change removes.
     this.#tools.later(3000, () => this.change());
   }
 
-  /** False when the harm was over before that. */
+  /** Resolves to false if fault injection stopped before the promotion. */
   async #promote(id: bigint): Promise<boolean> {
     const { cluster } = this.#tools;
     for (let attempt = 0; attempt < 40; attempt++) {
@@ -105,21 +104,21 @@ export class MemberChanges {
         ]);
         return true;
       } catch {
-        // Not in sync yet, or nobody there to ask.
+        // The learner is not in sync yet, or no member is available.
       }
     }
     return false;
   }
 
-  /** A change for each member at once: raft takes one at a time. */
+  /** Proposes an update of every member at once; Raft accepts only one change at a time. */
   #updateAll(): void {
     const service = this.#tools.any()?.running?.cluster;
     for (const { id, peerURLs } of service?.members() ?? []) service!.updateMember(id, peerURLs).catch(ignore);
   }
 
   /**
-   * Those that were added through a member that was lost before it could say so, and never started. Nor was one that
-   * they are to replace.
+   * Starts the members that were added but never started, because the member that took the MemberAdd crashed before it
+   * responded.
    */
   startAwaited(): void {
     const { cluster } = this.#tools;
@@ -131,7 +130,7 @@ export class MemberChanges {
     for (const node of cluster.nodes) if (isAwaited(node)) cluster.start(node);
   }
 
-  /** What any of those that run knows of it. */
+  /** The node's entry in the member list of any running member. */
   #memberOf({ peerUrls }: SimulatedNode): Member | undefined {
     const urls = peerUrls.join();
     const known = this.#tools.cluster.alive.flatMap(({ running }) => running!.member.state.cluster.members());

@@ -40,7 +40,7 @@ class SimulatedPeers implements PeerTransport, Listener {
   readonly #process: ProcessClock;
   readonly #member: MemberHost;
   readonly #urls: Map<bigint, readonly string[]>;
-  /** Members that connected and that this one does not know (yet). */
+  /** Peers that have connected, but are not (yet) in this member's list. */
   readonly #remotes: Map<bigint, readonly string[]>;
   readonly #startMs: number;
   #receiveReport: Listener["receiveReport"] | undefined = undefined;
@@ -57,7 +57,7 @@ class SimulatedPeers implements PeerTransport, Listener {
     this.#stopped = false;
   }
 
-  /** Its process is there, and it was not stopped. */
+  /** Whether the process is alive and the network was not stopped. */
   get #isUp(): boolean {
     return this.#process.alive && !this.#stopped;
   }
@@ -82,7 +82,7 @@ class SimulatedPeers implements PeerTransport, Listener {
       const lost = (): void => {
         if (this.#isUp) this.#member.reportUnreachable(to);
       };
-      // A proposal that comes twice is applied twice: connections do not do that, and raft does not guard against it.
+      // Proposals are never duplicated: real connections do not do that, and Raft would apply a duplicate twice.
       const once = together.some(({ type }) => type === MessageType.MsgProp);
       this.#network.carry(this.#node.name, target.name, size, () => this.#deliver(target, packet), { lost, once });
     }
@@ -94,7 +94,7 @@ class SimulatedPeers implements PeerTransport, Listener {
     if (!this.#isAdmittedBy(target, running)) return;
     for (const bytes of packet) {
       const message = MessageCodec.decode(bytes.slice());
-      // Another one may have its address by now.
+      // Another member may have taken over the address by now.
       if (message.to === running.member.memberId) process.nextTurn(() => running.member.raft.step(message));
     }
   }
@@ -125,7 +125,7 @@ class SimulatedPeers implements PeerTransport, Listener {
     return node?.running === undefined || node.running.member.memberId === id ? node : undefined;
   }
 
-  /** A member of another cluster is refused. One that was removed is told so. */
+  /** Rejects a member of another cluster, and tells a removed member that it was removed. */
   #isAdmittedBy(target: SimulatedNode, running: RunningMember): boolean {
     if (running.member.clusterId !== this.#member.clusterId) return false;
     if (running.member.state.cluster.isRemoved(this.#member.memberId)) {
@@ -149,7 +149,7 @@ class SimulatedPeers implements PeerTransport, Listener {
     const { world } = network;
     const bytes = MessageCodec.encode(message);
     const channel = new Pieces();
-    // Whichever end goes away or is cut off, the other sees the connection break.
+    // If either end exits or is cut off, the other sees the connection break.
     const isUp = (): boolean =>
       this.#isUp &&
       target.running === running &&
@@ -167,7 +167,7 @@ class SimulatedPeers implements PeerTransport, Listener {
       .then(
         () => {
           stored = true;
-          // As `SnapshotReceiver` does: in this turn, whatever has become of the sender.
+          // As in `SnapshotReceiver`, the message is stepped in this event-loop iteration, even if the sender is gone.
           if (this.#isAdmittedBy(target, running)) running.member.raft.step(MessageCodec.decode(bytes));
         },
         () => {
@@ -183,7 +183,7 @@ class SimulatedPeers implements PeerTransport, Listener {
       channel.end();
       while (stored === undefined && isUp()) await sleep(this.#process, SNAPSHOT_POLL_MS);
       if (stored !== true || !isUp()) return false;
-      // The answer may get lost: the sender then believes that it failed.
+      // The response may be lost, and the sender then believes that the transfer failed.
       return network.isOpen(target.name, this.#node.name);
     } catch (error) {
       // As `SnapshotSender`, which never rejects.
@@ -232,7 +232,7 @@ class SimulatedPeers implements PeerTransport, Listener {
   }
 }
 
-/** Pieces of a database on their way to the receiver. */
+/** The chunks of a database in transit to the receiver. */
 class Pieces implements AsyncIterable<Uint8Array> {
   readonly #queue: Uint8Array[] = [];
   #ended = false;

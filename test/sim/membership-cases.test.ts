@@ -1,4 +1,4 @@
-/** What goes on in a cluster while members come and go, step by step. */
+/** Membership changes in a running cluster, step by step. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
@@ -20,11 +20,11 @@ import { clusterOf, put, requestPut, settled } from "./serving-cluster.ts";
 test("a proposal after the leader was removed waits for the next leader", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
-    // Members are to be connected for five seconds before one of them may go.
+    // Members must have been connected for five seconds before one can be removed.
     await cluster.run(6000);
     const others = cluster.nodes.filter((node) => node !== leader);
     cluster.toBeRemoved.add(leader);
-    // As a member of etcd asks for it: ours would have the leader hand over before.
+    // Proposes the removal as an etcd member does. Ours would first have the leader transfer its leadership.
     const removal = removeChange(leader.running!.member.memberId);
     await cluster.await(others[0]!.running!.member.proposer.changeMembership(removal), 1000, "the removal");
     await cluster.run(10);
@@ -99,7 +99,7 @@ test("a leader that removes itself reports success, even if it learns that only 
   const isRemoved = (): boolean =>
     others.every(({ running }) => running!.member.state.cluster.isRemoved(member.memberId));
   assert.ok(await cluster.runUntil(isRemoved, 1000));
-  // What the server does when it is refused.
+  // This is what the server does when its peers reject it.
   member.end(new MemberRemovedError());
   member.raft.refuseRequests();
   const left = others.map(({ running }) => running!.member.memberId);
@@ -210,7 +210,7 @@ test("a member knows the first of two added members, even if a torn write lost t
   };
   cluster.network.rejoin(torn);
   assert.ok(await cluster.runUntil(() => !torn.alive, 5000));
-  // With one of the first members it would be a majority of three, beside one of all five.
+  // With one of the original members, it would have a majority of the old three, next to a majority of all five.
   const other = cluster.nodes.slice(0, 3).find((node) => node !== torn && node !== cluster.leader)!;
   for (const each of cluster.alive)
     if (each !== other)
@@ -220,7 +220,7 @@ test("a member knows the first of two added members, even if a torn write lost t
       }
   await put(cluster, cluster.leader!, "key", "value");
   cluster.start(torn);
-  // Should it commit another entry in that place, the simulation says so.
+  // If it commits another entry at that index, the simulation's checkers report it.
   await cluster.run(5000);
   assert.ok(torn.alive);
 });
@@ -245,13 +245,14 @@ test("a membership change that waited for a leader succeeds, even if that leader
     const { cluster, leader } = await clusterOf(3, 1);
     const { memberId, proposer } = leader.running!.member;
     const others = cluster.nodes.filter((node) => node !== leader).map((node) => node.running!);
-    // They have the write, and do not hear that it is committed.
+    // The followers have the write, but do not learn that it is committed.
     for (const node of cluster.nodes) if (node !== leader) cluster.network.block(node.name, leader.name);
     const bytes = PutRequest.encode(PutRequest.create({ key: new Uint8Array(1) }));
     proposer.request(RequestField.Put, bytes).catch(() => undefined);
     await cluster.run(50);
     cluster.crash(leader, false);
-    // The first one that is without a leader is the next one; or the other one asks it.
+    // The first member to lose its leader becomes the next leader. The update goes to that member, or through the other
+    // one.
     const update = new Promise<unknown>((resolve) => {
       let leaderless = 0;
       for (const { member, cluster: service } of others)
@@ -362,10 +363,10 @@ test("--force-new-cluster makes a new cluster of the last member, with all commi
   for (let i = 0; i < 5; i++) await put(cluster, leader, `k${i}`, "before");
   await settled(cluster);
   for (const node of cluster.nodes) cluster.crash(node, true);
-  // Many leave the flag where it is.
+  // Many operators leave the flag set for later starts.
   for (const [i, forceNewCluster] of [true, true, false].entries()) {
     const options = { network: memberNetwork(cluster.network, leader), config: { forceNewCluster } };
-    // A part of the program is loaded for it, which takes time that is not simulated.
+    // A forced start imports a module, which takes real time that is not simulated.
     const { member } = await cluster.await(leader.start(options), Number.POSITIVE_INFINITY, "the start");
     assert.ok(await cluster.runUntil(() => member.isLeader, 5000));
     await put(cluster, leader, `${i}`, "after");
@@ -376,7 +377,7 @@ test("--force-new-cluster makes a new cluster of the last member, with all commi
 });
 
 test("--force-new-cluster permanently drops an uncommitted membership change and the entries after it", async () => {
-  // Loading takes time that is not simulated.
+  // The import takes real time that is not simulated.
   await import("../../src/server/member/bootstrap/force-new-cluster.ts");
   const { cluster, leader } = await clusterOf(3, 1);
   await put(cluster, leader, "committed", "v");
@@ -425,7 +426,7 @@ test("an addition that was rejected for a duplicate ID does not change that memb
   for (const isLearner of [true, false]) {
     const { cluster, leader } = await clusterOf(3, 1, { strictReconfigCheck: false });
     const service = leader.running!.cluster;
-    // The same URL has the same ID within a second.
+    // Members that are added with the same URL within one second get the same ID.
     const added = createMember({ id: 7n, peerURLs: ["http://127.0.0.1:20500"], isLearner });
     await cluster.await(service.addMember(added), 1000, "the addition");
     const again = service.addMember({ ...added, isLearner: !isLearner });

@@ -16,7 +16,7 @@ import { clusterOf, put, settled } from "./serving-cluster.ts";
 
 const KEYS = 600;
 const ALL = { key: utf8("/"), rangeEnd: utf8("0") };
-/** Nothing is free, so a response may have five requests' worth. */
+/** With no free memory, a response is limited to five times the maximum request size. */
 const TIGHT = { memoryBytes: 1 << 16, maxRequestBytes: 2000, keysPerStep: 20 };
 
 async function fill(cluster: SimulatedCluster, leader: SimulatedNode): Promise<void> {

@@ -16,7 +16,7 @@ import { ProcessHarm } from "./process-harm.ts";
 import { SeededRandom } from "./random.ts";
 import { cutLink, losePackets, slowDisk, starve } from "./sick-harm.ts";
 
-/** What is done to a member in the middle of a long write, besides a change of the leader. */
+/** The faults that may hit a member in the middle of a long write, besides a leader change. */
 const IN_WRITE: readonly MemberFault[] = ["crash", "crash", "crash", "restart", "lag", "maintain", "diskError"];
 
 export class Nemesis {
@@ -33,7 +33,7 @@ export class Nemesis {
   /** The functions that end the faults of sick members. */
   readonly #cures: Set<() => void> = new Set();
   #active: boolean;
-  /** How often each fault was done. */
+  /** How often each fault was injected. */
   readonly counts: Map<Fault, number>;
 
   constructor(
@@ -88,7 +88,7 @@ export class Nemesis {
     return nodes.length === 0 ? undefined : nodes[this.#random.integer(nodes.length)]!;
   }
 
-  /** The leader as often as not. */
+  /** Picks a member to harm, often the leader. */
   #victim(): SimulatedNode | undefined {
     return this.#random.chance(0.5) ? (this.#cluster.leader ?? this.#any()) : this.#any();
   }
@@ -139,7 +139,7 @@ export class Nemesis {
         return;
       default: {
         const victim = this.#victim();
-        // Sometimes all at once: they share a volume, or a script goes through them.
+        // Sometimes the fault hits all members, as when they share a volume or a script runs on each.
         if (this.#random.chance(0.1)) for (const node of this.#cluster.alive) this.#strikeMember(fault, node);
         else if (victim !== undefined) this.#strikeMember(fault, victim);
       }
@@ -217,7 +217,7 @@ export class Nemesis {
     this.#later(10_000, () => this.#cures.delete(cure) && cure());
   }
 
-  /** Backups have what a full disk does not take. */
+  /** Starts some long calls on the node later, such as backups, while its disk may still be full. */
   #askLater(node: SimulatedNode): void {
     this.#later(4000, () => this.calls.begin(node, 3));
   }
@@ -237,7 +237,7 @@ export class Nemesis {
     const { network, world } = this.#cluster;
     network.onVote = (voter, candidate) => {
       network.onVote = undefined;
-      // Nobody hears that it was elected, so others may stand in the same term.
+      // No member hears that the candidate was elected, so others may campaign in the same term.
       if (this.#random.chance(0.7)) this.#links.silence(candidate, 3000);
       const { process } = voter;
       world.setTimer(this.#random.integer(5), () => {
@@ -267,14 +267,17 @@ export class Nemesis {
     const { process, disk } = node;
     disk.dieAt(disk.operations + 1 + this.#random.integer(40), () => {
       process.kill();
-      // The present turn ends without a disk; then the machine is gone.
+      // The current event-loop iteration finishes with a dead disk, and then the machine crashes.
       this.#cluster.world.nextTurn(() => {
         if (node.process === process) this.#crash(node);
       });
     });
   }
 
-  /** Also while harm ends: nobody else starts it again. */
+  /**
+   * Stops and restarts a member. The restart happens even after fault injection has stopped, since nothing else would
+   * do it.
+   */
   #stopGracefully(node: SimulatedNode): void {
     const { process } = node;
     const pauseMs = this.#random.integer(1000);
@@ -290,22 +293,22 @@ export class Nemesis {
       this.#later(1000, () => {
         if (dice === 0 && node.alive) this.#stopGracefully(node);
         if (dice !== 1) return;
-        // The next leader has cut its log too.
+        // Transfers leadership to the node, so that the next leader has compacted its log too.
         this.#operator.transfer(node);
         this.#fallBehind(node, () => undefined);
       });
     });
   }
 
-  /** The others write so much that it needs a snapshot, and go on with their work without it. */
+  /** Cuts the node off while the others write so much that it needs a snapshot. */
   #fallBehind(node: SimulatedNode, rejoined: () => void): void {
     const { network, world } = this.#cluster;
     network.isolate(node);
-    // They may have to elect a leader first.
+    // The others may have to elect a leader first.
     world.setTimer(node.alive && node.running!.member.isLeader ? 2500 : 500, () => {
       if (this.#active) this.calls.writeMany();
       this.#later(500, () => {
-        // What is under way when the snapshot comes.
+        // These calls are in progress when the snapshot arrives.
         this.calls.begin(node, 3);
         network.rejoin(node);
         rejoined();
@@ -313,12 +316,12 @@ export class Nemesis {
     });
   }
 
-  /** Does no more harm, and mends none. */
+  /** Stops injecting faults, but leaves the current ones in place. */
   leave(): void {
     this.#active = false;
   }
 
-  /** Ends all harm: heals, continues, restarts. Members that nobody knows are forgotten. */
+  /** Ends all faults: heals the network, and resumes or restarts processes. Nodes that no member knows are dropped. */
   calm(): void {
     this.#active = false;
     const { network, nodes } = this.#cluster;

@@ -9,7 +9,7 @@ export class NetworkHarm {
     this.#tools = tools;
   }
 
-  /** Nobody hears a member until the network is healed. */
+  /** Drops the member's outgoing packets until the network is healed. */
   silence(node: SimulatedNode, withinMs: number): void {
     const { network, nodes } = this.#tools.cluster;
     for (const other of nodes) if (other !== node) network.block(node.name, other.name);
@@ -30,12 +30,12 @@ export class NetworkHarm {
     const names = nodes.map((node) => node.name);
     const dice = this.#tools.random.integer(4);
     if (dice === 0) {
-      // One direction between two.
+      // Cuts one direction between two members.
       const from = names[this.#tools.random.integer(names.length)]!;
       const to = names[this.#tools.random.integer(names.length)]!;
       if (from !== to) network.block(from, to);
     } else if (dice === 1) {
-      // One that is heard by nobody, or hears nobody.
+      // Cuts all incoming or all outgoing links of one member.
       const one = victim()?.name ?? names[0]!;
       const deaf = this.#tools.random.chance(0.5);
       for (const other of names) if (other !== one) network.block(deaf ? other : one, deaf ? one : other);

@@ -6,21 +6,21 @@ import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** How bad the network is now. Changed while it runs. */
+/** The network's current fault rates and delays. They change during a run. */
 export interface NetworkWeather {
   /** Probabilities per packet. */
   loss: number;
   duplication: number;
-  /** Packets take between these, milliseconds; a few take ten times as long. */
+  /** The range of packet delays in milliseconds; a few packets take ten times as long. */
   delayMinMs: number;
   delayMaxMs: number;
   /** False: packets of one link arrive in the order they were sent, as on a connection. */
   reorder: boolean;
 }
 
-/** The end of a member's connections. */
+/** The receiving end of a member's peer connections. */
 export interface Listener {
-  /** Hears who has connected, and where that one is. */
+  /** Called with the ID and URLs of a peer that has connected. */
   learn(id: bigint, urls: readonly string[]): void;
   receiveReport(from: bigint, report: Uint8Array): void;
 }
@@ -35,17 +35,17 @@ export class SimulatedNetwork {
   readonly #blocked: Set<string>;
   /** Blocked links on which a firewall refuses connections. */
   readonly #rejected: Set<string>;
-  /** Members whose links carry nothing, whatever is healed. */
+  /** Members that are cut off, even after the network is healed. */
   readonly #isolated: Set<string>;
-  /** Time of the world at which a link last came back. */
+  /** The simulated time at which each link was last restored. */
   readonly #healedMs: Map<string, number>;
   readonly #lastArrivalMs: Map<string, number>;
   /** Members whose links lose a tenth of their packets. As on TCP, each loss holds up the link for 200 ms. */
   readonly lossy: Set<string> = new Set();
   readonly #heldUntilMs: Map<string, number> = new Map();
-  /** Of the newest lives. */
+  /** The listener of each node's latest process. */
   readonly #listeners: Map<SimulatedNode, Listener>;
-  /** Told when a member is sending its vote for another one. */
+  /** Called when a member sends its vote for another member. */
   onVote: ((voter: SimulatedNode, candidate: SimulatedNode) => void) | undefined;
   /** Packets and bytes that were sent. */
   packets: number;
@@ -97,12 +97,12 @@ export class SimulatedNetwork {
     return hasPower && running === undefined && this.openSinceMs(from, name) !== undefined;
   }
 
-  /** From now on this one is there when others connect to the node. */
+  /** Registers the listener that receives the node's connections from now on. */
   listen(node: SimulatedNode, listener: Listener): void {
     this.#listeners.set(node, listener);
   }
 
-  /** A member connects to another one and says where it is itself. */
+  /** A member connects to another, and announces its own URLs. */
   introduce(to: SimulatedNode, id: bigint, urls: readonly string[]): void {
     this.#listeners.get(to)?.learn(id, urls);
   }
@@ -128,14 +128,15 @@ export class SimulatedNetwork {
     return !this.#blocked.has(`${from}>${to}`) && !this.#isolated.has(from) && !this.#isolated.has(to);
   }
 
-  /** Since when both directions have been open, time of the world. */
+  /** The simulated time since which both directions have been open. */
   openSinceMs(a: string, b: string): number | undefined {
     if (!this.isOpen(a, b) || !this.isOpen(b, a)) return undefined;
     return Math.max(this.#healedMs.get(`${a}>${b}`) ?? 0, this.#healedMs.get(`${b}>${a}`) ?? 0);
   }
 
   /**
-   * Brings `deliver` to the other end, or not, or, if it may be, twice. `lost` is called when the sender may notice.
+   * Sends a packet: `deliver` runs at the other end once, never or, if duplicates are allowed, twice. `lost` is called
+   * if the sender may notice a loss.
    */
   carry(
     from: string,
@@ -163,13 +164,13 @@ export class SimulatedNetwork {
       if (!weather.reorder) at = Math.max(at, this.#lastArrivalMs.get(link) ?? 0);
       this.#lastArrivalMs.set(link, at);
       this.world.setTimer(at - this.world.now(), () => {
-        // Cut while it was on its way.
+        // The link may have been cut while the packet was in flight.
         if (this.isOpen(from, to)) deliver();
       });
     }
   }
 
-  /** Carries a health report in the mean time of a packet. It draws no random number unless the link is lossy. */
+  /** Delivers a health report after the mean packet delay. It draws no random number unless the link is lossy. */
   carryReport(from: SimulatedNode, to: SimulatedNode, id: bigint, report: Uint8Array): void {
     if (!this.isOpen(from.name, to.name)) return;
     const delayMs = (this.weather.delayMinMs + this.weather.delayMaxMs) / 2 + this.#heldMs(from.name, to.name);

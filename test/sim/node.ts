@@ -26,7 +26,7 @@ import { SimulatedDisk } from "./disk.ts";
 import { ProcessClock, type ProcessClockOptions } from "./process-clock.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** bcrypt takes real time and a thread pool: here a hash is the password behind a mark. */
+/** Real bcrypt takes real time and a thread pool, so here a hash is a prefix plus the password. */
 const TOY_BCRYPT: Bcrypt = {
   name: "toy",
   hash: (password) => Promise.resolve(`toy:${password}`),
@@ -45,7 +45,7 @@ export interface LogLine {
   readonly fields: LogFields;
 }
 
-/** The newest lines of all nodes. */
+/** The newest log lines of all nodes. */
 export class LogRing {
   readonly #lines: LogLine[] = [];
   readonly #linesMax: number;
@@ -120,7 +120,7 @@ export interface SimulatedNodeOptions {
   readonly tornSectors?: boolean;
   readonly diskLatencyMs?: number;
   readonly capacityBytes?: number;
-  /** Of the first life. */
+  /** The clock of the first process. */
   readonly clock?: ProcessClockOptions;
 }
 
@@ -128,8 +128,8 @@ export interface StartOptions {
   readonly network?: MemberNetwork | undefined;
   readonly config?: Partial<MemberConfig>;
   /**
-   * How the member reaches peers and archives while it is stopped. With it, the loop goes on when a member ends, and
-   * `onEnd` is called only when the process would exit. Without it nobody responds, and the test handles each end.
+   * How the member reaches peers and archives while it is stopped. If set, the loop continues when a member stops, and
+   * `onEnd` is called only when the process would exit. Otherwise no peer responds, and the test handles each stop.
    */
   readonly ports?: {
     environment(usual: RepairEnvironment): RepairEnvironment;
@@ -167,24 +167,24 @@ export class SimulatedNode {
   readonly #random: SeededRandom;
   readonly #log: LogRing;
   disk: SimulatedDisk;
-  /** The process of the present life, or of the last one. */
+  /** The current process, or the last one. */
   process: ProcessClock;
   /** Set while the member runs. */
   running: RunningMember | undefined;
-  /** Why the last life ended by itself. */
+  /** The fatal error with which the last process exited. */
   end: Error | undefined;
   /** False from a power loss until the next start. The machine is then silent, instead of refusing connections. */
   hasPower = true;
   lives: number;
-  /** Time of the world when the present life began. */
+  /** The simulated time at which the current process started. */
   startedMs: number;
   /** Called with each member before it starts to tick. */
   onStart: ((running: RunningMember) => void) | undefined;
   onEnd: ((reason: Error) => void) | undefined;
-  /** Calls to the present member: what ends each when its connection breaks. */
+  /** For each open call to the member, a function that ends it when its connection breaks. */
   readonly calls: Set<() => void>;
   #next: ProcessClock | undefined;
-  /** The member was stopped and its process goes on: another one may be started there. */
+  /** The member was stopped while its process keeps running, so another member may be started in it. */
   #isVacant: boolean;
   #isStopping: boolean;
   #onMemberEnd: ((reason: Error) => void) | undefined;
@@ -207,7 +207,7 @@ export class SimulatedNode {
         },
         MEMORY_LIMITS,
       ),
-      // Steps take no time here, so all of a write would be in one turn.
+      // Steps take no simulated time, so any time budget would fit a whole write into one event-loop iteration.
       writeStepsMs: 0,
       ...options.config,
     };
@@ -243,17 +243,16 @@ export class SimulatedNode {
   }
 
   /**
-   * Starts the process. Rejects with what the member says when it refuses to start; never settles when it is killed
-   * before.
+   * Starts the process. Rejects with the member's error if it refuses to start; never settles if it is killed first.
    */
   async start(options: StartOptions = {}): Promise<RunningMember> {
     if (!this.#isVacant) throw new Error(`${this.name} runs already`);
     this.#isVacant = false;
-    // After a crash the disk was made with the clock of the life to come.
+    // After a crash, the disk was already created with the next process's clock.
     const process = this.#next ?? this.process;
     this.#next = undefined;
     this.process = process;
-    // Else it would begin a cluster of its own.
+    // Otherwise the member would find no data directory, and found its own cluster.
     this.disk.isMovedAway = false;
     this.hasPower = true;
     this.end = undefined;
@@ -301,7 +300,7 @@ export class SimulatedNode {
         onEnd,
       });
       const open = async (ready: Promise<void>): Promise<void> => {
-        // In the order of the real server: nobody reaches the member before it has compared itself with the others.
+        // As in the real server, the member is unreachable until its initial corruption check has finished.
         if (running.isRestarted && config.features.InitialCorruptCheck) await running.corruption.initialCheck();
         if (!process.alive) return new Promise(() => undefined);
         this.running = running;
@@ -321,12 +320,12 @@ export class SimulatedNode {
     return await first.promise;
   }
 
-  /** A peer refused this member because it is no part of the cluster any more. */
+  /** Called when a peer has rejected this member because it was removed from the cluster. */
   removedByPeers(): void {
     if (this.end === undefined) this.#onMemberEnd?.(new MemberRemovedError());
   }
 
-  /** The process is gone at once; with power loss only what was synced is sure to be on the disk of the next life. */
+  /** Kills the process. With power loss, only synced data is sure to be on the disk at the next start. */
   kill(options: { readonly powerLoss?: boolean; readonly clock?: ProcessClockOptions } = {}): void {
     this.process.kill();
     this.hasPower = options.powerLoss === false;
@@ -356,18 +355,18 @@ export class SimulatedNode {
   }
 
   /**
-   * Stops the member gracefully, as a program does that runs the server as a library: the process goes on, and may
-   * start it again.
+   * Stops the member gracefully, as a program that embeds the server does: the process keeps running, and may start it
+   * again.
    */
   async stopInProcess(): Promise<void> {
     const { running, process } = this;
     this.#isStopping = true;
     try {
-      // In the order of the real server: it hands over, nobody reaches it any more, and its clients' calls are ended.
+      // As in the real server: transfer leadership, become unreachable, and then end the clients' calls.
       if (running !== undefined) await handOverLeadership(running.member);
       if (this.process === process) await this.#stopMember(running);
     } finally {
-      // Unless it was lost meanwhile, and lives again.
+      // Skipped if the member crashed and restarted meanwhile.
       if (this.process === process) {
         this.#isVacant = true;
         this.#isStopping = false;

@@ -20,8 +20,8 @@ export class OperatorHarm {
   }
 
   /**
-   * An operator asks whoever leads to hand over, again and again, to members of its list: also to those that are down
-   * or cut off.
+   * An operator repeatedly asks the current leader to transfer leadership to a listed member, even one that is down or
+   * cut off.
    */
   insist(times: number): void {
     for (const { running } of this.#tools.cluster.alive) {

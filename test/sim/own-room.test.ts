@@ -6,7 +6,7 @@ import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";
 
-/** It has several segments behind its last snapshot, and old revisions of one key. */
+/** The member has several WAL segments after its last snapshot, and old revisions of one key. */
 async function fullMember(maxWals: number): Promise<{ cluster: SimulatedCluster; node: SimulatedNode }> {
   const { cluster, leader: node } = await clusterOf(1, 1, { snapshotCount: 10, maxWals });
   for (let i = 0; i < 100; i++) await put(cluster, node, "key", "v".repeat(12_000));

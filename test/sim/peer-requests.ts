@@ -74,7 +74,7 @@ export class SimulatedRequests implements PeerRequests {
 
   async joinExisting(config: MemberConfig): Promise<InitialCluster> {
     const others = [...config.initialCluster].filter(([name]) => name !== config.name);
-    // For a minute at least: a stop of the only other member may take half of that, on a slow disk.
+    // Retries for at least a minute: on a slow disk, a stop of the only other member may take half of that.
     for (let round = 0; round < 300; round++) {
       for (const [, urls] of others) {
         try {
@@ -83,14 +83,14 @@ export class SimulatedRequests implements PeerRequests {
             members: peer.members(),
           }));
           const self = members.find((each) => each.peerURLs.join() === this.#node.peerUrls.join());
-          // One that lags names a member that had this address before: one that was started
-          // (src/net/peer/join-cluster.ts), or one that the others refuse. The operator would have to start again with
-          // an empty disk.
+          // A lagging peer may list an earlier member at this address: one that was already started
+          // (src/net/peer/join-cluster.ts), or one that the others reject. With that ID, the operator would have to
+          // start again with an empty disk.
           const isRefused = (id: bigint): boolean =>
             others.some(([, each]) => this.#network.nodeAt(each)?.running?.member.state.cluster.isRemoved(id));
           if (self?.clientURLs.length === 0 && !isRefused(self.id)) return { clusterId, members, localId: self.id };
         } catch {
-          // The next one may answer.
+          // The next peer may respond.
         }
       }
       await sleep(this.#node.process, 200);
@@ -98,10 +98,10 @@ export class SimulatedRequests implements PeerRequests {
     throw new BootstrapError("no member of the cluster answered");
   }
 
-  /** Has the member at these URLs answer as it answers the requests of real peers. */
+  /** Has the member at these URLs handle a request as it handles those of real peers. */
   #ask<T>(peerUrls: readonly string[], answer: (peer: PeerServer, member: Member) => Promise<T>): Promise<T> {
     const target = this.#network.nodeAt(peerUrls);
-    // Of the life that asks: this object is made before it begins.
+    // Reads the process now, because this object is created before the process starts.
     const { name: here, process } = this.#node;
     return new Promise((resolve, reject) => {
       const timer = process.setTimer(REQUEST_TIMEOUT_MS, () => reject(new Error("no answer")));

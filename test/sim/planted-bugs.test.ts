@@ -6,7 +6,7 @@ import { PLANTED_BUGS, type PlantedBug } from "./planted-bugs.ts";
 import { runScenario, SimulationFailure, supervise } from "./scenario.ts";
 import { Violation } from "./violation.ts";
 
-/** Under random faults a bug shows in seven runs of eight or more; a situation shows it in each. */
+/** Under random faults a bug shows in at least seven of eight runs; a scripted situation exposes it in every run. */
 const SEEDS_MAX = 20;
 
 async function run({ shows, config = {} }: PlantedBug, seed: number, plant?: PlantedBug["plant"]): Promise<void> {

@@ -29,16 +29,16 @@ import {
 
 export interface PlantedBug {
   readonly name: string;
-  /** Changes code that all members share; returns what puts it back. */
+  /** Patches code that all members share; returns a function that undoes the patch. */
   readonly install?: () => () => void;
-  /** Changes one member at the start of a life. */
+  /** Patches one member at each start. */
   readonly plant?: (running: RunningMember) => void;
-  /** Where it shows: under random faults, or in a situation that they bring about too seldom. */
+  /** What exposes the bug: random faults, or a scripted situation that they produce too rarely. */
   readonly shows: { readonly faults: readonly Fault[]; readonly everyMs: number } | Situation;
   readonly config?: Partial<MemberConfig>;
 }
 
-/** Replaces a method of a class; returns what puts it back. */
+/** Replaces a method of a class; returns a function that restores it. */
 function replace<T extends object, K extends keyof T>(
   prototype: T,
   name: K,
@@ -117,7 +117,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       );
     },
     shows: replacedEndOfALog,
-    // Restarts read it all again.
+    // Snapshots are rare, so a restart reads the whole WAL again.
     config: { snapshotCount: 10_000, snapshotCatchupEntries: 5000 },
   },
   {
@@ -223,7 +223,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
             return undefined;
           },
       ),
-    // A disk that is slow while nobody waits for it.
+    // The bug shows when the disk is slow and nothing waits for it.
     shows: { faults: ["crashAll", "diskStall"], everyMs: 400 },
   },
 ];

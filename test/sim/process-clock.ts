@@ -11,11 +11,13 @@ import type { CpuWait } from "../../src/io/node/cpu-wait.ts";
 import type { SimulatedClock } from "./clock.ts";
 
 export interface ProcessClockOptions {
-  /** Seconds that this clock shows per second of the world. Default 1. */
+  /** This clock's seconds per simulated second. Default 1. */
   readonly rate?: number;
   /** How far its wall clock is off, milliseconds. Default 0. */
   readonly wallOffsetMs?: number;
-  /** Asked at each look at the clock: how much time has passed since the turn did something else. Default none. */
+  /**
+   * Called at each clock read. Returns the time that the process has spent computing since the last one. Default: none.
+   */
   readonly workMs?: () => number;
 }
 
@@ -25,20 +27,20 @@ export class ProcessClock implements Clock {
   readonly #startMs: number;
   #wallOffsetMs: number;
   readonly #workMs: (() => number) | undefined;
-  /** Time of the world at which the process is done with its present turn. */
+  /** The simulated time at which the process finishes its current event-loop iteration. */
   #freeMs: number;
   #alive: boolean;
   #stopped: boolean;
-  /** Time of the world at which it was last stopped. */
+  /** The simulated time at which the process was last paused. */
   #stoppedAtMs = 0;
   #stoppedTotalMs = 0;
   #isQueued = false;
   #queuedMs = 0;
   /** The limit that the process reads from its control group, in cores. The test enforces it with {@link stop}. */
   cpuLimit: number = Number.POSITIVE_INFINITY;
-  /** What came up while it was stopped or at work. */
+  /** Callbacks that became due while the process was paused or busy. */
   readonly #held: (() => void)[];
-  /** For the first of them. */
+  /** The timer that runs the first held callback. */
   #next: Timer | undefined;
 
   constructor(world: SimulatedClock, options: ProcessClockOptions = {}) {
@@ -127,11 +129,11 @@ export class ProcessClock implements Clock {
     if (this.#held.length === 1) this.#goOn();
   }
 
-  /** One thing that was held in each turn. */
+  /** Runs one held callback per event-loop iteration. */
   #goOn(): void {
     if (this.#stopped || this.#held.length === 0) return;
     this.#next = this.#world.setTimer(this.#freeMs - this.#world.now(), () => {
-      // What followed from the turn before took time too.
+      // The promise jobs of the previous iteration may have taken time too.
       if (this.#freeMs <= this.#world.now()) this.#held.shift()!();
       this.#goOn();
     });
@@ -169,7 +171,7 @@ export class ProcessClock implements Clock {
     };
   }
 
-  /** The process is gone. */
+  /** Kills the process: none of its callbacks run any more. */
   kill(): void {
     this.#alive = false;
     this.#next?.cancel();

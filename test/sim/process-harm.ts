@@ -17,14 +17,14 @@ export class ProcessHarm {
     if (isDeaf) for (const other of nodes) if (other !== node) network.block(other.name, node.name);
     this.#tools.later(4000, () => {
       process.continue();
-      // A leader that does not hear what the others did meanwhile goes on as one.
+      // A resumed leader that is still cut off keeps acting as the leader.
       if (isDeaf) this.#tools.later(3000, () => network.healAll());
     });
   }
 
   /**
-   * As a container whose share of the processor is used up. It may be cut off too: a leader then learns late that
-   * others have another one.
+   * Throttles the process like a container that has used up its CPU quota. It may be cut off too, so that a leader
+   * learns late that it was replaced.
    */
   throttle(node: SimulatedNode, { pauseMs, times }: { pauseMs: number; times: number }): void {
     const { world, network } = this.#tools.cluster;

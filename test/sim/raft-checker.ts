@@ -21,7 +21,7 @@ import type { Findings } from "./violation.ts";
 
 interface KnownEntry {
   readonly hash: number;
-  /** Term of the entry before it; -1 when the log that it was seen in was not known so far back. */
+  /** The term of the previous entry; -1 if the observed log did not reach back that far. */
   previousTerm: number;
 }
 
@@ -37,7 +37,7 @@ export class RaftChecker {
   readonly #entries: Map<string, KnownEntry>;
   readonly #committed: Map<number, { readonly term: number; readonly hash: number; readonly by: string }>;
   readonly #states: Map<number, { readonly digest: string; readonly by: string }>;
-  /** Highest index that any member was told is committed. */
+  /** The highest commit index that any member has seen. */
   committedIndex: number;
   /** Elections that were won. */
   elections: number;
@@ -52,7 +52,7 @@ export class RaftChecker {
     this.elections = 0;
   }
 
-  /** Watches a member for one life, before it ticks. */
+  /** Observes one run of a member. Call it before the member's first tick. */
   attach(name: string, life: number, { member }: RunningMember): void {
     new DurabilityChecker(member, this.#findings);
     const { node } = member;
@@ -77,7 +77,7 @@ export class RaftChecker {
         if (message.to === LOCAL_APPEND_THREAD) {
           const { index, term } = message.snapshot?.metadata ?? { index: 0, term: 0 };
           if (index > 0) {
-            // It takes the place of the whole log, also of one that was longer and never committed.
+            // A snapshot replaces the whole log, even a longer uncommitted one.
             view.terms.clear();
             view.changes.clear();
             view.terms.set(index, term);
@@ -87,16 +87,17 @@ export class RaftChecker {
       }
       return next;
     };
-    // What was applied in an earlier life is passed over: until then the state is ahead of the applied index.
+    // Entries that were applied before a restart are skipped. Until they are passed, the state is ahead of the applied
+    // index.
     const { index: restored } = loadConsistentIndex(member.state.backend);
     member.onApplied.add((index) => {
       if (index < restored) return;
-      // Who joins has the list of members from the others, and comes to the log behind it only where it is added itself
-      // (so in etcd).
+      // As in etcd, a joining member gets the member list from its peers. Its state is not comparable until it has
+      // applied its own addition.
       const { voters, learners } = member.confState;
       if (!voters.includes(member.memberId) && !learners.includes(member.memberId)) return;
       const { store, lessor, cluster, auth, alarms } = member.state;
-      // The list may name members that were added after it.
+      // The fetched list may include members that were added later.
       if (
         member.config.initialClusterState === "existing" &&
         cluster.members().length > voters.length + learners.length
@@ -132,13 +133,13 @@ export class RaftChecker {
     for (const entry of entries) {
       const { index, term } = entry;
       if (view.terms.has(index)) {
-        // What follows in an older version of the log is gone.
+        // Later entries of the overwritten log are discarded.
         for (let at = index; view.terms.delete(at); at++) view.changes.delete(at);
       }
       view.terms.set(index, term);
       if (entry.type !== EntryType.EntryNormal) {
         view.changes.add(index);
-        // The first members' entries are committed from the start.
+        // The bootstrap entries are committed from the start.
         const open = [...view.changes].filter((at) => at > this.committedIndex);
         this.#findings.check(
           term <= 1 || open.length <= 1,
@@ -162,7 +163,7 @@ export class RaftChecker {
           `${who} has term ${previousTerm} before index ${index}, term ${term}; another log has ${known.previousTerm}`,
       );
     }
-    // Compacted long ago everywhere.
+    // Drops entries that every member has long since compacted.
     if (view.terms.size > 20_000) for (const at of [...view.terms.keys()].slice(0, 10_000)) view.terms.delete(at);
   }
 

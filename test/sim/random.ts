@@ -61,7 +61,7 @@ export class SeededRandom implements Random {
     return this.u32() / 2 ** 32 < probability;
   }
 
-  /** A generator of its own for one part of a simulation: its draws do not depend on how often others draw. */
+  /** An independent generator for one part of a simulation: its draws do not depend on how often other parts draw. */
   fork(): SeededRandom {
     return new SeededRandom(this.u32());
   }

@@ -31,7 +31,7 @@ export class RevisionLog {
   readonly #byKey: Map<string, Change[]>;
   /** The newest revision that any member made. */
   newest: number;
-  /** Told of each change once, when it is first applied. */
+  /** Called once for each change, when it is first applied. */
   onChange: ((change: Change, atMs: number) => void) | undefined;
 
   constructor(findings: Findings, now: () => number) {
@@ -44,8 +44,7 @@ export class RevisionLog {
   }
 
   /**
-   * Takes over the past of another cluster up to a revision. The next one that is made here may have a higher number
-   * than the one behind it.
+   * Copies another cluster's history up to a revision. `newest` may be higher, so that the next revision leaves a gap.
    */
   goOnFrom(other: RevisionLog, revision: number, newest: number = revision): void {
     for (const [at, made] of other.#revisions) {
@@ -144,7 +143,7 @@ export class RevisionLog {
     return change === undefined || change.isDelete ? undefined : change.kv;
   }
 
-  /** The revision at which a key went; undefined when it is there, or never was. */
+  /** The revision at which a key was deleted; undefined if it exists, or never did. */
   goneAt(key: string): number | undefined {
     const change = this.changeOf(key, this.newest);
     return change?.isDelete === true ? change.revision : undefined;

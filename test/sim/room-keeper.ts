@@ -12,9 +12,9 @@ const LOOK_MS = 1000;
 
 export class RoomKeeper {
   readonly #cluster: SimulatedCluster;
-  /** How often alarms were taken back. */
+  /** How often alarms were disarmed. */
   disarmed: number;
-  /** Defragmentations without an answer, with who was asked. A member makes one after the other. */
+  /** The pending defragmentations, with their members. A member runs them one at a time. */
   readonly #asked: Set<{ readonly running: RunningMember }>;
 
   constructor(cluster: SimulatedCluster) {
@@ -23,7 +23,7 @@ export class RoomKeeper {
     this.#asked = new Set();
   }
 
-  /** Defragmentations without an answer, of members that could give one. */
+  /** The number of pending defragmentations on members that are able to respond. */
   get unanswered(): number {
     const serving = this.#cluster.alive.map(({ running }) => running);
     return [...this.#asked].filter(({ running }) => serving.includes(running)).length;
@@ -41,8 +41,8 @@ export class RoomKeeper {
     const member = leader?.running?.member;
     const raised = member?.state.alarms.get(AlarmType.NOSPACE) ?? [];
     if (member === undefined || raised.length === 0) return;
-    // Below the newest one: members remember hashes of what they compacted, and the last check asks for that of the
-    // newest.
+    // Compacts below the newest revision: members cache the hash of a compacted revision, and the final check requests
+    // the hash of the newest.
     const revision = member.state.store.revision - 1;
     member.proposer
       .request(RequestField.Compaction, CompactionRequest.encode({ revision, physical: false }))

@@ -1,5 +1,5 @@
 /**
- * Starts from saved indexes that are current, stale, damaged and foreign: each ends as a start that reads everything.
+ * Starts from saved indexes that are current, stale, damaged or foreign. Each must reach the same state as a full scan.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -209,7 +209,7 @@ test("a start from the index leaves every page in the system's cache, after few 
   await world.runUntil(runScript(node.running!, script, { from: 0, concurrent: 16, progress }));
   await stop(lone);
 
-  // A model of the system's cache: a read goes to the disk if one of its pages was not read before.
+  // A model of the page cache: a read goes to the disk if one of its pages was not read before.
   const cached = new Set<number>();
   let diskReads = 0;
   for (const method of ["read", "readSync"] as const) {

@@ -24,7 +24,7 @@ import { RoomKeeper } from "./room-keeper.ts";
 export interface ScenarioOptions {
   readonly seed: number;
   readonly members: number;
-  /** Milliseconds of harm, of the world. */
+  /** The duration of fault injection, in simulated milliseconds. */
   readonly durationMs: number;
   /** Default: all of them, or a part chosen by the seed. */
   readonly faults?: readonly Fault[];
@@ -48,18 +48,18 @@ export interface ScenarioResult {
   /** Locks and elections that clients held. */
   readonly held: number;
   readonly packets: number;
-  /** Keys that clients took away many at a time. */
+  /** Keys that clients deleted in bulk. */
   readonly bulkDeleted: number;
   readonly faults: ReadonlyMap<Fault, number>;
-  /** Alarms about the quota that were taken back. */
+  /** NOSPACE alarms that were disarmed. */
   readonly disarmed: number;
-  /** Right answers to calls that take long, by what they ask for. */
+  /** Correct responses to long-running calls, by kind. */
   readonly longCalls: ReadonlyMap<string, number>;
-  /** What differs between two runs if anything does. */
+  /** A summary of the run, which differs between two runs if anything does. */
   readonly fingerprint: string;
 }
 
-/** A run that broke a promise: seed and time replay it. */
+/** A run that violated a guarantee. Its seed and duration replay it. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
   readonly seed: number;
@@ -76,7 +76,10 @@ export class SimulationFailure extends Error {
   }
 }
 
-/** How many begin, by the seed. One or two grow and shrink again: their quorums are other ones each time. */
+/**
+ * The initial cluster size for a seed. Clusters of one or two grow and shrink again, which changes their quorum each
+ * time.
+ */
 export function mixedMembers(seed: number): number {
   return [5, 3, 3, 1, 5, 3, 2, 3][seed % 8]!;
 }
@@ -100,9 +103,9 @@ export function runScenario(options: ScenarioOptions): Promise<ScenarioResult> {
 }
 
 /**
- * Settings that decide which way a member takes after it was away. With few entries kept it comes back by snapshot;
- * with many by the log, which loses its uncommitted end. With the initial check it waits for all others before it
- * votes. Some databases outgrow their quota.
+ * Settings that decide how a member recovers after an outage. If few entries are retained, it catches up by snapshot;
+ * if many, from the log, whose uncommitted tail is overwritten. With the initial corruption check, it waits for all
+ * others before it votes. Some databases outgrow their quota.
  */
 export function variantOf(seed: number): Partial<MemberConfig> {
   const random = new SeededRandom(seed);
@@ -116,7 +119,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const snapshotBytes = [30_000, 1_000_000, 256 << 20][random.integer(3)]!;
   const keysPerStep = [1, 4, 1000][random.integer(3)]!;
   const quotaBackendBytes = random.chance(0.3) ? 2_000_000 : -1;
-  // With it members are changed only where all have been connected for five seconds.
+  // With the strict check, membership changes require that all members have been connected for five seconds.
   const strictReconfigCheck = random.chance(0.3);
   const preVote = !random.chance(0.4);
   const initialElectionTickAdvance = !random.chance(0.3);
@@ -124,13 +127,13 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const autoCompaction: AutoCompactionPolicy | undefined = random.chance(0.4)
     ? { mode: "periodic", retentionMs: 2000 }
     : undefined;
-  // Elections take half a second to two.
+  // Election timeouts range from half a second to two seconds.
   const heartbeatIntervalMs = [50, 50, 100][random.integer(3)]!;
   const electionTicks = [10, 10, 20][random.integer(3)]!;
   const writeStepsMs = random.chance(0.2) ? 2 : 0;
-  // Room for a few small writes.
+  // The small window fits only a few small writes.
   const proposalWindowBytes = random.chance(0.2) ? 50 : 2 << 20;
-  // With so few, most writes of several keys put the watchers behind.
+  // With the low limits, most multi-key writes make the watchers fall behind.
   const watchMatchesMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
   const savedIndexDatabaseBytesMin = random.chance(0.6) ? 0 : Number.POSITIVE_INFINITY;
   const bulkRestoreKeysMin = random.chance(0.5) ? 0 : Number.POSITIVE_INFINITY;
@@ -180,7 +183,7 @@ export async function supervise<T>(cluster: SimulatedCluster, work: () => Promis
   }
 }
 
-/** A run on a cluster that has no clients yet, and may have a past. */
+/** Runs the scenario on a cluster that has no clients yet, but may have existing data. */
 export async function runOn(
   cluster: SimulatedCluster,
   options: Pick<ScenarioOptions, "durationMs" | "faults" | "faultEveryMs">,
@@ -189,7 +192,7 @@ export async function runOn(
   const past = cluster.revisions.newest;
   const all = Object.keys(FAULTS) as Fault[];
   const every = options.faultEveryMs ?? 200 + random.integer(1500);
-  // A few kinds at a time go deeper than all at once.
+  // A few kinds of faults at a time reach deeper states than all kinds at once.
   const some = random.chance(0.3) ? all : all.filter(() => random.chance(0.4));
   const faults = options.faults ?? some;
   const crowd = new Crowd(cluster);

@@ -26,7 +26,7 @@ import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SeededRandom } from "./random.ts";
 
-/** A request through raft, or work that goes on beside the next ones. */
+/** A request through Raft, or background work that runs alongside the following requests. */
 export type Step =
   | { readonly kind: "request"; readonly field: RequestField; readonly bytes: Uint8Array }
   | { readonly kind: "defragment" | "snapshot" | "hash" };
@@ -86,11 +86,11 @@ export function makeScript(seed: number, length: number): Step[] {
       request(RequestField.Put, PutRequest.encode(put(id)));
       revisions++;
     } else if (dice < 78 && leases.length > 0) {
-      // Maybe once more than granted: a refusal is an outcome too.
+      // The lease may already be revoked: a rejection is a valid outcome too.
       const id = leases[random.integer(leases.length)]!;
       request(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id }));
     } else if (dice < 86 && revisions > compacted + 6) {
-      // Revisions are a lower bound here: transactions and deletions may have made more.
+      // `revisions` is a lower bound: transactions and deletions may have created more.
       compacted += 1 + random.integer(revisions - compacted - 5);
       request(RequestField.Compaction, CompactionRequest.encode({ revision: compacted, physical: false }));
     } else if (dice < 90) steps.push({ kind: "defragment" });
@@ -123,14 +123,14 @@ export function dumpState(running: RunningMember): string {
 
 /** How far a run of the script has come. */
 export interface ScriptProgress {
-  /** State-changing requests that were proposed, and those that were answered (in order). */
+  /** The numbers of state-changing requests that were proposed, and that were acknowledged (in order). */
   proposed: number;
   answered: number;
 }
 
 /**
- * Runs the script from a request on, up to `concurrent` at a time. Resolves when all were answered and the work beside
- * them has ended.
+ * Runs the script from a request on, up to `concurrent` at a time. Resolves when all have a response and the background
+ * work has finished.
  */
 export async function runScript(
   running: RunningMember,
@@ -150,11 +150,11 @@ export async function runScript(
           : step.kind === "hash"
             ? running.maintenance.hashKv(0)
             : readSnapshot(running);
-      // A copy that cannot be written is given up, and the member goes on.
+      // If a copy of the database cannot be written, that work is abandoned and the member continues.
       const settled = work.catch((error: unknown) => {
         if (!(error instanceof FileError)) throw error;
       });
-      // Looked at in the end; a life that ends before does not care.
+      // The result is checked at the end of the script. If the member crashes first, the rejection is ignored.
       settled.catch(() => undefined);
       beside.push(settled);
       continue;
@@ -182,7 +182,7 @@ export async function runScript(
   await Promise.all(beside);
 }
 
-/** Refusals by the state itself: as good as an answer. */
+/** Errors that follow from the state itself, and so count as normal responses. */
 const EXPECTED: ReadonlySet<string> = new Set(["LeaseNotFound", "Compacted", "FutureRev", "LeaseExist"]);
 
 async function readSnapshot(running: RunningMember): Promise<number> {
@@ -209,7 +209,7 @@ export async function referenceStates(running: RunningMember, script: readonly S
   return states;
 }
 
-/** The bolt checker over a copy of the file at rest. */
+/** Runs the bolt checker on a copy of the database file. */
 export async function checkDatabase(
   world: SimulatedClock,
   disk: SimulatedDisk,

@@ -3,7 +3,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 
-/** With `message` a unary call, else a stream. */
+/** Begins a unary call if `message` is given, otherwise a stream. */
 export function beginCall({ running }: SimulatedNode, path: string, message?: Uint8Array): FakeCall {
   const call = Object.assign(new FakeCall(), { method: path });
   const method = running!.methods.get(path)!;
@@ -12,7 +12,7 @@ export function beginCall({ running }: SimulatedNode, path: string, message?: Ui
   return call;
 }
 
-/** The call when it has ended, or after a second. */
+/** Resolves to the call once it has ended, or after a second. */
 export async function unaryCall(
   cluster: SimulatedCluster,
   node: SimulatedNode,

@@ -8,7 +8,7 @@ import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 
-/** `SEED_SHIFT=1000` gives these tests other timings than those that they were written with. */
+/** `SEED_SHIFT=1000` runs these tests with different seeds, and so different timings. */
 const SEED_SHIFT = Number(process.env.SEED_SHIFT ?? 0);
 
 export async function clusterOf(
@@ -24,7 +24,7 @@ export async function clusterOf(
   return { cluster, leader: cluster.leader! };
 }
 
-/** All members have applied what is committed. */
+/** Waits until all members have applied every committed entry. */
 export async function settled(cluster: SimulatedCluster): Promise<void> {
   const isSettled = (): boolean =>
     cluster.alive.every(({ running }) => running!.member.appliedIndex === cluster.raft.committedIndex);
@@ -41,7 +41,7 @@ export async function put(cluster: SimulatedCluster, node: SimulatedNode, key: s
   );
 }
 
-/** Asks a member to write, and settles as it answers: for tests that go on meanwhile. */
+/** Sends a put to a member, and settles with its response. For tests that do other work meanwhile. */
 export function requestPut({ running }: SimulatedNode, key: string, valueBytes = 10): Promise<unknown> {
   const request = PutRequest.create({ key: utf8(key), value: new Uint8Array(valueBytes) });
   return running!.member.proposer.request(RequestField.Put, PutRequest.encode(request));
@@ -58,8 +58,8 @@ export async function grant(cluster: SimulatedCluster, node: SimulatedNode, id: 
 }
 
 /**
- * Just ahead of what the leader proposes next, the lease is revoked and granted again for 60 s: through "the leader",
- * or else a follower.
+ * Revokes the lease and grants it again for 60 s, just before the leader's next proposal. `way` says whether these
+ * requests go through "the leader" or a follower.
  */
 export function grantAgainBeforeNextProposal(t: TestContext, leader: SimulatedNode, id: bigint, way: string): void {
   const { node, proposer } = leader.running!.member;
@@ -71,7 +71,7 @@ export function grantAgainBeforeNextProposal(t: TestContext, leader: SimulatedNo
     t.mock.restoreAll();
     for (const [field, request] of requests) {
       if (way === "the leader") proposer.propose(field, request, undefined, { settle: () => undefined });
-      // What followers send enters the log at once.
+      // Proposals that followers forward enter the log immediately.
       else node.propose(encodeRaftRequest(field, request, 0n));
     }
     proposer.propose(...next);

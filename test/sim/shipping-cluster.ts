@@ -45,7 +45,7 @@ export interface ShippingOptions {
 export class ShippingCluster {
   readonly cluster: SimulatedCluster;
   readonly objects: Map<string, Uint8Array>;
-  /** Without faults. */
+  /** A view of the archive without injected faults. */
   readonly archive: Archive;
   /** How long the cluster runs before each store operation of {@link restore}. */
   readDelayMs = 0;
@@ -129,7 +129,7 @@ export class ShippingCluster {
     for (let i = 0; i < puts; i++) await put(cluster, cluster.leader!, `key${i % 5}`, `${i}`.padEnd(valueBytes, "v"));
   }
 
-  /** All histories, after a verification with replay that must find nothing. */
+  /** Verifies the archive with replay, which must find no problem, and returns all backup histories. */
   async verified(): Promise<readonly History[]> {
     const { histories } = await listArchive(this.archive);
     await withTemporaryDirectory(async (directory) => {

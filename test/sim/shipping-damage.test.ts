@@ -1,4 +1,4 @@
-/** A shipper that finds the archived log broken claims no later moment until a new base makes it restorable. */
+/** A shipper that finds the archived log broken reports no later restorable moment until it has written a new base. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isMergedKey } from "../backup/unmerged-twin.ts";

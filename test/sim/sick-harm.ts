@@ -19,8 +19,8 @@ export function starve({ world }: SimulatedCluster, { process }: SimulatedNode, 
 }
 
 /**
- * The process has a CPU limit for good. In each period of 100 ms in which it exhausts that, it is stopped after a burst
- * whose length varies by a third. The periods of different members do not begin together.
+ * Gives the process a permanent CPU limit. In each 100 ms period in which it exhausts its quota, it is paused after a
+ * burst whose length varies by a third. The periods of different members are not aligned.
  */
 export function limitCpu(
   { world }: SimulatedCluster,

@@ -1,7 +1,7 @@
 /**
- * One member on the simulated disk: a script of requests, and a crash at its disk operations, one after another. After
- * the restart every acknowledged write is there, nothing that was not asked for is, and the rest of the script ends in
- * the same state as without a crash.
+ * One member on the simulated disk runs a script of requests, and crashes at each of its disk operations in turn. After
+ * the restart every acknowledged write must exist, and nothing that was not requested. The rest of the script must end
+ * in the same state as without a crash.
  *
  * SIM_EVERY=1 tries every single operation (default: a sample that differs with SIM_SEED, which is printed),
  * SIM_OPERATION=n that one.
@@ -79,7 +79,7 @@ async function crashAt(
     await runLife(node, script, { from: 0, progress, isDead: () => dead, world });
     if (!dead) return;
     let from = 0;
-    // The first crash where it was asked for; more of them soon after the restart, recovery included.
+    // The first crash is at the requested operation. Further ones follow soon after the restart, also during recovery.
     for (let crashes = 0; ; crashes++) {
       node.kill({ powerLoss: options.powerLoss[crashes % options.powerLoss.length]! });
       if (options.damage) damageMetaPage(node.disk, new SeededRandom(options.seed + crashes));
@@ -92,7 +92,7 @@ async function crashAt(
       if (!dead) break;
     }
     assert.equal(dumpState(node.running!), states.at(-1), `the rest of the script from request ${from}`);
-    // A crash that was prepared and not reached would strike while it stops.
+    // Disarms a pending crash point, which would otherwise trigger during the stop.
     node.disk.dieAt(Number.POSITIVE_INFINITY, die);
     await world.runUntil(node.stop());
     await checkFile(parts);
@@ -114,7 +114,7 @@ async function checkFile({ world, node }: Machine): Promise<void> {
   assert.deepEqual(await checkDatabase(world, node.disk, DATABASE), []);
 }
 
-/** What the first crash is and those after it, again and again. */
+/** The kinds of crash. `powerLoss` lists the first crash and the following ones, and repeats. */
 const CRASHES = [
   { name: "with power loss", powerLoss: [true], damage: false },
   { name: "of the process", powerLoss: [false], damage: false },

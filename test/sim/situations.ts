@@ -12,7 +12,7 @@ import type { SimulatedNode } from "./node.ts";
 
 export type Situation = (cluster: SimulatedCluster) => Promise<void>;
 
-/** For what needs an election or two. */
+/** The time limit of a step that needs an election or two. */
 const STEP_MS = 10_000;
 
 interface Cast {
@@ -43,7 +43,7 @@ function part(cluster: SimulatedCluster, ...groups: readonly (readonly Simulated
       for (const to of cluster.nodes) if (!group.includes(to)) cluster.network.block(from.name, to.name);
 }
 
-/** Writes that may stay without an answer. */
+/** Starts writes that may never get a response. */
 function write(node: SimulatedNode, count: number, valueBytes: number): void {
   const value = new Uint8Array(valueBytes);
   for (let i = 0; i < count; i++) {
@@ -53,13 +53,13 @@ function write(node: SimulatedNode, count: number, valueBytes: number): void {
 }
 
 /**
- * A member votes, is lost before it hears of the leader that it helped to make, comes back, and is asked for its vote
- * in the same term by another one.
+ * A member votes, crashes before it hears from the leader that it helped to elect, restarts, and gets another
+ * candidate's vote request in the same term.
  */
 export const askedTwiceForAVote: Situation = async (cluster) => {
   await begin(cluster);
-  // Two candidates may stand at once and take the vote into a later term than the one in which the old leader will ask:
-  // then once more.
+  // Two candidates may campaign at once, and move the vote to a later term than the one in which the old leader will
+  // campaign. In that case, try again.
   for (let attempt = 0; attempt < 10; attempt++) if (await isAskedTwice(cluster)) return;
   throw new Error("the situation was not reached: an election that is won in its first term");
 };
@@ -86,7 +86,7 @@ async function isAskedTwice(cluster: SimulatedCluster): Promise<boolean> {
   cluster.crash(voter!, true);
   cluster.start(voter!);
   await reach(cluster, "the voter is back", () => voter!.alive);
-  // Unless it has just stood by itself: a second campaign would take it into the next term.
+  // The old leader may have just campaigned by itself, and a second campaign would move it to the next term.
   if (termOf(old) < term) old.running!.member.node.campaign();
   await cluster.run(1000);
   return true;
@@ -114,9 +114,7 @@ export const olderEntriesFirst: Situation = async (cluster) => {
   await cluster.run(1000);
 };
 
-/**
- * A leader that was stopped goes on and is asked for reads, while another one has taken writes that it cannot know of.
- */
+/** A paused leader resumes and receives reads, while a new leader has accepted writes that it cannot know of. */
 export const readsFromADeposedLeader: Situation = async (cluster) => {
   const { leader, others } = await begin(cluster);
   const { shared, random, network } = cluster;
@@ -132,7 +130,7 @@ export const readsFromADeposedLeader: Situation = async (cluster) => {
   for (const client of clients) client.stop();
 };
 
-/** A log loses its uncommitted end to the entries of another leader, and is read again. */
+/** Another leader's entries overwrite the uncommitted tail of a log, which is then read again. */
 export const replacedEndOfALog: Situation = async (cluster) => {
   const { leader: old, others } = await begin(cluster);
   part(cluster, [old], others);

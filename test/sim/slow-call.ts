@@ -18,7 +18,7 @@ export class SlowCall extends FakeCall {
   constructor(options: {
     clock: ProcessClock;
     random: SeededRandom;
-    /** Called once, unless the client went away. */
+    /** Called once, unless the client has disconnected. */
     settle: (error: CallError | undefined) => void;
   }) {
     super();

@@ -1,4 +1,4 @@
-/** A member that is sent a snapshot of the leader, and what else goes on in it at that moment. */
+/** A member that receives the leader's snapshot while other work is in progress. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -30,8 +30,8 @@ test("a follower that loses its power after it has installed a snapshot still ha
 test("a received database replaces the old one once its snapshot is durable in the WAL", async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
-    // It is killed before it has synced the commit index without which the snapshot does not count, and loses its power
-    // when it has just adopted the database.
+    // The follower is killed before it has synced the commit index that makes the snapshot valid. It then loses power
+    // just after adopting the database.
     follower.disk.inject({ operations: ["datasync"], path: "/wal/", skip: 1, stallMs: 1e6 });
     await cluster.run(2000);
     cluster.crash(follower, false);
@@ -65,7 +65,7 @@ test("a follower that stopped while it saved a snapshot, and then got the entrie
     // Several messages, and several segments of the log.
     for (let i = 0; i < 60; i++) await put(cluster, leader, "key", "v".repeat(50_000));
   });
-  // The record of the snapshot gets into its log, and the commit index behind that does not.
+  // The snapshot record reaches the follower's WAL, but the commit index after it does not.
   follower.disk.inject({ operations: ["datasync"], path: ".snap.tmp", stallMs: 1000 });
   assert.ok(await cluster.runUntil(() => follower.running!.member.node.pendingSnapshotIndex > 0, 10_000));
   await cluster.await(follower.stop(), 5000, "the stop");
@@ -100,7 +100,7 @@ test("a defragmentation in progress does not overwrite the database of a snapsho
     const { cluster, leader, follower } = await laggingFollower(seed);
     const target = leader.running!.member.appliedIndex;
     const { member } = follower.running!;
-    // It takes so long that it ends at one moment or another of the installation.
+    // Slows the defragmentation so that, depending on the seed, it finishes at different moments of the installation.
     follower.disk.inject({ operations: ["write"], path: "db.tmp", times: 1000, stallMs: seed / 40 });
     member.state.backend.defragment().catch(() => refused++);
     assert.ok(await cluster.runUntil(() => member.appliedIndex >= target, 10_000));
@@ -193,7 +193,7 @@ test("a second snapshot of a leader waits until the first one is installed", asy
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
     const { member } = follower.running!;
-    // The first one takes long to open, and meanwhile another leader has cut its log again.
+    // The first snapshot takes long to open, and meanwhile another leader compacts its log again.
     follower.disk.inject({ operations: ["read"], path: "snap/db", times: 1, stallMs: 4000 });
     while (member.metrics.snapshotApplyInProgress === 0) await cluster.run(1);
     const next = cluster.nodes.find((node) => node !== leader && node !== follower)!;

@@ -1,4 +1,4 @@
-/** The index, the term and the members that a snapshot names, beside those of the database that comes with it. */
+/** The index, term and members in a snapshot's metadata, compared with those of the database that comes with it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -130,7 +130,7 @@ test("Raft learns of a membership change that comes after a snapshot but is alre
     await settled(cluster);
     const learnersOfRaft = (): bigint[] => follower.running!.member.node.status().config.confState().learners;
     assert.deepEqual(learnersOfRaft(), member.confState.learners);
-    // A start goes by its next snapshot.
+    // Triggers the follower's next snapshot, from which a restart begins.
     for (let i = 0; i < 12; i++) await put(cluster, leader, "key", "value");
     await cluster.run(1000);
     cluster.crash(follower, true);
@@ -183,7 +183,7 @@ test("a leader that has applied nothing to a database of etcd 3.4 sends it with 
   assert.ok(await cluster.runUntil(() => follower!.running?.member.isPublished === true, 5000));
 });
 
-/** As an etcd that was killed before its log said that the last entry is committed. */
+/** Imitates an etcd that was killed before its WAL marked the last entry as committed. */
 function sendWithOlderIndex(leader: SimulatedNode, follower: SimulatedNode, confState?: ConfState): void {
   const { peers } = leader.running!.member;
   const send = peers.sendSnapshot.bind(peers);

@@ -1,4 +1,4 @@
-/** A follower that needs the leader's database, on a disk that has little room for it. */
+/** A follower that needs the leader's database, on a disk with little free space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { segmentFileName } from "../../src/codec/wal/file-name.ts";

@@ -1,10 +1,10 @@
 /**
- * A member whose last write has left entries in the log, and not the hard state behind them; or whose log is behind its
- * database.
+ * A member whose last write left entries in the WAL without the HardState that follows them, or whose WAL lags behind
+ * its database.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-// Loaded by the server when it is wanted: that would take time that is not simulated.
+// The server imports this lazily, which would take real time that is not simulated.
 import "../../src/server/member/bootstrap/force-new-cluster.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts";
@@ -57,7 +57,7 @@ test("a member restarts from its snapshot even if the WAL does not record those 
   const torn = cluster.nodes.find((node) => node !== leader)!;
   await cluster.run(1000);
   cluster.network.isolate(torn);
-  // More than the first segment has room for.
+  // More than fits into the first segment.
   for (let i = 0; i < 70; i++) await put(cluster, leader, "key", "v".repeat(5000));
   await updateTwice(cluster, leader);
   cluster.network.rejoin(torn);
@@ -65,7 +65,7 @@ test("a member restarts from its snapshot even if the WAL does not record those 
   cluster.network.isolate(torn);
   cluster.start(torn);
   await cluster.run(5000);
-  // Without word from a leader it would keep the segment for others.
+  // Until it hears from a leader, the member would keep the segment for lagging peers.
   await cluster.await(torn.running!.member.snapshotFiles.freeDiskSpace(), 1000, "the purge");
   const names = await cluster.await(torn.disk.list("data/member/wal"), 1000, "the files");
   assert.ok(!names.some((name) => name.startsWith("0000000000000000-")), "the first segment is purged");
@@ -111,7 +111,7 @@ test("--force-new-cluster continues after the term of the last entry, which the 
   const [torn, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
   const { member: before } = torn.running!;
   const term = before.node.basicStatus().hardState.term + 1;
-  // It hears of the next term with its first entry.
+  // The member learns of the next term with that term's first entry.
   const { driver } = before.raft;
   const step = driver.step.bind(driver);
   driver.step = (message) => (message.type === MessageType.MsgApp ? step(message) : undefined);
@@ -151,7 +151,7 @@ test("--force-new-cluster makes a member leader even if its log ends before the 
   );
 });
 
-/** A follower whose database has a change of the members and a put, which its log was given by way of `write`. */
+/** A follower whose database has a membership change and a put, while `write` intercepted their WAL appends. */
 async function aheadOfItsLog(write: (append: MemberLog["append"]) => MemberLog["append"]) {
   const { cluster, leader } = await clusterOf(3, 1, { ...WHOLE_LOG, snapshotCount: 10_000 });
   await cluster.run(1000);

@@ -43,8 +43,8 @@ test("the remaining member of two leads again after a power failure just when th
 });
 
 /**
- * The leader is removing a member without any handover. It has just committed that, and its log stands still, or has
- * another fault.
+ * The leader is removing a member without a leadership transfer. It has just committed the removal, and its WAL stalls
+ * or has another fault.
  */
 async function stalledRemoval(whom: "leader" | "follower", fault: Partial<DiskFault> = { stallMs: 3000 }) {
   const { cluster, leader } = await clusterOf(2, 1, {}, { busy: false });

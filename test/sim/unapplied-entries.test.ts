@@ -1,6 +1,6 @@
 /**
- * A member whose log has more than it has applied: it neither answers from the state before, nor takes an old entry for
- * a new request.
+ * A member with unapplied entries in its log must neither serve from the earlier state, nor mistake an old entry for a
+ * new request.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

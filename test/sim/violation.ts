@@ -3,7 +3,9 @@ export class Violation extends Error {
   override readonly name = "Violation";
 }
 
-/** Collects what checkers find in callbacks from which an exception would end elsewhere; the first one counts. */
+/**
+ * Collects violations from callbacks in which an exception would be caught elsewhere. Only the first one is reported.
+ */
 export class Findings {
   first: Violation | undefined = undefined;
 

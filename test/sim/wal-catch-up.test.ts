@@ -46,7 +46,7 @@ async function segmentsOf(cluster: SimulatedCluster, node: SimulatedNode): Promi
   return names.filter((name) => name.endsWith(".wal")).map((name) => `${WAL}/${name}`);
 }
 
-/** Starts the member, and resolves to the number of snapshots that it has received once it is level. */
+/** Starts the member, and resolves to the number of snapshots that it has received once it has caught up. */
 async function bringBack(cluster: SimulatedCluster, node: SimulatedNode): Promise<number> {
   cluster.start(node);
   await checkSame(cluster, cluster.leader!, node);

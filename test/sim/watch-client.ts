@@ -20,7 +20,7 @@ export class WatchClient implements WatchSignals {
   readonly #name: string;
   readonly #shared: ClientWorld;
   readonly #random: SeededRandom;
-  /** Everything before it was delivered. */
+  /** All earlier revisions were delivered. */
   nextRevision: number;
   delivered: number;
   resumes: number;
@@ -29,7 +29,7 @@ export class WatchClient implements WatchSignals {
   #stream: WatchStream | undefined;
   #hangUp: (() => void) | undefined;
   #stopped: boolean;
-  /** It reads one message at a time, with pauses: its watch falls behind, and catches up from the store. */
+  /** A slow client reads one message at a time, with pauses. Its watch falls behind, and catches up from the store. */
   #isSlow: boolean;
 
   constructor(name: string, shared: ClientWorld, random: SeededRandom) {
@@ -57,8 +57,8 @@ export class WatchClient implements WatchSignals {
   }
 
   /**
-   * Notices when the member is gone; changes it now and then; asks for progress, and has its turn of being told of it
-   * unasked.
+   * Periodically resumes the watch on another member, if its member is gone or at random. Also triggers requested and
+   * periodic progress notifications.
    */
   #watchOver(): void {
     if (this.#stopped) return;
@@ -141,7 +141,7 @@ export class WatchClient implements WatchSignals {
         compactRevision > this.nextRevision,
         () => `${this.#name}: cancelled at ${this.nextRevision} with compact revision ${compactRevision}`,
       );
-      // What was compacted is gone; a real client reads the state and goes on behind it.
+      // The compacted events are lost. A real client would list the keys, and resume after that revision.
       this.nextRevision = Math.max(this.nextRevision, compactRevision + 1);
       this.#leave();
       return;

@@ -1,4 +1,4 @@
-/** More large writes come at once than a member proposes (ADR 0052). */
+/** More large writes arrive at once than a member's proposal window holds (ADR 0052). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterOf, requestPut } from "./serving-cluster.ts";
@@ -13,7 +13,7 @@ for (const at of ["leader", "follower"]) {
     const answered: number[] = [];
     const sizes = [...Array.from({ length: 60 }, () => 100_000), 1000, 10];
     const puts = sizes.map((bytes) => requestPut(node, "key", bytes).then(() => answered.push(bytes)));
-    // Less than it would take if room were looked for only at each tick.
+    // Less time than it would take if the proposal window were checked only at each tick.
     await cluster.await(Promise.all(puts), 150, "the puts");
     assert.deepEqual(answered.slice(0, 4), [100_000, 100_000, 1000, 10]);
     await cluster.run(3000);

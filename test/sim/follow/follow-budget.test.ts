@@ -1,4 +1,4 @@
-/** Each safeguard for the source, and the ordinary situation in which it must not be in the way. */
+/** Each safeguard for the source, and the ordinary situation that it must not obstruct. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
@@ -48,7 +48,7 @@ test("a database that takes minutes over a slow link gets its first copy, at lit
   assert.ok(attempts.length <= 3 && attempts.every((ms) => ms < 10_000), String(attempts));
 });
 
-/** Of the first snapshots, each of which `disturb` meets after 200 ms. Undisturbed, one takes a second. */
+/** The deadlines of the first `count` snapshots. `disturb` runs 200 ms into each; an undisturbed one takes a second. */
 async function deadlinesWith(count: number, disturb: (world: FollowWorld) => Promise<void>): Promise<number[]> {
   const world = await withLargeSource(500_000);
   world.bytesPerMs = 500;

@@ -90,7 +90,7 @@ async function busyWorld(seed: number): Promise<{ world: FollowWorld; stopLoad()
 async function endure(world: FollowWorld, faults: readonly Fault[]): Promise<void> {
   const dueMs = faults.map(({ quietMs }) => world.world.now() + quietMs);
   world.onServed = ({ method }) => {
-    // Each fault spares some snapshots, so that the other one meets them.
+    // Each fault skips some snapshots, so that the other fault can hit them.
     for (const i of dueMs.keys()) if (method === "Snapshot" && world.random.chance(0.7)) dueMs[i] = 0;
   };
   for (const endMs = world.world.now() + RUN_MS; world.world.now() < endMs; await world.world.run(100)) {
@@ -118,11 +118,11 @@ function assertBounded({ meter }: FollowWorld, losesPower: boolean): void {
   atMost(
     "the time in snapshots",
     openMs.reduce((sum, ms) => sum + ms, 0),
-    // The next start takes the snapshot for closed, but the source has not been told.
+    // After a restart the standby assumes that its snapshot stream is closed, but the source has not noticed.
     20_000 + 15_000 + RUN_MS / (losesPower ? 3 : 5),
   );
   atMost("the longest watch", Math.max(0, ...meter.of("Watch").map((call) => call.closedMs! - call.openedMs)), 45_000);
-  // Those of a standby that has lost power stay until their deadlines.
+  // The snapshot streams of a standby that has lost power stay open until their deadlines.
   atMost("snapshots at once", meter.concurrency("Snapshot"), 4);
   // One for each restart within a deadline, and one being renewed.
   atMost("watches at once", meter.concurrency("Watch"), 45_000 / RESTART_MS + 2);
@@ -150,7 +150,7 @@ for (const [i, pair] of pairs.entries())
       "the standby has asked for something large",
     );
     stopLoad();
-    // The standby vanishes without a word.
+    // The standby loses power, without closing its connections.
     world.powerless.add(world.follower.process);
     world.follower.kill();
     await world.world.run(60_000);

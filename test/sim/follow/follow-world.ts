@@ -71,7 +71,7 @@ export class FollowWorld implements LinkWorld {
   bytesPerMs: number = Infinity;
   stockBytes: number | undefined = undefined;
   onServed: LinkWorld["onServed"] = undefined;
-  /** It responds at {@link PROXY_URL}. */
+  /** A proxy that listens at {@link PROXY_URL}. */
   proxy: ProxyOptions | undefined = undefined;
   /** The members that the standby has no route to. */
   readonly hidden: Set<string> = new Set();
@@ -219,7 +219,7 @@ export class FollowWorld implements LinkWorld {
     });
   }
 
-  /** Without running the clock. Rejects if the source has no leader, or refuses. */
+  /** Proposes without running the clock. Rejects if the source has no leader, or refuses. */
   async propose(field: RequestField, request: Uint8Array): Promise<void> {
     const { proposer, state } = this.leader!;
     await proposer.request(field, request, { identity: state.auth.rootInfo() });
@@ -233,7 +233,7 @@ export class FollowWorld implements LinkWorld {
     return this.request(RequestField.Put, PutRequest.encode({ key: utf8(key), value: utf8(value), lease }));
   }
 
-  /** Keys, leases and users. */
+  /** Waits until the follower's keys, leases and users equal the source's. */
   async untilEqual(): Promise<void> {
     const isEqual = (): boolean => {
       const theirs = this.leader?.state;
@@ -304,7 +304,7 @@ export class FollowWorld implements LinkWorld {
     for (const [revision, keys] of backup?.line ?? []) if (revision <= restoredRevision) line.set(revision, keys);
   }
 
-  /** Adds a member to the source, and then removes and ends another. */
+  /** Adds a member to the source, and then removes and stops another. */
   async replaceMember(old: SimulatedNode, name: string): Promise<void> {
     const peerUrls = [`http://${name}:2380`];
     const leading = (): SimulatedNode => this.sources.find(({ running }) => running?.member === this.leader)!;
@@ -328,7 +328,10 @@ export class FollowWorld implements LinkWorld {
     await this.until(() => this.leader !== undefined, "the source has a leader");
   }
 
-  /** Another cluster of one with the first member's IDs, as two with default flags have. It is no part of `sources`. */
+  /**
+   * Starts another one-member cluster with the first member's IDs, as happens with default flags. It is not in
+   * `sources`.
+   */
   async startTwin(): Promise<SimulatedNode> {
     const [{ name, config }] = this.sources as [SimulatedNode];
     const twin = this.#node(name, config);

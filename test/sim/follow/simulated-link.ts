@@ -27,13 +27,13 @@ const CHUNK_BYTES_MAX = 8192;
 export interface LinkWorld {
   readonly world: SimulatedClock;
   readonly random: SeededRandom;
-  /** Nothing crosses between standby and source, and no error tells. */
+  /** All traffic between standby and source is dropped, without any error. */
   isCut: boolean;
-  /** Of each call, from the source to the standby. */
+  /** The bandwidth of each call, from the source to the standby. */
   bytesPerMs: number;
-  /** The source passes for stock etcd, with a database of this size if that is larger than its own. */
+  /** If set, the source appears to be stock etcd, and its database to have at least this size. */
   stockBytes: number | undefined;
-  /** The processes whose end their connections do not announce. */
+  /** Processes that lost power, so their connections are not closed. */
   readonly powerless: WeakSet<ProcessClock>;
   readonly meter: SourceMeter;
   /** The paths of all calls. */
@@ -77,7 +77,7 @@ export class SimulatedLink implements SourceLink {
   readonly #aborts: Set<(code: GrpcCode, message: string) => void> = new Set();
   readonly #watch: Timer;
   #closedFor: string | undefined;
-  /** It has lost bytes, so it stays silent. */
+  /** The connection has lost bytes, so it delivers nothing more. */
   #isBroken = false;
 
   constructor(shared: LinkWorld, client: ProcessClock, node: SimulatedNode) {

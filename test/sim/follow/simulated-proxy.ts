@@ -14,7 +14,7 @@ import { enveloped, type LinkWorld, SimulatedLink, unaryOver } from "./simulated
 
 export interface ProxyOptions {
   readonly kind: "balancer" | "grpc-proxy";
-  /** Where calls go now. */
+  /** The members to which calls are currently routed. */
   backends(): readonly SimulatedNode[];
 }
 

@@ -5,7 +5,7 @@ export interface ServedCall {
   /** Such as `Snapshot`. */
   readonly method: string;
   readonly request: Uint8Array;
-  /** Of the source, when the call arrived. */
+  /** The source's revision when the call arrived. */
   readonly revision: number;
   readonly timeoutMs: number | undefined;
   readonly openedMs: number;

@@ -163,7 +163,7 @@ for (const [name, each] of [
           const moments = [0, 1, 2].map((at) => 1 + ((at + seed) % 3));
           for (const node of cluster.nodes) cluster.crash(node, false);
           for (const [at, moment] of moments.entries()) await cluster.putBack(at, each(moment));
-          // The newest one is the last to start.
+          // The member with the newest copy starts last.
           for (const [at, node] of cluster.nodes.entries())
             cluster.world.setTimer(moments[at] === 3 ? 6000 : 0, () => cluster.start(node));
           await cluster.requireKeys(40);

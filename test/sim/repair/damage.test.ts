@@ -214,7 +214,7 @@ test("a member that has lost entries forms no majority with a laggard", async (t
   };
   const config = { walSegmentBytes: 256 * 1024 };
   await healing({ config }, story(true));
-  // Only its database shows it.
+  // In this run, only the member's database reveals the damage.
   await healing({ config }, story(false));
   t.mock.method(RawNode.prototype, "doubt", () => undefined);
   await assert.rejects(healing({ config }, story(false)), violates(/another entry|another history|other changes/));
@@ -269,7 +269,7 @@ for (const [part, prefix] of [
           const victim = seed % 2 === 0 ? cluster.leader! : follower(cluster);
           const { disk } = victim;
           lieAboutWrites(disk, lie, cluster.random.fork(), prefix);
-          // A disk that goes on lying uses up the day's repairs.
+          // A disk that keeps corrupting writes uses up the daily limit of repairs.
           const lying = disk.alterWrite!;
           disk.alterWrite = (path, write) => (cluster.methods.size > 0 ? write : lying(path, write));
           await cluster.fill(

@@ -1,5 +1,6 @@
 /**
- * A member gives up neither its files nor its ID for a quorum that only seems to exist, and runs on no other's data.
+ * A member gives up neither its files nor its ID for a quorum that only seems to exist, and never runs on another
+ * member's data.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -34,16 +34,16 @@ const CONFIG = { walSegmentBytes: 32 * 1024, maxWals: 2, scrubIntervalMs: 0, fea
 const [EARLY_KEYS, ALL_KEYS] = [200, 215];
 const LATE_MS = 8000;
 const RESTART_MS = 3000;
-/** For plans after which nobody has to serve: longer than a member waits for its peers. */
+/** The run time of plans after which no member has to serve: longer than a member waits for its peers. */
 const WATCH_MS = 36_000;
 const HEAL_MS = 120_000;
 
 const expectedValue = (key: string): string => `${VALUE_TEXT}${key} `.repeat(25);
 
 export class PairCluster extends RepairCluster {
-  /** Those that have exited at least once, with the last reason. */
+  /** The nodes that have exited at least once, with the last reason. */
   readonly exits: Map<SimulatedNode, Error> = new Map();
-  /** Those that have served every key in their present life. */
+  /** The members that have served every key since their last start. */
   readonly proven: WeakSet<object> = new WeakSet();
   readonly unreadable: Map<SimulatedNode, string[]> = new Map();
 
@@ -57,7 +57,7 @@ export class PairCluster extends RepairCluster {
 
   override start(node: SimulatedNode): void {
     const { disk } = node;
-    // A bad sector belongs to a file, and goes aside with it.
+    // A bad sector belongs to a file, so the fault ends when that file is moved aside.
     const parts = this.unreadable.get(node) ?? [];
     for (const path of parts)
       disk.inject({ operations: ["read", "readSync"], path, code: "EIO", times: Number.POSITIVE_INFINITY });
@@ -158,7 +158,7 @@ export async function imageOf(disk: SimulatedDisk, folder: string): Promise<Imag
   return image;
 }
 
-/** The files are new ones, as after `cp`. */
+/** Writes the files with new inodes, as `cp` does. */
 export async function install(disk: SimulatedDisk, { files }: Pick<Prepared, "files">): Promise<void> {
   for (const [path, bytes] of files) {
     await makeDurableDirectory(disk, parentOf(`data/${path}`));
@@ -186,7 +186,7 @@ function makeImages(kind: Pick<Plan, "size" | "isAuto">): Promise<Images[]> {
     const current = await cluster.images();
     for (const node of cluster.nodes) {
       node.wipe();
-      // Its clock is that of the life to come.
+      // A wiped node has no running process yet, so this stand-in uses the simulation's clock.
       const fresh = Object.create(node, { process: { value: cluster.world } }) as SimulatedNode;
       Object.defineProperty(fresh, "logger", { value: node.logger });
       const options = { backup, initialClusterToken: node.config.initialClusterToken };
@@ -210,7 +210,7 @@ export async function runPlan(plan: Plan): Promise<void> {
     for (const [at, node] of nodes.entries()) {
       const member = prepare(made.get(kind)![at]!, plan.faults[at]!);
       await cluster.await(install(node.disk, member), 60_000, "a copy");
-      // The faults have struck the member's own files.
+      // Claims the copied directory, so that the member takes the damaged files for its own.
       if (member.files.has(RECORD_PATH))
         await cluster.await(claimDirectory({ fileSystem: node.disk, dirs: { root: "data" } }), 60_000, "a claim");
       cluster.flags.set(node, { forceNewCluster: member.isForced });

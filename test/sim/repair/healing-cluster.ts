@@ -14,7 +14,7 @@ import { beginCall } from "../served-calls.ts";
 import { RepairCluster } from "./repair-cluster.ts";
 
 export const DIRS: DataDir = dataDir("data", "");
-/** So little is cached that reads go to the disk, and segments are so short that the first is soon purged. */
+/** The cache is so small that reads go to the disk, and WAL segments are so short that the first is soon purged. */
 const CONFIG = {
   backendCacheBytes: 1,
   scrubIntervalMs: 3000,
@@ -65,7 +65,10 @@ export class HealingCluster extends RepairCluster {
     else this.exited.set(node, reason);
   }
 
-  /** A member with damaged files may be removed, and its cluster may lack a majority with data. */
+  /**
+   * Disables the base class's checks: a member with damaged files may be removed, and its cluster may lack a majority
+   * with data.
+   */
   protected override onStarted(): void {}
 
   /** Writes a new key through one member, and reads all keys from another. */
@@ -118,7 +121,7 @@ export class HealingCluster extends RepairCluster {
     this.start(node);
   }
 
-  /** No member knows of damage, and all have the same data. */
+  /** Requires that no member reports damage, and that all have the same data. */
   async requireHealed(): Promise<void> {
     const isIntact = ({ alive, running }: SimulatedNode): boolean =>
       alive && running!.member.damage.current === undefined && running!.member.misplacement === undefined;

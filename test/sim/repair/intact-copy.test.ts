@@ -1,4 +1,4 @@
-/** An intact copy is enough for a repair, and an error that passes needs none. */
+/** An intact copy is enough for a repair, and a transient error needs none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageText } from "../bit-rot.ts";

@@ -10,7 +10,7 @@ import { RepairCluster } from "./repair-cluster.ts";
 import { stateOf } from "./runaway-cluster.ts";
 
 const QUOTA_BYTES = 1_000_000;
-/** They take 70% of the quota. */
+/** These keys take 70% of the quota. */
 const KEYS = 85;
 const VALUE_BYTES = 7000;
 
@@ -47,7 +47,7 @@ function assertUnrestricted(node: SimulatedNode): void {
   assert.notEqual(stateOf(node).admission?.guard?.isRestricting, true, "the guard refuses writes");
 }
 
-/** A client that has begun to save a snapshot. The result reads the rest. */
+/** Begins a snapshot download and stalls it. The returned function reads the rest. */
 async function stalledSnapshot(cluster: RepairCluster, node: SimulatedNode): Promise<() => Promise<void>> {
   const { chunks, totalBytes } = await cluster.await(node.running!.maintenance.snapshot(), 1000, "a snapshot");
   const iterator = chunks[Symbol.asyncIterator]();
@@ -77,7 +77,7 @@ test("a file that a snapshot took past the quota raises no alarm: not then, afte
     cluster.start(leader);
     await cluster.require("the restart", () => cluster.isWhole);
     await rewrite(cluster, leader);
-    // Data still fills it.
+    // Real data must still fill the quota.
     for (let i = 0; !stateOf(leader).alarms.isRaised(AlarmType.NOSPACE); i++) {
       assert.ok(i * VALUE_BYTES < 0.4 * QUOTA_BYTES, "the quota has no effect");
       requestPut(leader, `more/${i}`, VALUE_BYTES).catch(() => undefined);

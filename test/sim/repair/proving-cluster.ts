@@ -170,7 +170,7 @@ export class ProvingCluster extends RepairCluster {
   }
 }
 
-/** `story` begins with a cluster that has some keys and a lease. */
+/** Runs `story` on a cluster that has some keys and a lease. */
 export function proving(cluster: ProvingCluster, story: (cluster: ProvingCluster) => Promise<void>): Promise<void> {
   return supervise(cluster, async () => {
     cluster.startAll();

@@ -36,7 +36,10 @@ export class RepairCluster extends SimulatedCluster {
   /** The member that each disk holds. */
   readonly #ids = new Map<SimulatedNode, bigint>();
   readonly #wipedIds = new Set<bigint>();
-  /** May be removed although a disk holds them: it was unmounted, or an operator has asked for it. */
+  /**
+   * IDs that may be removed although a disk holds them, because the disk was unmounted or an operator requested the
+   * removal.
+   */
   readonly #releasedIds = new Set<bigint>();
   readonly #watched = new Set<SimulatedNode>();
   #clusterId: bigint | undefined = undefined;
@@ -133,7 +136,7 @@ export class RepairCluster extends SimulatedCluster {
     await this.await(cluster.removeMember(id), 10_000, "a removal");
   }
 
-  /** A cluster of one that is none of this one's nodes, at the address of `host`. */
+  /** Starts an unrelated one-member cluster at the address of `host`. */
   async startStranger(host: string, { name, token }: { name: string; token: string }): Promise<SimulatedNode> {
     const config = {
       ...CONFIG,

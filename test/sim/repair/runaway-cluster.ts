@@ -32,7 +32,7 @@ export const OVERSHOOT_BYTES = 80_000;
 export const MINUTE_MS = 60_000;
 export const WIDGETS = "/registry/example.com/widgets/";
 export const NO_SPACE = "etcdserver: mvcc: database space exceeded";
-/** The second one takes a third of the reserve. */
+/** Two runaway resources. The second takes a third of the reserve. */
 export const TWO_RUNAWAYS: string[] = [WIDGETS, "/registry/secrets/"];
 export const NO_RESCUE = { rescueCompaction: "never" } as const;
 
@@ -45,7 +45,7 @@ export const logged = (cluster: RepairCluster, text: string): RepairCluster["log
 class Clients {
   /** The calls by resource. A call whose member crashed never finishes. */
   readonly calls: Map<string, FakeCall[]> = new Map();
-  /** Of any member, after any commit. */
+  /** The largest database file of any member, after any commit. */
   largestFileBytes = 0;
   readonly #cluster: RepairCluster;
 
@@ -71,7 +71,7 @@ class Clients {
     return call.error?.message ?? "ok";
   }
 
-  /** Repeats a write until the result's `cancel()`. */
+  /** Repeats a write until `cancel()` is called on the result. */
   every(periodMs: number, write: (round: number) => void): { cancel(): void } {
     let round = 0;
     return this.#cluster.world.setRepeating(periodMs, () => write(round++));
@@ -197,7 +197,9 @@ export async function fillWithLargeObjects(
   }
 }
 
-/** On a cluster of one. It removes the lease renewals between the objects, and so copies nearly every leaf. */
+/**
+ * Compacts a one-member cluster. That removes the lease renewals between the objects, and so copies nearly every leaf.
+ */
 export async function compactOnce(cluster: RepairCluster, clients: Clients): Promise<void> {
   const { store } = stateOf(cluster.leader!);
   assert.equal(await clients.outcome(clients.compactTo(store.revision)), "ok");

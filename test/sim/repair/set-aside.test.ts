@@ -20,7 +20,7 @@ async function fillDisk(disk: SimulatedDisk): Promise<void> {
   for (const path of FILES) await writeSmallFile(disk, path, path);
 }
 
-/** Resolves when the work has ended, or its disk has died. */
+/** Resolves when the work has finished, or its disk has died. */
 async function run<T>(clock: SimulatedClock, work: Promise<T>, isDead = () => false): Promise<T | undefined> {
   let isSettled = false;
   const settle = (): void => {

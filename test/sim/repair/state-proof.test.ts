@@ -119,7 +119,7 @@ test("two members that differ serve nothing and say why, until the third decides
     const { appliedIndex } = member;
     await cluster.run(30_000);
     assert.equal(member.appliedIndex, appliedIndex, "the wait writes no entries");
-    // A restart does not end the doubt.
+    // The member's state remains unproven after a restart.
     cluster.crash(a, true);
     cluster.start(a);
     await cluster.run(10_000);

@@ -240,7 +240,7 @@ for (const isOneCurrent of [false, true])
       for (const [at, node] of nodes.entries()) {
         if (at === 0 && isOneCurrent) continue;
         await cluster.putBack(node, old[at]!);
-        // A snapshot of a volume keeps its inodes.
+        // Imitates a volume snapshot, which keeps its inodes.
         await cluster.await(claimDirectory({ fileSystem: node.disk, dirs: { root: "data" } }), 5000, "a claim");
       }
       for (const node of nodes.slice(1)) cluster.start(node);
