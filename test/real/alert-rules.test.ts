@@ -43,7 +43,7 @@ const CASES: Readonly<Record<string, Case>> = {
     quiet: { etcd_server_proposals_applied_total: perMinute(600) },
   },
   EtcdMemberNotGaining: oneMember('etcd_ts_catch_up_not_gaining{member="7",cause="slow"}', level(0), level(1)),
-  // All members name the sick one, which is one alert.
+  // All members report the same sick member, which must raise one alert.
   EtcdMemberSick: {
     firing: { 'etcd_ts_member_sick{member="7",cause="cpu-starved"}': level(1) },
     quiet: { 'etcd_ts_member_sick{member="7",cause="unreachable"}': level(1) },

@@ -1,6 +1,6 @@
 /**
- * Tokens and password hashes that pass between ours and a real etcd: a JWT signed by one is taken by the other, a
- * bcrypt hash made here lets a user in there. Needs the reference etcd.
+ * Tokens and password hashes are interchangeable with real etcd: each accepts a JWT that the other signed, and etcd
+ * accepts our bcrypt hashes. Needs the reference etcd.
  */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -88,7 +88,7 @@ test("etcd accepts logins against our bcrypt hashes", { skip }, async () => {
     const passwords = new PasswordHasher({ bcrypt, random: new NodeRandom(), logger: SILENT_LOGGER, cost: 5 });
     const hash = Buffer.from(await passwords.hash(`by ${bcrypt.name}`)).toString("base64");
     const root = (await login("root", "rootpw")) as string;
-    // Without a password etcd passes the hash on as it came.
+    // Without a plain password, etcd stores the given hash unchanged.
     await post("/v3/auth/user/changepw", { name: "alice", hashedPassword: hash }, root);
     assert.equal(typeof (await login("alice", `by ${bcrypt.name}`)), "string", bcrypt.name);
     assert.equal(await login("alice", "first"), undefined);

@@ -14,7 +14,7 @@ import { eventually, temporaryFolder } from "./reference.ts";
 export const ACCOUNT = "testaccount";
 
 export interface Azurite extends AsyncDisposable {
-  /** Of an empty archive. */
+  /** The URL of an empty archive. */
   readonly url: string;
   /** Signs with the account's key. */
   readonly container: ContainerClient;
@@ -22,7 +22,7 @@ export interface Azurite extends AsyncDisposable {
   readonly authority: CertificateAuthority;
 }
 
-/** It accepts the account's key, and any bearer token with the right issuer, audience and times. */
+/** Starts Azurite, which accepts the account's key, and any bearer token with the right issuer, audience and times. */
 export async function startAzurite(): Promise<Azurite> {
   useAzureVariables({ AZURE_STORAGE_KEY: AZURE_KEY });
   const { path, remove } = temporaryFolder("azurite");

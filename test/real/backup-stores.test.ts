@@ -99,7 +99,8 @@ for (const [name, program, start] of [
       await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
       assert.deepEqual((await client.range({ prefix: "/" })).kvs, kvs);
       const { histories } = await archived(url, 1e9);
-      // At its new address the cluster could be a test copy, so it replaces the old history only by a choice.
+      // At its new address the cluster could be a test copy, so its backup history replaces the old one only after
+      // `backup choose`.
       await backup("choose", url, `--history=${histories.at(-1)!.id}`);
     }
     assert.match(await backup("prune", url, "--yes", `--history=${history}`), new RegExp(`^remove +${history}`, "m"));

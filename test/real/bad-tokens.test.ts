@@ -1,6 +1,6 @@
 /**
- * Tokens of every badness, to a real etcd and to ours, by the same key: equal refusals for every kind of call, and both
- * go on. Needs the program etcd (see reference.ts).
+ * Every kind of invalid token, to real etcd and to ours with the same signing key. Both must reject every kind of call
+ * alike, and keep running. Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -25,7 +25,7 @@ type Claims = Readonly<Record<string, unknown>>;
 const signed = (claims: Claims, key = own.privateKey, expires = NOW + 3600): Promise<string> =>
   new SignJWT({ ...claims }).setProtectedHeader({ alg: "ES256", typ: "JWT" }).setExpirationTime(expires).sign(key);
 
-/** Users and roles change seven times until authentication is on: that revision is the present one. */
+/** Users and roles change seven times until authentication is on, which gives the current auth revision. */
 async function tokens(revision: number): Promise<Readonly<Record<string, string>>> {
   const claims = { username: "root", revision };
   const good = await signed(claims);
@@ -111,7 +111,7 @@ async function outcomes(command: readonly string[]): Promise<Readonly<Record<str
       const refused = rpc.AuthenticateRequest.encode({ name: "root", password });
       found[`login with "${password}"`] = await ask(`${auth}Authenticate`, refused, "");
     }
-    // After all that the server serves who has a right to it.
+    // The server must still serve an authorized caller afterwards.
     assert.equal(await ask("/etcdserverpb.KV/Put", rpc.PutRequest.encode({ key: utf8("b") }), token), "OK");
     channel.close();
     return found;

@@ -1,7 +1,6 @@
 /**
- * Our bolt files in the hands of real bbolt, etcd and their tools, and theirs in ours: the same file goes back and
- * forth. Needs the reference programs, and Go with bbolt 1.5.0 for those that write by bbolt itself
- * (test/real/go/bolt).
+ * Real bbolt, etcd and their tools use our bolt files, and we use theirs: the same file goes back and forth. Needs the
+ * reference programs, and Go with bbolt 1.5.0 for the tests that write with bbolt itself (test/real/go/bolt).
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync } from "node:fs";
@@ -140,7 +139,7 @@ test("real bbolt waits for a file that we have open, and we refuse a file that i
   const path = join(folder.path, "locked.db");
   const backend = await open(path);
   await assert.rejects(open(path), BoltLockedError);
-  // The command waits for the lock for ever; it must not get it within a second.
+  // The command waits for the lock indefinitely; it must not get it within a second.
   const waited = run(["timeout", "1", reference("bbolt")!, "check", path]);
   assert.equal(waited.code, 124, waited.stdout + waited.stderr);
   await backend.close();
@@ -191,7 +190,7 @@ test("a database of real etcd, copied entry by entry into a file of ours, has th
   // And real etcd runs on what ours wrote into its own folder.
   const again = await open(theirs);
   for (let i = 0; i < 5; i++) {
-    // The same consistent index, by its present value: a commit that changes pages but not what they mean.
+    // Rewrites the consistent index with its current value: a commit that changes pages but not the data.
     const index = again.get(Bucket.Meta, utf8("consistent_index"))!.slice();
     again.put(Bucket.Meta, utf8("consistent_index"), index);
     again.endBatch();

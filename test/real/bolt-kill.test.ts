@@ -75,7 +75,7 @@ function killedRun(path: string, afterMs: number): Promise<number> {
     let acknowledged = 0;
     let started = false;
     child.stdout.on("data", (bytes: Buffer) => {
-      // From the first batch on, so that the start of the process does not count.
+      // The delay counts from the first batch, so that it excludes the start of the process.
       if (!started) setTimeout(() => child.kill("SIGKILL"), afterMs);
       started = true;
       for (const line of bytes.toString().split("\n")) if (line !== "") acknowledged = Number(line);

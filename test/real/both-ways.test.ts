@@ -32,7 +32,7 @@ function stateOf(endpoint: string): State {
     revision: hash.hash_revision ?? hash.header.revision,
     compactRevision: hash.compact_revision,
     keys: ctl(endpoint, "get", "", "--prefix", "-w", "fields").replace(/"(ClusterID|MemberID|RaftTerm)" : \d+\n/g, ""),
-    // Listed by time of expiry, which a restart renews in no fixed order: compared as a set.
+    // Leases are listed by expiry time, which a restart renews in no fixed order, so they are compared as a set.
     leases: ctl(endpoint, "lease", "list").split("\n").sort().join("\n"),
     alarms: ctl(endpoint, "alarm", "list"),
   };

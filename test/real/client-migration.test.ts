@@ -29,7 +29,7 @@ test("a program prints the same output with etcd3 and with this client", { skip,
     const printed = Object.entries(programs).map(([name, code]) => {
       const path = join(folder.path, `${name}.mjs`);
       writeFileSync(path, code.replaceAll("http://127.0.0.1:2379", `http://${member.endpoint}`));
-      // Keys of the first would be in the way of the second.
+      // The first program's keys would interfere with the second.
       const cleaned = spawnSync(process.execPath, [
         join(repository, "dist/cli/etcdctl.js"),
         `--endpoints=${member.endpoint}`,

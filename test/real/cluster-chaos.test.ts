@@ -1,7 +1,7 @@
 /**
- * Three members as processes under a steady load, and what a cluster must live through: after every round nothing
- * acknowledged is lost, revisions never go back, histories are linearizable (own checker and porcupine), HashKV is
- * equal, and calls end by their deadline.
+ * Three member processes under a steady load and the faults that a cluster must survive. After every round, no
+ * acknowledged write is lost, revisions never go back, histories are linearizable (our checker and porcupine), HashKV
+ * is equal, and calls end by their deadline.
  *
  * CHAOS_ROUNDS (default 2) rounds of each fault; CHAOS_SEED chooses the run and is printed; CHAOS_KIND=real does the
  * same to real etcd, for comparison, and ours,real to a cluster of both. One fault: `--test-name-pattern`.
@@ -34,7 +34,7 @@ import { temporaryFolder } from "./reference.ts";
 const rounds = Number(process.env["CHAOS_ROUNDS"] ?? 2);
 const seed = freshSeed("CHAOS_SEED");
 const ELECTION_TIMEOUT_MS = 1000;
-/** More split votes in a row are a fault, not bad luck. */
+/** More consecutive split votes than this indicate a bug, not bad luck. */
 const ELECTIONS_MAX = 3;
 const HAND_OVER_MS_MAX = 500;
 const kinds = (process.env["CHAOS_KIND"] ?? "ours").split(",") as Kind[];
@@ -47,7 +47,7 @@ after(() => folder.remove());
 const withoutPorcupine = buildPorcupine(folder.path);
 
 /**
- * In every round, apart from the time for which the machine gave the survivors no processor. The limit is for one
+ * Requires a new leader within the limit in every round, not counting the survivors' CPU waits. The limit is per
  * election: Raft's random timeouts make a split vote rare, not impossible.
  */
 function leadsWithin(outcomes: readonly Outcome[], limitMs: number): void {

@@ -1,9 +1,9 @@
 /**
- * Clusters of ours and of real etcd in which one bit of one member's database is flipped: the check at a start, the
- * periodic one and that of compactions find that member, whoever is of which kind and whoever leads, and what the
- * others hold stays what the cluster holds.
+ * Mixed clusters of ours and real etcd, in which one bit of one member's database is flipped. The initial, periodic and
+ * compaction hash checks each find that member, whichever implementation it runs and whoever leads. The other members'
+ * data remains the cluster's data.
  *
- * One case is left out: a corrupt leader that is real etcd names a sound follower in its periodic check (ADR 0030).
+ * One case is left out: a corrupt etcd leader blames an intact follower in its periodic check (ADR 0030).
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -20,14 +20,14 @@ const skip = missing("etcd");
 const timeout = 240_000;
 const KEY = utf8("shared");
 const SOUND = "a value that all members hold alike";
-/** The same with the lowest bit of its first letter flipped. */
+/** The same value with the lowest bit of its first letter flipped. */
 const FLIPPED = `${String.fromCharCode(SOUND.charCodeAt(0) ^ 1)}${SOUND.slice(1)}`;
 const MIXES: readonly (readonly Kind[])[] = [
   ["ours", "real", "ours"],
   ["real", "ours", "real"],
 ];
 
-/** Stops a member, exchanges a text in its database and leaves it stopped. */
+/** Stops a member, replaces a text in its database and leaves it stopped. */
 async function alterDatabase(cluster: ProcessCluster, member: ProcessMember, from: string, to: string): Promise<void> {
   if (member.process !== undefined) await cluster.stop(member, "SIGTERM");
   const path = join(member.dataDir, "member/snap/db");
@@ -67,8 +67,8 @@ async function prepare(cluster: ProcessCluster): Promise<void> {
 }
 
 /**
- * The alarm names the victim and stops writes; with the victim's database repaired, all go on with what was there
- * before.
+ * The alarm names the victim and stops writes. Once the victim's database is repaired, all members continue with the
+ * earlier data.
  */
 async function findsAndRecovers(cluster: ProcessCluster, victim: ProcessMember): Promise<void> {
   assert.deepEqual(await namedCorrupt(cluster), [victim.name]);
@@ -86,7 +86,7 @@ async function findsAndRecovers(cluster: ProcessCluster, victim: ProcessMember):
   const { hashes } = await cluster.hashes();
   assert.equal(new Set(hashes).size, 1);
   for (const member of cluster.members) assert.equal(await valueAt(member), SOUND);
-  // No check that is still under way raises it again.
+  // No check that is still in progress may raise the alarm again.
   await pause(1500);
   assert.deepEqual(await alarms(cluster.running[0]!, AlarmAction.GET), []);
 }
@@ -161,8 +161,8 @@ for (const mix of MIXES) {
     skip,
     timeout,
   }, async () => {
-    // The victim ends its compaction last. A check that finds its hash and only one other has no majority, and names
-    // nobody.
+    // The victim finishes its compaction last. A check that has its hash and only one other has no majority, and names
+    // no member.
     let isVictim = false;
     const cluster = await start(["--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=500ms"], () =>
       isVictim ? ["--compaction-batch-limit=1", "--compaction-sleep-interval=500ms"] : [],

@@ -1,7 +1,7 @@
 /**
- * Crashes under a mixed load, again and again: every acknowledged write is there after the restart, revisions never go
- * back, an unacknowledged write happened whole or not at all, and `bbolt check` passes. CRASH_SEED chooses the run; the
- * seed is printed.
+ * Repeatedly crashes a member under a mixed load. After each restart, every acknowledged write must exist, revisions
+ * must not go back, an unacknowledged write must be applied entirely or not at all, and `bbolt check` must pass.
+ * CRASH_SEED chooses the run; the seed is printed.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ export interface Crashes {
   readonly rounds: number;
   readonly dataDir: string;
   readonly flags?: readonly string[];
-  /** When the member has ended. */
+  /** Runs after the killed member has exited. */
   readonly afterKill?: () => Promise<void>;
 }
 
@@ -55,7 +55,7 @@ export async function crashRounds(t: TestContext, { rounds, dataDir, flags = [],
     ];
     const member = await startMember({ command: OUR_ETCD, dataDir, args, clientPort, peerPort });
     const client = new GrpcJsClient(member.endpoint);
-    // Also when a check fails.
+    // Stops the member even if a check fails.
     t.after(() => member.stop("SIGKILL"));
     revisionSeen = await verify(client, expected, revisionSeen, `seed ${seed}, round ${round}`);
     let stop = false;
@@ -102,7 +102,8 @@ export async function crashRounds(t: TestContext, { rounds, dataDir, flags = [],
       }
     };
     const chores = async (): Promise<void> => {
-      // In turns, each round from another one on: a kill finds each of them under way.
+      // The maintenance calls take turns, and each round starts with a different one, so that kills interrupt all
+      // kinds.
       for (let turn = round; !stop; turn++) {
         try {
           if (turn % 3 === 0) {
@@ -154,7 +155,9 @@ function putOf(key: string, value: string): { key: Uint8Array; value: Uint8Array
   return { key: utf8(key), value: utf8(value) };
 }
 
-/** Compares the store with what may be there; afterwards everything is certain. Returns the revision. */
+/**
+ * Checks the store against the allowed values, then narrows each expectation to the value found. Returns the revision.
+ */
 async function verify(
   client: GrpcJsClient,
   expected: Map<string, Expectation>,

@@ -1,7 +1,7 @@
 /**
- * The rounds of `crash-rounds.ts` with kill -9, which leaves all that was written to the system, and with a file system
- * that then loses power, which leaves only what was synced. CRASH_ROUNDS (default 25) sets the number of kills; each
- * file system has half of that.
+ * The rounds of `crash-rounds.ts` with kill -9, which keeps all data that reached the kernel, and with a file system
+ * that then loses power, which keeps only synced data. CRASH_ROUNDS (default 25) sets the number of kills; each file
+ * system gets half of that.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

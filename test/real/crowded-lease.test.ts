@@ -1,4 +1,6 @@
-/** More than a `Set` can take: it holds 2^24 items, and counts up to half as many that were deleted. */
+/**
+ * A lease with more keys than a `Set` can hold. Its limit is 2^24 items, and up to half as many deleted ones count too.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";

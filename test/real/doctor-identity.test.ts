@@ -120,7 +120,7 @@ test("doctor sees a member that was forced into a cluster of its own, and accept
   const { cluster } = await start(t, ["real", "real", "ours"], { flagsOf });
   const [lost, ...rest] = cluster.members as [ProcessMember, ProcessMember, ProcessMember];
   await cluster.stop(lost, "SIGTERM");
-  // At its old address, it would tell the others that they were removed, and they would exit.
+  // At its old address, this member would tell the others that they were removed, and they would exit.
   const forced = await cluster.plan("real");
   cpSync(lost.dataDir, forced.dataDir, { recursive: true });
   cluster.spawn(forced, "new", [forced]);

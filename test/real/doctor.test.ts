@@ -42,7 +42,7 @@ async function doctor(endpoints: string, ...flags: string[]): Promise<Report> {
   assert.equal(ran.stderr, "");
   const report = JSON.parse(ran.stdout) as Report;
   assert.equal(ran.code, EXIT_CODES[report.status]);
-  // It holds for as long as the test's machine is busy.
+  // Drops the findings that persist for as long as the test's machine is busy.
   return { ...report, findings: report.findings.filter(({ code }) => code !== "short-of-cpu") };
 }
 

@@ -1,5 +1,6 @@
 /**
- * `etcdctl check perf` and `check datascale` beside the original: what they print and how they end; numbers are masked.
+ * `etcdctl check perf` and `check datascale` compared with etcd's etcdctl: their output and exit codes. Numbers are
+ * masked.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -12,7 +13,7 @@ import { type Ended, type Maker, type Running, Tool } from "./side-by-side.ts";
 
 const skip = missing("etcd", "etcdctl");
 const folder = temporaryFolder("etcdctl-check");
-/** One for each, so that both run at once. */
+/** One member for each etcdctl, so that both can run at once. */
 const members = new Map<Maker, Member>();
 const MAKERS: readonly Maker[] = ["original", "ours"];
 
@@ -28,7 +29,7 @@ after(async () => {
   folder.remove();
 });
 
-/** The same with both makes at once, each on its own server. */
+/** Runs the scenario with both implementations at once, each on its own server, and compares the results. */
 async function same(scenario: (tool: Tool, at: string) => Promise<Ended>): Promise<Ended> {
   const [original, ours] = await Promise.all(
     MAKERS.map(async (maker) => {
@@ -41,7 +42,7 @@ async function same(scenario: (tool: Tool, at: string) => Promise<Ended>): Promi
   return ours!;
 }
 
-/** The original draws bars on stderr. */
+/** etcd's etcdctl draws progress bars on stderr. */
 function withoutBars(text: string): string {
   return text
     .replace(/^.*\d+ \/ \d+.*$/gm, "")
@@ -49,7 +50,7 @@ function withoutBars(text: string): string {
     .replace(/^\n/, "");
 }
 
-/** Numbers, and how fast a laden machine happened to be. */
+/** Masks the numbers, and the results that depend on the machine's load. */
 function masked(text: string): string {
   return text
     .replace(/(?:FAIL: Throughput too low: |PASS: Throughput is )\d+ writes\/s/g, "THROUGHPUT")
@@ -59,7 +60,7 @@ function masked(text: string): string {
     .replace(/(memory used : )-?\d+\.\d\d/g, "$1N");
 }
 
-/** Good or bad is the machine's doing. */
+/** Masks PASS or FAIL, which depends on the machine's speed, after checking that the exit code matches it. */
 function withoutVerdict(ended: Ended): Ended {
   const verdict = /^(PASS|FAIL)\n?$/m.exec(ended.stdout)?.[1];
   assert.equal(ended.end, verdict === "PASS" ? 0 : 1, `${verdict} and exit code ${ended.end}`);

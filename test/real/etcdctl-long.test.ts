@@ -1,4 +1,4 @@
-/** Commands of etcdctl that run for a while or talk to whoever sits before them, beside the original. */
+/** Long-running and interactive etcdctl commands, compared with etcd's etcdctl. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
@@ -61,7 +61,7 @@ async function put(key: string, value: string): Promise<void> {
   assert.equal((await admin.run([at, "put", key, value])).stdout, "OK\n");
 }
 
-/** Ends the program with a signal and gives its end. */
+/** Stops the program with a signal, and returns its exit status and output. */
 function interrupted(running: Running, signal: NodeJS.Signals = "SIGINT"): Promise<Ended> {
   running.signal(signal);
   return running.ended;
@@ -92,7 +92,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
         const { stdout } = await admin.run([at, "get", "door/", "--prefix", "--count-only", "-w", "fields"]);
         if (stdout.includes('"Count" : 2')) break;
       }
-      // Its watch has to be there too: what a signal meets before is a matter of luck.
+      // Waits for the waiter's watch to start too: the effect of an earlier signal depends on timing.
       await delay(500);
       const gaveUp = await interrupted(waiting, signal);
       const line = await admin.run([at, "get", "door/", "--prefix", "--count-only", "-w", "fields"]);
@@ -277,7 +277,7 @@ test("txn -i prompts for each part and reads it line by line", { skip, timeout: 
 
 // ---- terminals ------------------------------------------------------------------------------------------------------
 
-/** On a terminal, answering its questions in turn. What the terminal echoes is part of stdout. */
+/** Runs a command on a terminal, and replies to its prompts in turn. The terminal's echo is part of stdout. */
 async function dialogue(
   tool: Tool,
   args: string[],
@@ -288,7 +288,7 @@ async function dialogue(
   for (const [question, answer] of turns) {
     asked.push(question);
     await running.prints(new RegExp(asked.join("[^]*?")));
-    // Between the question and the change of the terminal's mode.
+    // Waits for the program to change the terminal's mode after its prompt.
     await delay(300);
     running.type(`${answer}\r`);
   }

@@ -1,6 +1,6 @@
 /**
- * `etcdctl make-mirror` beside the original: what arrives in which transactions, how it goes on, is interrupted and
- * refused.
+ * `etcdctl make-mirror` compared with etcd's: which keys arrive in which transactions, and how it resumes, is
+ * interrupted and is refused.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -76,7 +76,7 @@ const FIVE_PUTS = `\n${[1, 2, 3, 4, 5].map((i) => `put p/t${i} v`).join("\n")}\n
 
 type Flags = (revision: number, tool: Tool) => string[];
 
-/** Mirrors what is there and a transaction, a put and a delete that follow; then interrupts. */
+/** Mirrors the existing keys and a following transaction, put and delete; then interrupts the command. */
 async function mirror(tool: Tool, flags: Flags, waitFor: string): Promise<Mirrored> {
   await emptyBoth(tool);
   await put(tool, "p/a", "1");
@@ -135,7 +135,7 @@ test("make-mirror copies more than one page, and resumes with --rev after an int
     first.signal("SIGTERM");
     const ends = [await first.ended];
     const copied = (await stored(tool, to)).length;
-    // Written while nobody mirrors.
+    // This write happens while no mirror is running.
     await tool.run([at(from), "del", "k/1-1"]);
     await put(tool, "marker", "two");
     const second = tool.start([at(from), "make-mirror", `--rev=${revision + 1}`, to.endpoint]);
@@ -272,7 +272,7 @@ test("make-mirror with users on both sides, and TLS at the destination", { skip,
       "a foreign authority, with a user": [...user, "--dest-user=some:body", `--dest-cacert=${files.strangerCa}`],
     };
     for (const [title, flags] of Object.entries(CASES_OF_ACCESS)) {
-      // Where the original has ended by itself, ours gets the time that it needs.
+      // If etcd's etcdctl exited by itself, ours gets as much time as it needs.
       let limitMs = 4000;
       const { original: theirs, ours } = await both("etcdctl", async (tool) => {
         const running = tool.start([at(source), "make-mirror", ...flags, url], { stdin: "" });

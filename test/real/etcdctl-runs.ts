@@ -21,9 +21,9 @@ export interface Outcome {
 }
 
 /**
- * Ids come from the peer URL and the cluster's token: one is taken that gives ids of full length, so that masked
- * outputs have one length too, and a member at the end of the order, so that one which is added, whose id comes from
- * the time, stands before it (but for one run in 65,536).
+ * IDs derive from the peer URL and the cluster token. Finds a token that gives IDs of full length, so that masked
+ * outputs have a constant length. The member's ID also sorts last, so that an added member, whose ID depends on the
+ * time, is listed before it (except in one run of 65,536).
  */
 function tokenOfLongIds(peerUrl: string): string {
   for (let n = 0; ; n++) {
@@ -34,7 +34,7 @@ function tokenOfLongIds(peerUrl: string): string {
   }
 }
 
-/** The storage version is the last thing that a start sets. */
+/** The storage version is set last during a start. */
 async function hasStarted(clientUrl: string): Promise<boolean> {
   const response = await fetch(`${clientUrl}/version`).catch(() => undefined);
   return /"storage":"3\.7/.test((await response?.text()) ?? "");
@@ -115,13 +115,13 @@ function runStep(
   };
 }
 
-/** Log lines of the Go client; with --debug, which shows the flags first, also the many of grpc-go. */
+/** Removes the Go client's log lines. With --debug, which prints the flags first, it also removes grpc-go's. */
 function withoutLogs(stderr: string): string {
   if (stderr.startsWith("ETCDCTL_")) return (stderr.match(/^(?:ETCDCTL_|Error: ).*\n/gm) ?? []).join("");
   return stderr.replace(/^\{"level":.*\n/gm, "");
 }
 
-/** Ids, times, sizes, ports, paths, hashes and positions in the raft log. */
+/** Masks IDs, times, sizes, ports, paths, hashes and Raft log positions. */
 function mask(text: string, dir: string, ports: Readonly<Record<string, string>>): string {
   let out = text.replaceAll(dir, "TMP");
   for (const [port, name] of Object.entries(ports)) out = out.replaceAll(`:${port}`, `:${name}`);

@@ -8,7 +8,7 @@ export interface Step {
   readonly args: readonly string[];
   readonly stdin?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Takes a value for a placeholder out of stdout: the first group. */
+  /** Captures a placeholder's value from stdout, with the pattern's first group. */
   readonly capture?: { readonly name: string; readonly pattern: string };
   /** No --endpoints are added. */
   readonly bare?: true;
@@ -157,8 +157,8 @@ for (const wrong of [
   "\nput a 1\nput a 2\n\n\n", "\nget --nope x\n", 'mod("a" ) > "0"\n', "\nget a", "\nput a b\n\n\n",
 ]) piped("txn", wrong); // biome-ignore format: a list
 
-// Spaces matter around an operator only; what a put without a value reads is left of stdin after the lines were
-// buffered.
+// Spaces matter only around an operator. A put without a value reads whatever is left of stdin after the transaction's
+// lines were buffered.
 for (const lines of [
   '  mod("a") > "0"  \n\nget a\n\n\n', 'mod("a")>"0"\n\n\n\n', 'mod("a") >"0"\n\n\n\n', 'mod("a") > "-1"\r\n\r\nget a\r\n\r\n\r\n',
   "val(`a`) = `x`\n\nget a\n\n\n", "val('a') = 'x'\n\n\n\n", 'mod("a\\x00") = "0"\n\n\n\n', "\nput a\n\nput b 3\n\n", '\nput "a\n\n\n',
@@ -263,7 +263,7 @@ steps.push({
   args: ["member", "add", "new", "--learner", "--peer-urls={PEER}"],
   capture: { name: "LEARNER", pattern: "Member +([0-9a-f]+) added" },
 });
-// A second member of one second and one URL would have the same id.
+// Lets a second pass: a member added in the same second with the same URL would get the same ID.
 bare("--endpoints={DEAD} --command-timeout=1200ms get a");
 run(
   "member add new --learner --peer-urls={PEER}",

@@ -1,4 +1,4 @@
-/** etcdctl with certificates, and with endpoints from SRV records, beside the original. */
+/** etcdctl with certificates, and with endpoints from SRV records, compared with etcd's etcdctl. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -48,7 +48,7 @@ const old = pair(
 );
 const notForClients = pair("server-only", authority.issue({ commonName: "server-only", clientAuth: false }));
 
-/** A member of one with TLS for its clients; gives host and port. */
+/** Starts a single member with client TLS, and returns its host and port. */
 async function secureMember(name: string, own: Pair, args: string[] = []): Promise<string> {
   const port = await freePort();
   const url = `https://localhost:${port}`;
@@ -144,7 +144,7 @@ const CASES: readonly [title: string, server: Server, scheme: string, flags: str
   ],
 ];
 
-/** Of lines that the Go client logs on stderr nothing is left but texts that etcdctl prints itself. */
+/** Drops the Go client's log lines from stderr, and keeps the texts that etcdctl itself prints. */
 function masked(ended: Ended): Ended {
   const mask = (text: string): string =>
     text.replace(/localhost:\d+/g, "SERVER").replace(/took = [^,\n]+|\d+(?:\.\d+)?[mµ]?s\b/g, "TIME");
@@ -186,7 +186,7 @@ test("environment variables name the files too", { skip }, async () => {
 
 // ---- SRV records ----------------------------------------------------------------------------------------------------
 
-/** The system's resolver file is ours in a mount namespace of the program alone. */
+/** The program runs in its own mount namespace, in which the system's resolver file points to this address. */
 const RESOLVER = "127.0.53.99";
 const skipSrv = skip || canReplaceResolver();
 
@@ -247,7 +247,7 @@ test("endpoints come from SRV records", { skip: skipSrv, timeout: 120_000 }, asy
       });
       assert.deepEqual(ours, original, title);
     }
-    // In both cases, the original goes to the default endpoint.
+    // In both cases, etcd's etcdctl uses the default endpoint.
     const tool = new Tool("etcdctl", "ours");
     const run = (...words: string[]) =>
       tool.inside(["unshare", "-m", "sh", "-c", shell, "sh", ...tool.command, ...words]);

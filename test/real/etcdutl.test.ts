@@ -1,7 +1,6 @@
 /**
- * Our etcdutl beside the real one, on files of both: standard output, error texts and exit statuses are compared byte
- * for byte (log lines and
- * usage of the memory map aside); what is restored starts under both etcds.
+ * Our etcdutl compared with the real one, on files from both. Standard output, error texts and exit statuses must match
+ * byte for byte, apart from log lines and the usage of the memory map. Restored data must start under both servers.
  */
 
 import assert from "node:assert/strict";
@@ -97,7 +96,7 @@ const COMMANDS: readonly string[] = [
   "help snapshot restore",
   "help hashkv",
   "help migrate",
-  // Not `help nothing`: cobra has not given the root its own --help by then, ours has.
+  // `help nothing` is left out: at that point cobra has not yet added --help to the root command, and ours has.
   "snapshot",
   "snapshot status",
   "snapshot status a b",
@@ -144,7 +143,7 @@ const COMMANDS: readonly string[] = [
   "snapshot restore FILE --data-dir OUT --name other",
   "snapshot restore FILE --data-dir OUT --initial-cluster other=http://localhost:2380",
   "snapshot restore FILE --data-dir OUT --initial-cluster nourl",
-  // with two URLs the original names them in random order
+  // With two URLs, etcd's etcdutl would list them in random order.
   "snapshot restore FILE --data-dir OUT --initial-cluster default=http://localhost:1",
   "snapshot restore FILE --data-dir OUT --initial-advertise-peer-urls http://localhost:1",
   "snapshot restore FILE --data-dir OUT --initial-advertise-peer-urls localhost:1",
@@ -163,7 +162,7 @@ for (const command of COMMANDS) {
     for (const name of command.includes("FILE") || /[A-Z]{4}/.test(command) ? ["theirs", "mine"] : [""]) {
       const results: Ran[] = [];
       for (const side of ["ours", "real"]) {
-        // Each works on a copy of its own: the real one writes to what it hashes.
+        // Each tool works on its own copy, because the real one writes to the file that it hashes.
         const copy = (from: string): string => {
           const to = at(`${side}-${results.length}-${from}`);
           cpSync(at(from), to);

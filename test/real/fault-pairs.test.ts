@@ -35,7 +35,7 @@ const expectedValue = (key: string): string => `${VALUE_TEXT}${key} `.repeat(25)
 function imageOf(directory: string): Image {
   const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
   const files = paths.filter((path) => !path.endsWith(".tmp") && statSync(join(directory, path)).isFile());
-  // A segment is 64 MB, of which the first is more than enough.
+  // A WAL segment has 64 MB, and its first megabyte is more than enough.
   const read = (path: string): Uint8Array => Buffer.from(readFileSync(join(directory, path)).subarray(0, 1 << 20));
   return new Map(files.map((path) => [path, read(path)]));
 }
@@ -115,7 +115,7 @@ async function runPlan(plan: Plan): Promise<void> {
         mkdirSync(dirname(join(dataDir, path)), { recursive: true });
         writeFileSync(join(dataDir, path), bytes);
       }
-      // The faults have struck the member's own files.
+      // Claims the copied directory, so that the member takes the damaged files for its own.
       if (files.has("member/record.json"))
         await claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: dataDir } });
     }

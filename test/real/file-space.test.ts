@@ -1,4 +1,4 @@
-/** The parts of a database file, as far as stock etcd tells them. */
+/** The parts of a database file, as far as stock etcd reports them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
@@ -11,7 +11,7 @@ test("on etcd, history counts as overhead", { skip: missing("etcd") }, async (t)
   t.after(() => cluster.close());
   await using client = new EtcdClient({ endpoints: cluster.endpoints });
   for (let i = 0; i < 10; i++) await client.put("key", "x".repeat(100_000));
-  // It commits what is buffered.
+  // The defragmentation commits the buffered writes.
   await client.maintenance.defragment();
   const file = (await fileSpace(client, { scannedBytes: 100_003, dialTimeoutMs: 60_000 }))!;
   assert.deepEqual([file.liveBytes, file.historyBytes, file.resources], [100_003, undefined, []]);

@@ -194,7 +194,7 @@ async function followsWithUsers(release: Release, t: TestContext): Promise<void>
       (error: Error) => /compacted/.test(error.message),
     );
   await until(isCompacted, "the copy is compacted", LIMIT_MS);
-  // This also ends the follower's own token.
+  // This also invalidates the follower's own token.
   scene.login("standby", "new");
   await source.auth.changePassword("standby", "new");
   await until(() => copyMember.log().includes("copied the users and roles"), "the users are copied", LIMIT_MS);
@@ -310,7 +310,7 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     const scene = new Scene(t);
     const { member, url, ca, cert, key } = await sourceWithTls(t, scene);
     const source = scene.client(member);
-    // Well above the stream's window of 16 MiB, which still leaves after the freeze.
+    // Well above the stream's window of 16 MiB, which the source still sends after the standby is frozen.
     for (let i = 0; i < 70; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
     const copyMember = await scene.startWithTls({ url, ca, cert, key }, "/livez");
     await until(() => member.log().includes("sending database snapshot"), "the snapshot begins", LIMIT_MS);

@@ -1,6 +1,6 @@
 /**
- * `etcd gateway`, real and ours, in front of real etcd and ours: etcdctl gets the same through it, and the log tells
- * the same of members that go away and come back.
+ * `etcd gateway`, real and ours, in front of real etcd and ours. etcdctl must get the same results through each, and
+ * their logs must report members that go down and return in the same way.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -22,10 +22,10 @@ async function startGateway(kind: Kind, endpoints: readonly string[], ...args: s
   });
 }
 
-/** The log with the addresses that differ from run to run put in order. */
+/** The log, with the addresses that differ from run to run normalized. */
 function story(gateway: ProxyProcess, dead: string, alive: string): unknown[] {
   return gateway.lines().map((line) => {
-    // The step is our addition.
+    // `next-step` is our addition.
     const text = JSON.stringify({ ...line, args: undefined, "next-step": undefined });
     return JSON.parse(text.replaceAll(dead, "DEAD").replaceAll(alive, "ALIVE").replaceAll(gateway.address, "OWN"));
   });
@@ -52,7 +52,7 @@ for (const server of ["real", "ours"] as const) {
         await gateway.until("failed to activate endpoint");
         const lines = story(gateway, dead, member.endpoint);
         const seen = new Set<string>();
-        // Repeated from interval to interval, how often depends on the time.
+        // Some lines repeat at each interval, so their count depends on timing.
         stories.push(lines.filter((line) => !seen.has(JSON.stringify(line)) && seen.add(JSON.stringify(line))));
         assert.equal(await gateway.stop(), "SIGTERM");
       }

@@ -1,7 +1,6 @@
 /**
- * Programs with etcd's own Go client: its locks, elections, transactions in memory, queues, watches and service names
- * come to the same on real etcd and on ours, and go on while members of ours restart. Needs Go; the comparison needs
- * real etcd.
+ * Programs on etcd's own Go client. Its locks, elections, STM, queues, watches and naming give the same results on real
+ * etcd and on ours, and keep working while our members restart. Needs Go; the comparison needs real etcd.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

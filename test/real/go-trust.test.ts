@@ -26,11 +26,11 @@ import { absent, repository, run } from "./reference.ts";
 const SEED = freshSeed();
 const CHAINS = Number(process.env["CHAINS"] ?? 3000);
 /**
- * No verdict: Go goes in circles on a surplus self-signed certificate with the name and key of the leaf, and misses a
+ * This error is no verdict: Go loops on an extra self-signed certificate with the leaf's name and key, and misses a
  * valid path (seed 499387).
  */
 const GAVE_UP = "signature check attempts limit reached";
-/** So few that names and keys meet by chance. */
+/** So few names that names and keys collide by chance. */
 const NAMES = ["a", "b", "c", "d"];
 const KEYS = Array.from({ length: 8 }, () => newEcKey("P-256"));
 

@@ -209,7 +209,8 @@ for (const server of KINDS) {
         try {
           const coalesced = (): Promise<number> =>
             metric(proxy.address, "/proxy/metrics", "etcd_grpc_proxy_watchers_coalescing_total");
-          // etcd's proxy counts joined watches, not those of merged ones: there the cluster's own number tells.
+          // etcd's proxy counts watches that joined, but not those that were merged, so the cluster's own count is
+          // used.
           const watchers = async (): Promise<number> =>
             (await metric(member.endpoint, "/metrics", "etcd_debugging_mvcc_watcher_total")) - atRest;
           const all = watches.map(({ heard }) => heard);
@@ -217,7 +218,7 @@ for (const server of KINDS) {
             ctl("put", "w0", "probe");
             return all.every((heard) => heard().includes("probe"));
           }, "all watch");
-          // etcd's proxy tries to merge a watch when that has a response, and not each time.
+          // etcd's proxy tries to merge a watch only when it gets a response, and not every time.
           await until(async () => {
             ctl("put", "w0", "probe");
             return (await watchers()) <= 3;
@@ -372,7 +373,7 @@ test("both kinds of proxy share a leasing prefix: each can write keys that the o
       ] as const) {
         await direct.put(key, "1");
         await owned(owner, key);
-        // Past the leasing: the owner reads from memory.
+        // A direct write bypasses the leasing protocol, so the owner still reads from memory.
         await direct.put(key, "unseen");
         assert.equal((await owner.get(key))?.value, "1");
         for (const value of ["2", "3"]) {

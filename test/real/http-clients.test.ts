@@ -85,11 +85,11 @@ async function inBrowser(t: TestContext, base: string): Promise<Record<string, u
     [
       ...["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--ignore-certificate-errors"],
       `--user-data-dir=${folder.path}`,
-      // Keeps it running until it is ended.
+      // Keeps the browser running until it is killed.
       "--remote-debugging-port=0",
       `http://127.0.0.1:${(pages.address() as AddressInfo).port}/#${base}`,
     ],
-    // The program is a script that starts the browser: both are ended together, as a group.
+    // The program is a script that starts the browser, so both are killed together as a process group.
     { stdio: "ignore", detached: true },
   );
   const ended = once(browser, "exit");

@@ -1,6 +1,6 @@
 /**
- * The metrics page beside a real etcd's, after the same small load: equal families, types, help texts, label names and
- * bucket bounds. Needs the programs etcd and etcdctl (see reference.ts). go_* stands against nodejs_*.
+ * The metrics page compared with real etcd's, after the same small load: equal families, types, help texts, label names
+ * and bucket bounds. Needs the programs etcd and etcdctl (see reference.ts). nodejs_* replaces go_*.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

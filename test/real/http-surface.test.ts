@@ -1,6 +1,6 @@
 /**
  * The same HTTP requests to a real etcd and to ours: equal status, headers and bodies. Needs the program etcd (see
- * reference.ts). Bodies are compared as JSON: the real gateway puts spaces behind commas at the whim of its build.
+ * reference.ts). Bodies are compared as JSON, because the real gateway's spacing after commas depends on its build.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -193,10 +193,10 @@ function comparable({ status, headers, headerNames, body }: Answer): unknown {
   const text = body
     .replace(/"(cluster_id|member_id|raft_term)": ?"\d+"/g, '"$1":"N"')
     .replace(/"version": ?"(\d\.\d\.\d)", ?/g, '"version":"$1",')
-    // The twin may be of a later patch release.
+    // The real etcd may be of a later patch release.
     .replace(/"etcdserver":"3\.7\.\d+"/, '"etcdserver":"3.7"')
     .replace(/proto:\u00a0/g, "proto: ")
-    // A deadline is told by the clock of etcd's gateway or by that of its gRPC server, whichever strikes first.
+    // Either etcd's gateway or its gRPC server reports a deadline, whichever timer fires first.
     .replace("stream terminated by RST_STREAM with error code: CANCEL", "context deadline exceeded");
   const lines = text.split("\n").map((line) => {
     try {

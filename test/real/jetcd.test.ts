@@ -1,7 +1,7 @@
 /**
- * jetcd, the Java client, and the HTTP/2 of netty below it: one program (`java/Jetcd.java`) told the same by real etcd
- * and by ours. Needs Java and Maven, and a network or Maven's cache for the jars of `java/pom.xml`; skipped with the
- * reason where one is absent.
+ * jetcd, the Java client, on netty's HTTP/2. One program (`java/Jetcd.java`) must get the same responses from real etcd
+ * and from ours. Needs Java and Maven, and a network or Maven's cache for the jars of `java/pom.xml`; skipped with the
+ * reason if one is missing.
  */
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -11,15 +11,15 @@ import { promisify } from "node:util";
 import { absent, missing, OUR_ETCD, reference, repository, startMember, temporaryFolder } from "./reference.ts";
 
 const SOURCES = join(repository, "test/real/java");
-/** Maven keeps what it got, so that a download that was cut here is shorter the next time. */
+/** Maven caches its downloads, so one that times out here is shorter the next time. */
 const DOWNLOAD_MS = 300_000;
 const PROGRAM_MS = 180_000;
 
-/** What Jetcd.java prints, without the ids that each cluster draws for itself. */
+/** The output of Jetcd.java, without the IDs that differ between clusters. */
 async function told(command: readonly string[], name: string, folder: string): Promise<string[]> {
   const member = await startMember({ command, dataDir: join(folder, name) });
   try {
-    // Compiled once and lightly: a short run does not earn more.
+    // Only the quick JIT tier, since the run is too short to gain from more.
     const args = ["-XX:TieredStopAtLevel=1", "-cp", join(folder, "jars", "*"), join(SOURCES, "Jetcd.java")];
     const { stdout } = await promisify(execFile)("java", [...args, String(member.clientPort)], { timeout: PROGRAM_MS });
     return stdout.replace(/\b\d{15,20}\b|(?<=\/)[0-9a-f]{10,16}\b/g, "ID").split("\n");

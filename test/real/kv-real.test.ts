@@ -45,7 +45,7 @@ import { withoutListedLeases } from "./parity/listed-leases.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const OPERATIONS = 4000;
-/** Go sorts up to twelve elements stably; beyond, equal ones come in an order that is no contract. */
+/** Go sorts up to twelve elements stably. Beyond that, the order of equal elements is unspecified. */
 const KEYS = 12;
 
 type Answer = { readonly bytes: string } | { readonly code: number; readonly message: string };

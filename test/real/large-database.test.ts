@@ -1,6 +1,6 @@
 /**
- * A large database may need more heap than Node takes by itself: the program then gives itself more, as the same
- * process.
+ * A large database may need more heap than Node's default. The program then restarts itself with a larger heap, under
+ * the same process ID.
  */
 import assert from "node:assert/strict";
 import { readFileSync, truncateSync } from "node:fs";
@@ -33,7 +33,8 @@ test("a member with a large database gets half of the machine's memory as its he
         const commandLine = (): string => readFileSync(`/proc/${member!.process!.pid}/cmdline`, "utf8");
         assert.equal(commandLine().includes("max-old"), options.length > 0, "the database is small yet");
         await cluster.stop(member!, "SIGTERM");
-        // As long as one of some ten million keys; what was added is a hole, and none of the database's pages.
+        // Extends the file to the size of about ten million keys. The added part is a hole, and holds no database
+        // pages.
         truncateSync(`${member!.dataDir}/member/snap/db`, 2 ** 32);
         await cluster.restart(member!, "SIGTERM");
         assert.match(commandLine(), heap);

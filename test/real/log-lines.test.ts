@@ -1,6 +1,6 @@
 /**
- * Log lines that operators' scripts wait for and count: those of a start, a stop, a restart and of starts that fail,
- * beside etcd's.
+ * Log lines that operators' scripts wait for and count, compared with etcd's: those of a start, a stop, a restart and
+ * failed starts.
  */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -11,7 +11,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../support/free-port.ts";
 import { missing, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
 
-/** Of a start, a stop and a restart. The lines between them tell of etcd's parts, which are others here. */
+/**
+ * The compared lines of a start, a stop and a restart. The lines between them describe etcd's internals, which differ
+ * here.
+ */
 const COMPARED: ReadonlySet<string> = new Set([
   "Initialize and start etcd server",
   "server has already been initialized",

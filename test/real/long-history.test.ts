@@ -1,4 +1,4 @@
-/** A quota of 8 GB has room for more revisions of one key than an array of V8 has. This takes a gigabyte of memory. */
+/** A quota of 8 GB allows more revisions of one key than a V8 array can hold. This test takes a gigabyte of memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FoundRevision } from "../../src/core/mvcc/key-entry.ts";

@@ -1,10 +1,10 @@
 /**
- * Where members of a test cluster live: free ports of 127.0.0.1, or network namespaces of their own on one bridge,
- * where the way from one member to another can be cut in one direction.
+ * The network of a test cluster's members: either free ports of 127.0.0.1, or one network namespace each on a shared
+ * bridge, where a link between two members can be cut in one direction.
  *
- * A cut is a permanent neighbour entry with the address of no network card: packets of one member to another leave and
- * reach nobody, those of the other direction arrive, the sender sees no error. It needs neither iptables nor a queueing
- * discipline, only `ip` and the rights of root.
+ * A cut is a permanent neighbour entry with an unused MAC address. Packets in that direction are lost without an error
+ * at the sender, and those in the other direction arrive. It needs neither iptables nor a queueing discipline, only
+ * `ip` and root.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { freePort } from "../support/free-port.ts";
@@ -13,7 +13,7 @@ export interface MemberAddress {
   /** host:port for clients. */
   readonly client: string;
   readonly peerUrl: string;
-  /** What the member's command is put behind. */
+  /** The prefix of the member's command. */
   readonly command: readonly string[];
 }
 
@@ -36,7 +36,10 @@ export class LoopbackNetwork implements MemberNetwork {
 }
 
 const NOBODY = "02:ee:ee:ee:ee:ee";
-/** Between the IDs of one process's networks. Neighbouring IDs belong to processes that started at the same time. */
+/**
+ * The distance between the IDs of one process's networks. Adjacent IDs belong to processes that started at the same
+ * time.
+ */
 const ID_STEP = 1021;
 let networksMade = 0;
 
@@ -99,7 +102,7 @@ export class NamespaceNetwork implements MemberNetwork {
     };
   }
 
-  /** As the command of a member's address, but it keeps /sys, in which a member finds its control groups. */
+  /** Like the `command` of a member's address, but keeps /sys, in which a member finds its control groups. */
   enter(at: number): string[] {
     return ["nsenter", `--net=/run/netns/${this.#namespace(at)}`];
   }
@@ -114,7 +117,8 @@ export class NamespaceNetwork implements MemberNetwork {
   }
 
   /**
-   * Drops a random share of the packets to and from a member, and returns what ends that. Needs `iptables`.
+   * Drops a random share of the packets to and from a member, and returns a function that undoes this. Needs
+   * `iptables`.
    * The receiver drops them, since TCP would learn of a drop at the sender.
    */
   losePackets(at: number, share: number): () => void {

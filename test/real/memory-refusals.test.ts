@@ -1,4 +1,4 @@
-/** What a member refuses for want of memory, etcd's Go client asks for again by itself (ADR 0053). */
+/** etcd's Go client automatically retries the requests that a member refuses for lack of memory (ADR 0053). */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -43,7 +43,7 @@ async function smallMember(t: TestContext) {
       const hoarder = { ...HOARDERS.find((each) => each.name === name)!, connections };
       sockets.push(...(await hoard(hoarder, etcd.port, bytes)));
     },
-    /** Resolves when the member has refused something more. */
+    /** Resolves when the member has refused another request. */
     async refusal(): Promise<void> {
       const { refusals } = await counted();
       await until(async () => (await counted()).refusals > refusals);
@@ -72,7 +72,7 @@ test(
       String((await once(member.etcdctl("lease", "grant", "600").child.stdout, "data"))[0]),
     );
     const established = member.etcdctl("watch", "-i");
-    // The long key uses up what is admitted with a connection.
+    // The long key uses up the connection's initial memory allowance.
     established.child.stdin.write(`watch ${"x".repeat(FIRST_BYTES)}\nwatch old --rev=1\n`);
     await until(() => established.out.includes("first"));
 
@@ -86,7 +86,7 @@ test(
     const keeper = member.etcdctl("lease", "keep-alive", lease![1]!, "--dial-timeout=60s");
     const operator = member.etcdctl("get", "old");
     await until(() => operator.out.includes("first"));
-    // The watches that wait on open streams ask only eight times a second.
+    // The watches that wait on open streams retry only eight times a second.
     const { refusals } = await member.counted();
     await until(async () => (await member.counted()).refusals > refusals + 40);
     await client.put("old", "served");

@@ -9,7 +9,7 @@ import { freePort } from "../support/free-port.ts";
 import { eventually, temporaryFolder } from "./reference.ts";
 
 export interface Minio extends AsyncDisposable {
-  /** Of an empty archive. */
+  /** The URL of an empty archive. */
   readonly url: string;
 }
 

@@ -98,7 +98,7 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
     writeFileSync(join(folder.path, "user.ts"), USER_PROGRAM);
     writeFileSync(join(folder.path, "user.cts"), COMMONJS_PROGRAM.replace(/const (.*) = require\((.*)\);/g, importOf));
     const compiler = join(repository, "node_modules/typescript/bin/tsc");
-    // Without --types, as `tsc --init` has it: the package itself asks for Node's.
+    // Without --types, as in `tsc --init`: the package itself references Node's types.
     const types = ["--typeRoots", join(repository, "node_modules/@types")];
     const strict = [
       "--noEmit",
@@ -111,7 +111,7 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
       ...types,
     ];
     run(process.execPath, compiler, ...strict, "user.ts", "user.cts");
-    // As all of TypeScript before 5.8: CommonJS may import nothing but CommonJS.
+    // As in all TypeScript versions before 5.8, CommonJS may import only CommonJS.
     run(process.execPath, compiler, ...strict, "--module", "node16", "user.ts", "user.cts");
     writeFileSync(
       join(folder.path, "wrong.cts"),

@@ -22,7 +22,7 @@ async function verify(path: string): Promise<string> {
 for (const program of ["etcd", "etcd-3.6"] as const) {
   const skip = missing(program, "etcdctl", "etcdutl", "bbolt");
   test(`${program} opens and changes a file with checksums, and we can open it again`, { skip, timeout }, async () => {
-    // Begun by the real one, so that the cluster has a version that both know.
+    // Real etcd creates the cluster, so that it has a version that both implementations know.
     const cluster = await ProcessCluster.start(["real"], { real: [reference(program)!] });
     const member = cluster.members[0]!;
     const database = join(member.dataDir, "member/snap/db");
@@ -94,7 +94,7 @@ test("etcd's Go client routes reads and writes around a damaged member", {
     while ((await cluster.ready()) === victim) await pause(100);
     const hasRefused = async (): Promise<boolean> =>
       /grpc_code="Unavailable",grpc_method="Put".*\} [1-9]/.test(await (await fetch(`${victim.url}/metrics`)).text());
-    // Which member a new client asks first is chance.
+    // A new client picks its first member at random.
     for (let i = 0; i < 12 || !(await hasRefused()); i++) {
       assert.ok(i < 100, "some writes came to it first");
       etcdctl(cluster.endpoints.join(), "put", `k${i}`, "written");

@@ -1,6 +1,6 @@
 /**
- * Situations that random requests do not reach, side by side with a real etcd: leases that end, locks and elections
- * that are waited for, learners, a full quota, downgrades, large events. Needs the program etcd (see reference.ts).
+ * Situations that random requests do not reach, compared with real etcd: expiring leases, contended locks and
+ * elections, learners, a full quota, downgrades and large events. Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -52,7 +52,7 @@ situation("leases", [], async (calls) => {
   await calls.ask(KV.put, { key: utf8("b"), lease: -7n });
   const watches = new WatchPair(calls.twins);
   watches.send(rpc.WatchRequest.create({ createRequest: rpc.WatchCreateRequest.create({ ...ALL, prevKv: true }) }));
-  // It ends at its own time at each of them.
+  // The lease expires at a different moment on each server.
   await calls.twins.both(async (twin) => {
     for (;;) {
       const request = rpc.LeaseTimeToLiveRequest.encode({ id: 5n });
@@ -128,7 +128,7 @@ situation("members of a cluster of one", [], async (calls) => {
   await calls.ask(Cluster.memberAdd, { peerURLs: ["http://127.0.0.1:1"] }, masked);
   await calls.ask(Cluster.memberList, { linearizable: true }, masked);
   const members = [real, ours].map((response) => response?.members.find((member) => member.isLearner)?.id ?? 0n);
-  // Their IDs come from the time, so each is asked about its own.
+  // Member IDs depend on the time, so each server is asked about its own.
   for (const method of [Cluster.memberPromote, Maintenance.moveLeader, Cluster.memberRemove, Cluster.memberRemove]) {
     const field = method === Maintenance.moveLeader ? "targetID" : "id";
     const [theirs, mine] = await calls.twins.both((twin) => {
@@ -155,7 +155,7 @@ situation("members of a cluster of one", [], async (calls) => {
 
 situation("a member without its majority", [], async (calls) => {
   await calls.ask(Cluster.memberAdd, { peerURLs: ["http://127.0.0.1:1"] }, { masked: ["ID"] });
-  // It leads until it notices that nobody hears it.
+  // The member stays leader until it notices that it has lost its quorum.
   const { path, response } = Maintenance.status;
   const leaderOf = async ({ wire }: Twin): Promise<bigint> =>
     response.decode((await wire.call(path, enveloped(new Uint8Array(0)), 20_000)).messages[0]!).leader;
@@ -173,14 +173,14 @@ situation("a member without its majority", [], async (calls) => {
   await calls.ask(Maintenance.hashKV, {}, soon);
   await calls.ask(Maintenance.alarm, {}, soon);
   await calls.ask(Lease.leaseGrant, { id: 1n, ttl: 100 }, soon);
-  // Its wait for a leader ends as such a deadline does: which is first is up to the machine.
+  // No short deadline here: it would race with the call's own wait for a leader.
   await calls.ask(Lease.leaseTimeToLive, { id: 1n });
   await calls.ask(Maintenance.status, {}, { masked: ["raftTerm", "raft_term"] });
 });
 
 situation("a full quota", ["--quota-backend-bytes=3000000"], async (calls) => {
-  // How many fit depends on how each lays out its pages. The last ones are small: they fit until the file is larger
-  // than the quota, and nothing does after them.
+  // How many puts fit depends on each server's page layout. The last ones are small: they fit until the file exceeds
+  // the quota, and nothing fits after them.
   await calls.twins.both(async (twin) => {
     for (let count = 0; ; count++) {
       const request = rpc.PutRequest.encode({ key: utf8("k"), value: new Uint8Array(count < 3 ? 600_000 : 1300) });

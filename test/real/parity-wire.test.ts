@@ -93,7 +93,7 @@ const CASES: readonly Case[] = [
   ["a watch of nonsense", WATCH, enveloped(utf8("\n\x09kv"))],
   ["a snapshot of nonsense", SNAPSHOT, enveloped(utf8("\n\x09kv"))],
   ["reflection", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", enveloped(nothing)],
-  // What one kind of member admits, the other has to apply.
+  // A request that one implementation admits, the other must be able to apply.
   ...[10_001, 10_002].map((levels): Case => [`${levels} nested groups`, PUT, putWith(nestedGroups(levels))]),
   ...[
     "f8ffffff0f00",
@@ -107,14 +107,14 @@ const CASES: readonly Case[] = [
   ].flatMap((hex) =>
     [hex, `7b${hex}7c`].map((field): Case => [`unknown field ${field}`, PUT, putWith(Buffer.from(field, "hex"))]),
   ),
-  // The limits: of the request that raft carries, and of what gRPC takes at all.
+  // The size limits of a Raft request, and of a gRPC message.
   ["as large as may be", PUT, large(1_572_864 - 40)],
   ["a little larger", PUT, large(1_572_864 + 1)],
   ["larger than a message may be", PUT, large(2 * 1024 * 1024)],
   ["larger than a message may be, on a stream", WATCH, large(2 * 1024 * 1024 + 512 * 1024)],
 ];
 
-/** Sizes of files and hard spaces differ between any two servers. */
+/** File sizes and non-breaking spaces differ between any two servers. */
 function comparable({ headers, trailers, messages, reset }: GrpcAnswer, isSnapshot: boolean): unknown {
   const plain = (fields: Headers): Headers =>
     Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, value.replaceAll("%C2%A0", " ")]));

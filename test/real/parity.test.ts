@@ -1,7 +1,7 @@
 /**
- * Random requests of every kind, one after the other, to a real etcd and to ours: equal answers, over restarts and with
- * data directories that change hands. Needs the program etcd (see reference.ts). Replay: SEED=<number>; more:
- * PARITY_STEPS=<number> for each run, which then takes as long as it takes.
+ * Random requests of every kind, one at a time, to real etcd and to ours. The responses must be equal, across restarts
+ * and swapped data directories. Needs the program etcd (see reference.ts). SEED=<number> replays a run.
+ * PARITY_STEPS=<number> sets the steps of each run, and lifts its time limit.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,7 +11,7 @@ import { missing } from "./reference.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
 const STEPS = Number(process.env["PARITY_STEPS"] ?? 1500);
-/** For each of the three parts of a run: a slow machine gets less far. */
+/** The time limit of each of a run's three parts. A slow machine makes fewer requests. */
 const PART_MS = process.env["PARITY_STEPS"] === undefined ? 4000 : Number.POSITIVE_INFINITY;
 const DIFFERENCES_SHOWN = 10;
 

@@ -1,6 +1,6 @@
 /**
- * The same requests on the peer URL of a real member and of one of ours get the same answers, and our questions are
- * understood by a real one. Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
+ * The peer URLs of a real member and of ours give the same responses to the same requests, and a real member
+ * understands our requests. Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  */
 import assert from "node:assert/strict";
 import { request } from "node:http";
@@ -34,7 +34,7 @@ function ask(
     const sent = request(`${url}${path}`, { method, headers: { ...headers, ...length }, agent: false }, (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
-      // Real etcd cuts some answers off.
+      // Real etcd aborts some responses.
       response.on("error", () => undefined);
       response.on("close", () =>
         resolve({
@@ -152,7 +152,7 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
         const shown = COMPARED_HEADERS.map((name) => `${name}: ${String(answer.headers[name])}`).join(", ");
         const { members } = clusters.get(kind)!;
         const text = `${method} ${path} ${JSON.stringify(body)} -> ${answer.status} ${answer.body} (${shown})`;
-        // What differs between any two clusters.
+        // Masks what differs between any two clusters.
         answers.push(
           [
             [members[0]!.address.peerUrl, "PEER"],

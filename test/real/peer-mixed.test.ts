@@ -1,5 +1,5 @@
 /**
- * Members of ours and of real etcd 3.7 in one cluster: what they say to each other is understood, whoever leads.
+ * Our members and real etcd 3.7 in one cluster: they understand each other's peer protocol, whoever leads.
  * Needs etcd, etcdctl and benchmark in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  */
 import assert from "node:assert/strict";
@@ -78,7 +78,7 @@ for (const mix of mixes) {
     });
 
     test("a member far behind gets a snapshot from the leader, whoever leads", async () => {
-      // Once from each: for 30 s after it sent one, real etcd lets go of no entries.
+      // Each member sends only one snapshot, because real etcd does not compact its log for 30 s after sending one.
       for (const [i, sender] of cluster.members.entries()) {
         const behind = cluster.members[(i + 1) % cluster.members.length]!;
         await cluster.moveLeader(sender);
@@ -102,7 +102,7 @@ for (const mix of mixes) {
 
     for (const kind of ["ours", "real"] as const) {
       test(`a learner (${kind}) joins, catches up, is promoted and removed`, async () => {
-        // Strict reconfiguration checks ask for five seconds of connections.
+        // The strict reconfiguration check requires members to have been connected for five seconds.
         const learner = await eventually("a learner can be added", () => {
           etcdctl(cluster.endpoints.join(), "endpoint", "health");
           return cluster.members;

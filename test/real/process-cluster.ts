@@ -1,6 +1,6 @@
 /**
- * A cluster of members that are processes, ours or real etcd, driven without ever holding this process's event loop:
- * clients of the same process go on meanwhile.
+ * A cluster of etcd-ts or real etcd processes. It never blocks this process's event loop, so clients in this process
+ * keep running.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
@@ -18,15 +18,15 @@ export interface ProcessMember {
   readonly name: string;
   kind: Kind;
   readonly address: MemberAddress;
-  /** For clients. */
+  /** The client URL. */
   readonly url: string;
   readonly dataDir: string;
-  /** For the cluster's own questions; one connection, kept over restarts. */
+  /** A client for the test's status and admin calls. It keeps one connection across restarts. */
   readonly admin: GrpcJsClient;
   process: ChildProcess | undefined;
-  /** What the last process ended with, when nobody here ended it. */
+  /** How the last process exited, if the test did not stop it. */
   unexpectedEnd: string | undefined;
-  /** performance.now() since when it runs without being stopped; infinite while it does not. */
+  /** The performance.now() since which the member has run without being stopped; infinite while it is not running. */
   answersSinceMs: number;
   id: bigint;
 }
@@ -46,7 +46,7 @@ export interface ProcessClusterOptions {
 }
 
 const STATUS_DEADLINE_MS = 400;
-/** Only a failing test waits so long. */
+/** A timeout that only a failing test reaches. */
 const LIMIT_MS = 60_000;
 
 export class ProcessCluster {
@@ -139,13 +139,13 @@ export class ProcessCluster {
     });
   }
 
-  /** Takes a member that is no longer of the cluster from the list; its process must have ended. */
+  /** Drops a removed member from the list. Its process must have exited. */
   forget(member: ProcessMember): void {
     this.members.splice(this.members.indexOf(member), 1);
     member.admin.close();
   }
 
-  /** Where clients find those that run. */
+  /** The client endpoints of the running members. */
   get endpoints(): string[] {
     return this.running.map(({ url }) => url);
   }
@@ -154,7 +154,7 @@ export class ProcessCluster {
     return this.members.filter((member) => member.process !== undefined);
   }
 
-  /** Ends a member and waits until it is gone. */
+  /** Signals a member and waits until it has exited. */
   async stop(member: ProcessMember, signal: NodeJS.Signals): Promise<void> {
     const child = member.process;
     if (child === undefined) return;
@@ -172,7 +172,7 @@ export class ProcessCluster {
     await this.ready();
   }
 
-  /** SIGSTOP and SIGCONT: the member keeps its connections and says nothing. */
+  /** SIGSTOP and SIGCONT: the member keeps its connections open, but does not respond. */
   freeze(member: ProcessMember): void {
     member.answersSinceMs = Number.POSITIVE_INFINITY;
     member.process!.kill("SIGSTOP");
@@ -191,7 +191,7 @@ export class ProcessCluster {
     return readFileSync(this.logFile(member), "utf8");
   }
 
-  /** What a member says of itself; undefined when it does not answer. */
+  /** A member's status; undefined if it does not respond. */
   async status(member: ProcessMember, deadlineMs: number = STATUS_DEADLINE_MS): Promise<StatusResponse | undefined> {
     try {
       return await member.admin.status(deadlineMs);
@@ -201,7 +201,7 @@ export class ProcessCluster {
     }
   }
 
-  /** Until all running members answer and name one leader. */
+  /** Waits until all running members respond and report the same leader. */
   async ready(limitMs: number = LIMIT_MS): Promise<ProcessMember> {
     const endMs = performance.now() + limitMs;
     for (;;) {
@@ -226,7 +226,9 @@ export class ProcessCluster {
     }
   }
 
-  /** The member that others than `old` name as their leader, and when that was seen (performance.now()). */
+  /**
+   * Waits until the members other than `old` report a new leader. Returns it, and when it was seen (performance.now()).
+   */
   async newLeader(
     old: ProcessMember,
     among: readonly ProcessMember[],
@@ -243,7 +245,7 @@ export class ProcessCluster {
     throw new Error(`no other leader than ${old.name} within ${limitMs} ms`);
   }
 
-  /** Makes a member lead. */
+  /** Transfers leadership to a member. */
   async moveLeader(to: ProcessMember, limitMs: number = LIMIT_MS): Promise<void> {
     const endMs = performance.now() + limitMs;
     for (;;) {

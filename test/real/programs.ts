@@ -172,12 +172,12 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
 
 /** Only `npm run test:cluster` needs these groups, so they are installed only when named. */
 export const CLUSTER_GROUPS: readonly string[] = ["containers", "containerd", "coredns", "kubernetes-1.34.0"];
-/** Likewise for `npm run test:applications`. */
+/** Only `npm run test:applications` needs these groups. */
 export const APPLICATION_GROUPS: readonly string[] = ["applications", "patroni"];
-/** Likewise for `npm run test:release`. */
+/** Only `npm run test:release` needs these groups. */
 export const RELEASE_GROUPS: readonly string[] = ["qemu", "arm64-libraries"];
 
-/** Likewise for the benchmarks that name them. */
+/** Only the benchmarks that name these groups need them. */
 export const BENCHMARK_GROUPS: readonly string[] = ["kubeload", "sweepload", "sickload", "iptables"];
 
 /** Sets the variables through which this process and its children find the programs. */

@@ -1,7 +1,7 @@
 /**
- * Prometheus beside the metrics page: its server scrapes a single member and a cluster of three and evaluates the alert
- * rules of contrib/, promtool reads the page and the rules. Needs the programs prometheus and promtool in the PATH
- * (Debian's package prometheus); skipped where they are absent.
+ * Real Prometheus on the metrics page. Its server scrapes a single member and a cluster of three, and evaluates the
+ * alert rules of contrib/; promtool checks the page and the rules. Needs the programs prometheus and promtool in the
+ * PATH (Debian's package prometheus); skipped without them.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -76,7 +76,7 @@ test("promtool reports the same for our metrics page as for etcd's", {
     const mine = await lint(`${ours.clientUrl}/metrics`);
     const theirs = await lint(`http://${real.endpoint}/metrics`);
     assert.ok(theirs.length > 10, theirs.join("\n"));
-    // The names are etcd's, so are their faults.
+    // The metric names are etcd's, so promtool's complaints must be the same.
     assert.deepEqual(mine, theirs);
   } finally {
     await real.stop();
@@ -84,7 +84,7 @@ test("promtool reports the same for our metrics page as for etcd's", {
   }
 });
 
-/** Complaints about names; anything that cannot be parsed ends with another status. */
+/** promtool's complaints about metric names. A parse error exits with another status. */
 async function lint(url: string): Promise<string[]> {
   const { body } = await http1(url);
   const checked = run(["promtool", "check", "metrics"], { input: body });
@@ -110,7 +110,7 @@ test("a Prometheus server scrapes one member and three, and evaluates the alert 
   writeFileSync(
     config,
     JSON.stringify({
-      // Four members answer from this one process: on a busy machine that takes longer than a second.
+      // This one process serves four members, which takes longer than a second on a busy machine.
       global: { scrape_interval: "4s", scrape_timeout: "4s", evaluation_interval: "1s" },
       rule_files: [RULES],
       scrape_configs: [
@@ -175,7 +175,7 @@ async function rulesOf(ask: (path: string) => Promise<unknown>): Promise<Rule[]>
   return groups.flatMap((group) => group.rules);
 }
 
-/** Until it is so, or 60 seconds are over; a server that does not answer yet counts as not so. */
+/** Waits for the condition for up to 60 seconds. A server that does not respond yet counts as false. */
 async function until(isSo: () => Promise<boolean>): Promise<void> {
   const endMs = Date.now() + 60_000;
   while (!(await isSo().catch(() => false))) {

@@ -1,7 +1,7 @@
 /**
- * Python's clients: aetcd over gRPC's C core, etcd3gw over the JSON gateway. One program (`python/clients.py`) told the
- * same by real etcd and by ours. Skipped with the reason where the python3 of the PATH lacks them: `pip install aetcd
- * etcd3gw`.
+ * Python's clients: aetcd over gRPC's C core, and etcd3gw over the JSON gateway. One program (`python/clients.py`) must
+ * get the same responses from real etcd and from ours. Skipped with the reason if the python3 in the PATH lacks them:
+ * `pip install aetcd etcd3gw`.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -18,7 +18,7 @@ function withoutClients(): false | string {
   return tried.code === 0 ? false : `not installed here: ${tried.stderr.trim().split("\n").at(-1)}`;
 }
 
-/** What clients.py prints, without the ids that each cluster draws for itself. */
+/** The output of clients.py, without the IDs that differ between clusters. */
 async function told(command: readonly string[], name: string, folder: string): Promise<string[]> {
   const member = await startMember({ command, dataDir: join(folder, name) });
   try {

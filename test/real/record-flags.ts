@@ -3,8 +3,9 @@
  *
  *   ETCD_TS_REFERENCE=<folder with the program etcd> node --import tsx test/real/record-flags.ts
  *
- * Of refused cases it keeps the exit status, the first line that is not JSON (up to what depends on Go) and the log
- * lines without time and caller; of accepted ones the fields of "starting an etcd server", after which etcd is stopped.
+ * For a refused case it records the exit status, the first line that is not JSON (without Go-specific parts), and the
+ * log lines without time and caller. For an accepted case it records the fields of "starting an etcd server", and then
+ * stops etcd.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -75,7 +76,7 @@ for (const flagCase of ACCEPTED_CASES) {
   if (starting === undefined) throw new Error(`not accepted: ${JSON.stringify(flagCase)} ${JSON.stringify(lines)}`);
   accepted.push({ case: flagCase, starting });
 }
-// Of the help: groups, names and defaults, no sentences.
+// Records the help's groups, flag names and defaults, but not its descriptions.
 const help = spawnSync(program, ["--help"], { encoding: "utf8" })
   .stdout.split("\n")
   .filter((line) => /^ {2}--|^[A-Z][\w ]*:$/.test(line));

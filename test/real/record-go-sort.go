@@ -1,4 +1,4 @@
-// Records test/golden/go-sort.golden.json: what Go's sort.Sort makes of lists with many ties.
+// Records test/golden/go-sort.golden.json: how Go's sort.Sort orders lists with many ties.
 //
 // usage: go run test/real/record-go-sort.go > test/golden/go-sort.golden.json
 //
@@ -63,7 +63,8 @@ func killer(n int) []int {
 	return a.values
 }
 
-// heapKeys are keys of which the greater ones, full of ties, are left to the heap. Two keys are out of order from the start: else the list passes for sorted.
+// heapKeys returns keys that make the sort fall back to heapsort for the larger ones, which have many ties. Two keys
+// are out of order from the start, or the list would pass for sorted.
 func heapKeys(n int, r *rand.Rand) []int {
 	a := &adversary{values: make([]int, n), order: make([]int, n), solid: 2}
 	for i := range a.order {

@@ -65,7 +65,7 @@ function ctl(m: Member, ...args: string[]): string {
       stdio: ["ignore", "pipe", "pipe"],
     });
   } catch (error) {
-    // Refusals are part of the recording: most of them reach the log too.
+    // Rejected requests are recorded too: most of them also reach the Raft log.
     const text = String((error as { stderr?: string }).stderr ?? error).trim();
     console.log(`${args.join(" ")}: ${text.split("\n").at(-1)}`);
     return text;

@@ -1,13 +1,13 @@
 /**
- * Records test/golden/peer-streams.golden.json: what real members said to each other while a leader was elected, keys
- * were written and a learner that joined got a snapshot. A proxy in front of each member's peer listener keeps the
- * bytes.
+ * Records test/golden/peer-streams.golden.json: the peer traffic of real members while a leader is elected, keys are
+ * written and a new learner receives a snapshot. A proxy in front of each member's peer listener captures the bytes.
  *
  * usage: node --import tsx test/real/record-peer-streams.ts
  * Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  *
- * The file holds heads of requests and responses as text, bodies of streams and posts in hex (streams without their
- * chunk framing, cut after some kilobytes), and of snapshots the message in front of the database.
+ * The file holds request and response heads as text, and the bodies of streams and posts in hex. Streams are stored
+ * without their chunk framing, and cut after some kilobytes. Of a snapshot, only the message before the database is
+ * kept.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";

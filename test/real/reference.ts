@@ -37,7 +37,7 @@ export function reference(program: ReferenceProgram): string | undefined {
   }
 }
 
-/** Value for a test's `skip` option: false when all programs are there, else the reason. */
+/** Value for a test's `skip` option: false if all programs are installed, otherwise the reason. */
 export function missing(...programs: ReferenceProgram[]): false | string {
   const absent = programs.filter((program) => reference(program) === undefined);
   return absent.length === 0 ? false : `not built here: ${absent.join(", ")}`;
@@ -64,7 +64,8 @@ export function temporaryFolder(name: string): { path: string; remove: () => voi
       removeNow();
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOTEMPTY") throw error;
-      // A server still writes here. A hook that throws would skip the later hook that stops it, and hang the file.
+      // A server is still writing to the folder. A hook that throws would skip the later hook that stops it, and hang
+      // the test file.
       process.once("exit", removeNow);
     }
   };
@@ -77,7 +78,7 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-/** Runs a program to its end; never throws for its exit code. */
+/** Runs a program until it exits. A non-zero exit code does not throw. */
 export function run(command: readonly string[], options: { input?: string; env?: NodeJS.ProcessEnv } = {}): RunResult {
   const ran = spawnSync(command[0]!, command.slice(1), {
     encoding: "utf8",
@@ -99,12 +100,12 @@ export function mustRun(program: ReferenceProgram, ...args: string[]): string {
   return ran.stdout;
 }
 
-/** Runs etcdctl against endpoints, which a comma separates; throws with its output when it fails. */
+/** Runs etcdctl against comma-separated endpoints; throws with its output if it fails. */
 export function etcdctl(endpoints: string, ...args: string[]): string {
   return mustRun("etcdctl", "--endpoints", endpoints, ...args);
 }
 
-/** Calls until it gives something; fails with what the last try threw. */
+/** Retries until the attempt returns a value. On timeout, fails with the last error. */
 export async function eventually<T>(
   what: string,
   attempt: () => T | undefined | Promise<T | undefined>,
@@ -130,18 +131,18 @@ export interface Member {
   readonly clientPort: number;
   readonly logFile: string;
   log(): string;
-  /** Sends the signal and waits for the end; resolves to the exit code or signal name. */
+  /** Sends the signal and waits for the exit; resolves to the exit code or signal name. */
   stop(signal?: NodeJS.Signals): Promise<number | string>;
 }
 
-/** Starts a one-member cluster and waits until it answers linearizable reads, whatever alarms there are. */
+/** Starts a one-member cluster and waits until it serves linearizable reads, ignoring any alarms. */
 export async function startMember(options: {
   command: readonly string[];
   dataDir: string;
   args?: readonly string[];
   clientPort?: number;
   peerPort?: number;
-  /** For a member that is not going to be ready. */
+  /** Another path to poll, for a member that will not become ready. */
   readyPath?: string | undefined;
 }): Promise<Member> {
   const clientPort = options.clientPort ?? (await freePort());

@@ -23,8 +23,8 @@ const timeout = 240_000;
 const PREFIX = "rolling/";
 
 /**
- * What etcd itself answers while a member goes and a leader changes, and what a broken connection looks like to
- * grpc-js.
+ * The errors that etcd itself returns while a member stops and the leader changes, and grpc-js's errors for a broken
+ * connection.
  */
 const ETCDS_OWN = [
   /^14 (No connection established|Connection dropped|read ECONNRESET|connect ECONNREFUSED|The server is shutting down)/,
@@ -78,7 +78,7 @@ async function underLoad(
   }
 }
 
-/** Nobody but the writer makes revisions: the watch must have told each of them, once and in order. */
+/** Only the writer creates revisions, so the watch must have delivered each of them, once and in order. */
 function checkEvents(writer: SteadyWriter, watch: ResumingWatch): void {
   assert.ok(writer.acknowledged.size > 200, `only ${writer.acknowledged.size} puts were acknowledged`);
   const first = watch.told[0]!.revision;
@@ -112,7 +112,7 @@ test("members are replaced by removing and adding, and back", { skip, timeout },
           MemberRemoveRequest.create({ id: old.id }),
         ),
       );
-      // A member that was removed ends by itself.
+      // A removed member exits by itself.
       while (old.process !== undefined) await pause(50);
       old.unexpectedEnd = undefined;
       cluster.forget(old);
@@ -145,7 +145,7 @@ async function accepted(what: string, attempt: () => Promise<unknown>): Promise<
       await attempt();
       return;
     } catch (error) {
-      // An attempt before took effect and its answer was lost.
+      // An earlier attempt took effect, and its response was lost.
       if (DONE_BEFORE.has((error as Error & { details?: string }).details ?? "")) return;
       if (performance.now() > endMs) throw new Error(`${what}: not within 30 s`, { cause: error });
     }

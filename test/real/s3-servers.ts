@@ -8,7 +8,7 @@ import { freePort } from "../support/free-port.ts";
 import { eventually, temporaryFolder } from "./reference.ts";
 
 export interface S3Server extends AsyncDisposable {
-  /** Of an empty archive. */
+  /** The URL of an empty archive. */
   readonly url: string;
 }
 
@@ -22,7 +22,7 @@ export function startRclone(): Promise<S3Server> {
 /** An administrator's first upload creates the bucket. */
 export async function startSeaweedFs(): Promise<S3Server> {
   const ports = ["-s3.port.iceberg=0"];
-  // No flag moves these.
+  // The paths of SeaweedFS's Unix sockets, which no flag can change.
   const sockets: string[] = [];
   for (const part of ["master", "volume", "filer", "s3"]) {
     const grpcPort = await freePort();

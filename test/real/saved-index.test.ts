@@ -9,7 +9,7 @@ import { type Kind, ProcessCluster } from "./process-cluster.ts";
 import { etcdctl, missing, mustRun } from "./reference.ts";
 
 const options = { skip: missing("etcd", "etcdctl", "bbolt"), timeout: 240_000 };
-/** Enough for a saved index. */
+/** Enough data for the member to save its index. */
 const MEBIBYTES = 130;
 
 test("a saved index serves the next start, but not after etcd has run in between", options, async () => {
@@ -35,7 +35,7 @@ test("a saved index serves the next start, but not after etcd has run in between
       await member.admin.put({ key: utf8(`large/${i}`), value: new Uint8Array(1 << 20) });
     for (const key of ["a", "b", "a"]) etcdctl(member.url, "put", `small/${key}`, "ours");
     assert.match(await becomes("ours"), /loaded the saved index/);
-    // Into the free pages of the saved index.
+    // This put reuses pages that the saved index lists as free.
     etcdctl(member.url, "put", "small/c", "loaded");
     await becomes("real");
     etcdctl(member.url, "del", "small/a");

@@ -195,7 +195,7 @@ for (const how of ["certificates of one CA", "certificates of their own (--peer-
       assert.equal(text.trim().split(/\s+/).length, 3, node.name);
     }
     if (prefix === "ca") {
-      // One that the others must not believe: right CA, wrong name.
+      // A certificate that the other members must reject: right CA, wrong name.
       const url = new URL(nodes[0]!.peer);
       const { connect } = await import("node:tls");
       const mallory = issue("mallory");

@@ -17,7 +17,7 @@ import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster
 
 /** The image is sparse. */
 const DISK_MEGABYTES = 8192;
-/** One page would take more than half an hour. */
+/** At this rate, writing one page would take more than half an hour. */
 const STALLED_BYTES_PER_SECOND = 2;
 
 export interface SickClusterOptions {
@@ -25,7 +25,7 @@ export interface SickClusterOptions {
   readonly ours?: readonly string[];
   /** All members are on one disk, and share its limit. */
   readonly sharesDisk?: boolean | undefined;
-  /** Added between the members. */
+  /** The round-trip time that is added between the members. */
   readonly roundTripMs?: number | undefined;
 }
 
@@ -49,9 +49,9 @@ export class SickCluster {
   readonly #network: NamespaceNetwork;
   readonly #machines: Machine[];
   readonly #children: ChildProcess[];
-  /** Each ends one of the current faults. */
+  /** One function for each current fault, which ends it. */
   readonly #cures: (() => void)[];
-  /** Run in reverse order. */
+  /** Cleanup functions, run in reverse order. */
   readonly #removals: (() => void)[];
   readonly #onExit: () => void;
 
@@ -91,7 +91,7 @@ export class SickCluster {
     this.#cures.push(() => group.limit(0));
   }
 
-  /** No write of the member completes. */
+  /** Stalls the member's disk, so that none of its writes completes. */
   stallDisk({ at }: ProcessMember): void {
     const { group } = this.#machines[at]!.disk;
     group.limit(0, STALLED_BYTES_PER_SECOND);
@@ -123,12 +123,12 @@ export class SickCluster {
     this.#cures.push(() => member.process?.kill("SIGCONT"));
   }
 
-  /** In both directions, with members and with clients. */
+  /** Drops packets in both directions, with members and with clients. */
   losePackets({ at }: ProcessMember, share: number): void {
     this.#cures.push(this.#network.losePackets(at, share));
   }
 
-  /** In both directions. */
+  /** Cuts the link in both directions. */
   cutLink(members: readonly [ProcessMember, ProcessMember]): void {
     this.#network.cut(members[0].at, members[1].at);
     this.#network.cut(members[1].at, members[0].at);

@@ -1,7 +1,4 @@
-/**
- * Runs one scenario with the original program and with ours, talking to each while it runs, so that the two can be
- * compared.
- */
+/** Runs one interactive scenario with etcd's program and with ours, so that the two can be compared. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
@@ -10,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { etcdPart } from "../support/etcd-part.ts";
 import { reference, repository } from "./reference.ts";
 
-/** How a program ended and what it printed, without the log lines of the Go client. */
+/** How a program exited and what it printed, without the log lines of the Go client. */
 export interface Ended {
   readonly stdout: string;
   readonly stderr: string;
@@ -22,14 +19,14 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Given to stdin at once, which is then closed. Without it stdin stays open for {@link Running.type}. */
   readonly stdin?: string;
-  /** On a terminal of its own: stdout then holds what the terminal shows, stderr nothing. */
+  /** Runs the program on its own terminal: stdout then holds what the terminal shows, and stderr is empty. */
   readonly terminal?: boolean;
 }
 
 export type Program = "etcdctl" | "etcdutl";
 export type Maker = "original" | "ours";
 
-/** One of the two makes of a program. */
+/** One implementation of a program: etcd's or ours. */
 export class Tool {
   readonly maker: Maker;
   readonly command: readonly string[];
@@ -52,7 +49,7 @@ export class Tool {
     return this.start(args, { stdin: "", ...options }).ended;
   }
 
-  /** A command line that runs this program somehow else. */
+  /** Runs an arbitrary command line that invokes this program. */
   inside(command: readonly string[]): Promise<Ended> {
     return new Running(command, { stdin: "" }).ended;
   }
@@ -62,7 +59,7 @@ function quoted(word: string): string {
   return `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** What a failed test leaves running must not keep the others waiting. */
+/** The running processes, so that those left by a failed test cannot block the other tests. */
 const running = new Set<ChildProcess>();
 after(() => {
   for (const child of running) child.kill("SIGKILL");
@@ -93,7 +90,7 @@ export class Running {
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
       this.#stderr += text;
     });
-    // A program that does not read what it is told closes the pipe.
+    // A program that does not read its input closes the pipe.
     this.#child.stdin!.on("error", () => undefined);
     if (options.stdin !== undefined) this.#child.stdin!.end(options.stdin);
     this.ended = new Promise((resolve, reject) => {
@@ -126,7 +123,7 @@ export class Running {
     this.#child.kill(name);
   }
 
-  /** Waits until the program has printed that. Throws when it ends before. */
+  /** Waits until the program has printed the text. Throws if it exits first. */
   async prints(text: string | RegExp): Promise<void> {
     const isThere = (): boolean => {
       const printed = this.#stdout + this.#stderr;
@@ -144,7 +141,7 @@ function withoutGoLogs(text: string): string {
   return etcdPart(text).replace(/^\{"level":.*\r?\n/gm, "");
 }
 
-/** The scenario with both, one after the other. */
+/** Runs the scenario with both programs, one after the other. */
 export async function both<T>(
   program: Program,
   scenario: (tool: Tool) => Promise<T>,

@@ -16,7 +16,7 @@ export function accessToken(): string {
   return parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
 }
 
-/** Returns the variables that lead to it, and the forms that it receives. */
+/** Returns the environment variables that point to the service, and the forms that it receives. */
 export async function startTokenService(
   t: TestContext,
   authority: CertificateAuthority,

@@ -71,8 +71,8 @@ function unary(path: string, request: Uint8Array, options: CallOptions = {}): St
 }
 
 /**
- * Sends the messages one after the other, each once an answer to the one before is there. Then: cancels; half-closes
- * and waits; half-closes and cancels soon after the answer.
+ * Sends the messages one at a time, each after a response to the previous one. `ending` then selects whether to cancel,
+ * to half-close and wait, or to half-close and cancel soon after the response.
  */
 function stream(path: string, messages: readonly Uint8Array[], ending: "cancel" | "half-close" | "both"): Step["run"] {
   return ({ channel, metadata }) =>
@@ -81,7 +81,8 @@ function stream(path: string, messages: readonly Uint8Array[], ending: "cancel" 
       const next = (): void => {
         if (sent < messages.length) call.send(messages[sent++]!);
         else if (ending === "cancel") call.cancel();
-        // etcd's Observe begins its watch after the first answer, and has no span for it if the call is over by then.
+        // etcd's Observe starts its watch after the first response, and records no span for it if the call has ended by
+        // then.
         else if (ending === "both") setTimeout(() => call.cancel(), 300);
       };
       const call = channel.open(path, { onMessage: next, onEnd: () => resolve() }, { metadata });
@@ -267,7 +268,7 @@ const STEPS: readonly Step[] = [
     name: "gateway, header of plain HTTP",
     run: gateway("/v3/kv/put", '{"key":"Zm9v"}', ({ metadata }) => ({ ...metadata })),
   },
-  // What a client may say about its trace.
+  // The trace contexts that a client may send.
   { name: "not sampled", traceparent: (id) => `00-${id}-00f067aa0ba902b7-00`, run: range({ key: KEY }) },
   { name: "random", traceparent: (id) => `00-${id}-00f067aa0ba902b7-03`, run: range({ key: KEY }) },
   { name: "reserved flag", traceparent: (id) => `00-${id}-00f067aa0ba902b7-05`, run: range({ key: KEY }) },
@@ -310,7 +311,7 @@ async function observe(command: readonly string[], args: readonly string[]): Pro
       await step.run({ channel, httpUrl: `http://${member.endpoint}`, metadata });
     }
     channel.close();
-    // What is still under way when the member stops is sent then.
+    // Spans that are still pending are exported when the member stops.
     await delay(100);
     await member.stop();
     const { spans } = collector;
@@ -385,7 +386,7 @@ async function observeRoots(command: readonly string[]): Promise<StepSpans> {
     await collector.until("the expiry", (spans) => spans.some((span) => span.name === "lease_revoke"));
     channel.close();
     await member.stop();
-    // How often a member looks after itself, and when, is not compared: only what it sends then.
+    // The number and timing of a member's background operations are not compared, only the distinct spans.
     return [...new Set(comparable(collector.spans, member.clientPort))];
   } finally {
     await member.stop("SIGKILL");

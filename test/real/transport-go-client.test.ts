@@ -1,6 +1,6 @@
 /**
- * The transport under grpc-go, as etcd's own programs bring it: etcdctl and benchmark against a server whose handlers
- * answer with canned messages. What is tested is the conversation, not the answers.
+ * The transport under grpc-go, as etcd's own programs use it: etcdctl and benchmark against a server whose handlers
+ * return canned messages. This tests the protocol, not the contents of the responses.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -32,7 +32,7 @@ const unary = (
   handle,
 });
 
-/** Put answers nothing, Range of "big" 60 MB, Watch as many events as the key says. */
+/** Put returns an empty response, a Range of "big" 60 MB, and Watch as many events as the key says. */
 const router: GrpcRouter = new Map<string, GrpcMethod>([
   [
     "/etcdserverpb.KV/Put",

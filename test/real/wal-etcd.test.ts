@@ -1,7 +1,7 @@
 /**
- * Our log beside etcd's: theirs read and continued by us, ours read, continued and repaired by them, and locks seen.
- * Needs Go (and the modules of the reference programs in its cache) for etcd's own WAL package, and real etcd and
- * etcd-dump-logs.
+ * Our WAL and etcd's: we read and continue theirs, they read, continue and repair ours, and each sees the other's
+ * locks. Needs Go (and the modules of the reference programs in its cache) for etcd's own WAL package, and real etcd
+ * and etcd-dump-logs.
  */
 
 import assert from "node:assert/strict";
@@ -232,7 +232,7 @@ describe("etcd-dump-logs", { skip: missing("etcd-dump-logs") }, () => {
         { type: 1, term: 7, index, data: new Uint8Array(90) },
       ]);
     await wal.close();
-    // Go's protobuf puts one or two spaces between fields, as a build has it.
+    // Go's protobuf puts one or two spaces between fields, depending on the build.
     const text = mustRun("etcd-dump-logs", "--raw", join(folder.path, "dump")).replaceAll("  ", " ");
     assert.match(text, /Metadata: NodeID:1 ClusterID:2/);
     assert.match(text, /Entry: Term:7 Index:30 Type:EntryConfChange/);

@@ -22,7 +22,7 @@ const COMPARED = [
   /^etcd_debugging_lease_(granted|revoked|renewed)_total /,
 ];
 
-/** The samples that are compared and not zero, once they stand still. */
+/** The compared non-zero samples, once they have stopped changing. */
 async function counts(base: string): Promise<string[]> {
   let last: string[] = [];
   for (let equal = 0; equal < 3;) {
@@ -45,7 +45,7 @@ async function observe(command: readonly string[]): Promise<Readonly<Record<stri
   const found: Record<string, readonly string[]> = {};
   try {
     const channel = await dial();
-    /** Sends the messages one by one and waits for as many answers. */
+    /** Sends the messages one by one and waits for as many responses. */
     const stream = (on: GrpcChannel, path: string, requests: readonly Uint8Array[]): Promise<GrpcClientCall> =>
       new Promise((resolve, reject) => {
         let sent = 0;

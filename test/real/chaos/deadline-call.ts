@@ -1,13 +1,13 @@
 /**
- * Unary calls whose deadline only the server keeps: it is sent as grpc-timeout, and this side waits a while longer
- * before it gives up. So a member that forgets a call is told from one that answers in time; grpc-js by itself would
+ * Unary calls whose deadline only the server enforces. It is sent as grpc-timeout, and the client waits a little longer
+ * before it gives up. This distinguishes a member that drops a call from one that responds in time; grpc-js alone would
  * end both at the deadline.
  */
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import type { MessageCodec } from "../../../src/proto/message-codec.ts";
 
 /**
- * How grpc-js begins the text of a call for which it found no connection (its load balancers' pickers in
+ * The prefix of grpc-js's error message for a call that found no connection (its load balancers' pickers in
  * TRANSIENT_FAILURE).
  */
 const NO_CONNECTION = "No connection established";
@@ -15,9 +15,9 @@ const NO_CONNECTION = "No connection established";
 export interface CallFailure {
   readonly code: number;
   readonly message: string;
-  /** This side gave up: no word came. */
+  /** The client gave up without a response. */
   readonly gaveUp: boolean;
-  /** There was no connection to send it on: it cannot have had an effect. */
+  /** The call was never sent, for lack of a connection, so it cannot have had an effect. */
   readonly neverSent: boolean;
 }
 
@@ -33,7 +33,7 @@ export class DeadlineCaller {
   readonly #client: Client;
   readonly #graceMs: number;
 
-  /** `graceMs`: how much longer than the deadline this side waits. */
+  /** `graceMs`: how much longer than the deadline the client waits. */
   constructor(endpoint: string, graceMs: number) {
     this.#graceMs = graceMs;
     this.#client = new Client(endpoint, credentials.createInsecure(), {

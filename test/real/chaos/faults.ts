@@ -1,4 +1,6 @@
-/** What is done to a cluster in a round, until it is whole again, and how long the others took to go on. */
+/**
+ * The faults of the chaos test. Each runs for one round, until the cluster has recovered, and measures the failover.
+ */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
@@ -17,8 +19,8 @@ export interface FaultContext {
 }
 
 /**
- * Times of one round in milliseconds from the fault on, by what was waited for; "without a processor": for how long the
- * machine let them wait.
+ * The milliseconds from a round's fault to each event, by event name. "without a processor" is the time that the
+ * processes spent waiting for a CPU.
  */
 export type Outcome = Readonly<Record<string, number>>;
 export type Fault = (context: FaultContext) => Promise<Outcome>;
@@ -46,7 +48,7 @@ export const NEW_LEADER = "new leader";
 export const ELECTIONS = "elections";
 export const STARVED = "without a processor";
 
-/** Milliseconds from a time until a write that was acknowledged behind another one. */
+/** The milliseconds from `sinceMs` to the first write that was acknowledged after `behindMs`. */
 async function writesAgain(load: Load, behindMs: number, sinceMs: number): Promise<number> {
   for (const endMs = performance.now() + 30_000; performance.now() < endMs; await pause(10)) {
     const at = load.firstWriteAfter(behindMs);
@@ -100,7 +102,7 @@ export const pauseLeader: Fault = async ({ cluster, load, random }) => {
   return { ...times, "first write": write };
 };
 
-/** SIGTERM: the leader hands over before it ends. */
+/** SIGTERM: the leader transfers leadership before it exits. */
 export const stopLeader: Fault = async ({ cluster, load }) => {
   const old = await cluster.ready();
   const startMs = performance.now();
@@ -160,7 +162,7 @@ export const partition =
     return outcome;
   };
 
-/** In turns the leader's disk and a follower's. */
+/** Fills the leader's disk and a follower's in alternate rounds. */
 export const fillDisk =
   (disks: readonly SmallFileSystem[]): Fault =>
   async ({ cluster, load, random, round }) => {
@@ -172,7 +174,7 @@ export const fillDisk =
     fill(filler);
     await pause(4000);
     const outcome: Record<string, number> = {};
-    // Somebody takes writes while it is full.
+    // The cluster must accept writes while that disk is full.
     outcome[`first write (${role})`] = await writesAgain(load, startMs + 1000, startMs + 1000);
     if (victim.kind === "ours") {
       assert.ok(victim.process !== undefined, `${victim.name} ended: ${victim.unexpectedEnd}`);

@@ -1,8 +1,8 @@
 /**
- * What clients of a real cluster did and were told, in one order of events, and what must be true of it.
+ * The recorded calls and responses of a real cluster's clients, in one event order, and the checks on that history.
  *
- * Keys come in groups of two, `a` and `b`; transactions write both. A group belongs to one round, so that the search
- * for a linear order meets the calls without an outcome of one fault and not those of all.
+ * Keys come in groups of two, `a` and `b`; transactions write both. Each group is used in only one round, so that the
+ * linearizability search meets the calls with unknown outcomes of one fault, not of all.
  */
 import assert from "node:assert/strict";
 import { isLinearizable, type KeyCall, type TimedCall } from "../../sim/linearizability.ts";
@@ -30,15 +30,15 @@ export interface Recorded {
   readonly group: string;
   readonly call: Call;
   readonly start: number;
-  /** Infinity: no answer came. */
+  /** Infinity if no response arrived. */
   readonly end: number;
-  /** The newest revision that anyone had been told of when the call began. */
+  /** The newest revision that any client had seen when the call began. */
   readonly before: number;
-  /** The revision of the answer; 0 without one. */
+  /** The revision of the response; 0 without one. */
   readonly revision: number;
 }
 
-/** A read that may be old, but must be what was there at its revision. */
+/** A serializable read. It may be stale, but must match the state at its revision. */
 export interface SerializableRead {
   readonly group: string;
   readonly key: "a" | "b";
@@ -51,7 +51,7 @@ export interface Change {
   readonly value: Value;
 }
 
-/** All changes by revision, as a watch told them. */
+/** All changes by revision, as a watch delivered them. */
 export type Revisions = ReadonlyMap<number, readonly Change[]>;
 
 export class History {
@@ -71,7 +71,7 @@ export class History {
     return this.#order++;
   }
 
-  /** Every group's calls have a linear order. */
+  /** Checks that every group's calls are linearizable. */
   checkLinearizable(where: string): void {
     for (const [group, calls] of groups(this.calls))
       for (const key of ["a", "b"] as const)
@@ -82,9 +82,9 @@ export class History {
   }
 
   /**
-   * Every answer agrees with the changes that the members hold: acknowledged writes are there at their revision, behind
-   * everything that was answered before they began; reads give what was there, and linearizable ones nothing older than
-   * that; nothing is there twice, and nothing that nobody wrote.
+   * Checks every response against the members' changes. An acknowledged write exists at its revision, after everything
+   * that was acknowledged before it began. A read returns the state at its revision, and a linearizable one is not
+   * stale. No write is applied twice, and no value appears that no client wrote.
    */
   checkRevisions(revisions: Revisions, where: string): void {
     const states = new States(revisions);
@@ -172,7 +172,7 @@ function valuesOf(call: Call): string[] {
   return (call.kind === "put" || call.kind === "cas") && call.value !== undefined ? [call.value] : [];
 }
 
-/** What the calls of a group did to one of its keys: each part of an order of pairs is an order of that key's calls. */
+/** Projects a group's calls onto one of its keys. If the group's history is linearizable, so is each projection. */
 function callsOfKey(calls: readonly Recorded[], key: "a" | "b"): TimedCall[] {
   const found: TimedCall[] = [];
   for (const { call, start, end } of calls) {

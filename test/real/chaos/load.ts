@@ -1,6 +1,6 @@
 /**
- * A steady load on a real cluster: clients that put, delete, exchange and read, one call at a time each, on whichever
- * member they like, and write down what they were told. A client whose call fails goes on at another member.
+ * A steady load on a real cluster. Each client puts, deletes, compares-and-swaps and reads, one call at a time on any
+ * member, and records the responses. After a failed call it switches to another member.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
@@ -29,7 +29,7 @@ const PREFIX_END = "chaos0";
 const GROUPS = 4;
 const DEADLINE_MS_MIN = 1000;
 const DEADLINE_MS_SPAN = 3000;
-/** How late an answer may come, beside the time for which the member and this process had no processor. */
+/** How late a response may be, not counting the time in which the member and this process waited for a CPU. */
 const LATE_MS_MAX = 500;
 const GRACE_MS = 1500;
 
@@ -59,7 +59,7 @@ export interface LoadOptions {
   readonly members: () => readonly ProcessMember[];
   readonly random: Prng;
   readonly clients: number;
-  /** Pause between the calls of a client: up to this, milliseconds. */
+  /** The longest pause between a client's calls, in milliseconds. */
   readonly thinkMs: number;
   readonly valueBytes: number;
 }
@@ -68,7 +68,7 @@ export class Load {
   readonly #options: LoadOptions;
   readonly #callers: Map<ProcessMember, DeadlineCaller>;
   readonly #running: Promise<void>[];
-  /** Groups of keys are named after it. */
+  /** The current round, after which the groups of keys are named. */
   round: number;
   #stopped: boolean;
   #values: number;
@@ -77,7 +77,7 @@ export class Load {
   answered: number;
   /** Failed calls by code and text. */
   readonly failures: Map<string, number>;
-  /** Calls that a running member did not answer by their deadline. */
+  /** Calls to which a running member did not respond by their deadline. */
   readonly late: string[];
 
   constructor(options: LoadOptions) {
@@ -97,7 +97,7 @@ export class Load {
     for (let i = 0; i < this.#options.clients; i++) this.#running.push(this.#client(i));
   }
 
-  /** The clients end; resolves when all their calls have ended. */
+  /** Stops the clients, and resolves when all their calls have finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#running);
@@ -107,7 +107,7 @@ export class Load {
     for (const caller of this.#callers.values()) caller.close();
   }
 
-  /** When the first write was acknowledged behind a time; undefined: none. */
+  /** The time of the first write that was acknowledged after `ms`, or undefined. */
   firstWriteAfter(ms: number): number | undefined {
     return this.acknowledgedAtMs.find((at) => at > ms);
   }
@@ -118,7 +118,7 @@ export class Load {
       await this.#getBoth(this.#options.clients, member, `${PREFIX}${round}/${group}`);
   }
 
-  /** A put through a member, as one more client; true: acknowledged. */
+  /** Puts through a member, as one more client. Resolves to true if the put is acknowledged. */
   tryWrite(member: ProcessMember): Promise<boolean> {
     return this.#put(this.#options.clients, member, `${PREFIX}${this.round}/0`, "a");
   }
@@ -137,7 +137,7 @@ export class Load {
     }
   }
 
-  /** One call; false: it failed. */
+  /** Makes one call. Resolves to false if it fails. */
   async #step(id: number, member: ProcessMember): Promise<boolean> {
     const { random } = this.#options;
     const group = `${PREFIX}${this.round}/${random.integer(GROUPS)}`;
@@ -209,7 +209,7 @@ export class Load {
     );
   }
 
-  /** Exchanges what a serializable read found, which may be old, for a new value. */
+  /** A compare-and-swap on the value from a serializable read, which may be stale. */
   async #exchange(client: number, member: ProcessMember, group: string, key: "a" | "b"): Promise<boolean> {
     const expected = await this.#serializable(member, group, key);
     if (expected === "failed") return false;
@@ -299,7 +299,7 @@ export class Load {
   }
 }
 
-/** Texts of broken connections carry addresses and times. */
+/** Normalizes an error message. Those of broken connections contain addresses and times. */
 function textOf(message: string): string {
   return message.replace(/\d+(\.\d+){3}(:\d+)?|\d+(\.\d+)?s\b/g, "").slice(0, 80);
 }

@@ -1,6 +1,6 @@
 /**
- * The Go checker porcupine on recorded histories: a second opinion beside `test/sim/linearizability.ts`, and on pairs
- * of keys.
+ * Runs the Go checker porcupine on recorded histories. It is independent of `test/sim/linearizability.ts`, and checks
+ * pairs of keys.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -22,10 +22,10 @@ export function buildPorcupine(folder: string): false | string {
 }
 
 export interface Opinion {
-  /** Groups that were looked at. */
+  /** The number of groups checked. */
   readonly groups: number;
   readonly operations: number;
-  /** Groups without a linear order. */
+  /** Groups that are not linearizable. */
   readonly illegal: readonly string[];
   /** Groups that took too long to decide. */
   readonly unknown: readonly string[];
@@ -47,7 +47,7 @@ export async function askPorcupine(history: History, folder: string): Promise<Op
   return JSON.parse(out) as Opinion;
 }
 
-/** Times as integers; -1: no end. */
+/** Converts a call for porcupine: times are integers, and an end of -1 means no response. */
 function plain({ client, call, start, end }: Recorded): Record<string, unknown> {
   return { client, start, end: end === Number.POSITIVE_INFINITY ? -1 : end, ...call };
 }

@@ -1,6 +1,6 @@
 /**
- * A watch that goes on at another member when its stream ends, at the revision behind the newest one it has told: what
- * it tells must then be every change once, in order.
+ * A watch that resumes on another member when its stream ends, from the revision after the last one delivered. It must
+ * still deliver every change exactly once, in order.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
@@ -14,7 +14,7 @@ export interface Told {
 }
 
 export class ResumingWatch {
-  /** In the order in which they were told, nothing left out or sorted. */
+  /** All events in the order of delivery, neither filtered nor sorted. */
   readonly told: Told[];
   /** Streams that were opened. */
   streams: number;
@@ -25,7 +25,7 @@ export class ResumingWatch {
   #stopped: boolean;
   #cancel: () => void;
 
-  /** `rangeEnd` is the key behind the watched ones. */
+  /** `rangeEnd` is the exclusive end of the watched range. */
   constructor(endpoints: () => readonly string[], range: { readonly key: string; readonly rangeEnd: string }) {
     this.told = [];
     this.streams = 0;
@@ -59,7 +59,7 @@ export class ResumingWatch {
     }
   }
 
-  /** One stream to its end. */
+  /** Reads one stream until it ends. */
   #follow(endpoint: string): Promise<void> {
     return new Promise((resolve) => {
       const client = new GrpcJsClient(endpoint);

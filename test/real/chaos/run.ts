@@ -18,7 +18,7 @@ export interface ChaosOptions {
   readonly fault: Fault;
   readonly rounds: number;
   readonly seed: number;
-  /** False: own checker only, Go is missing. */
+  /** False if Go is missing. Only our own checker runs then. */
   readonly withPorcupine: boolean;
   readonly valueBytes?: number;
 }

@@ -1,6 +1,6 @@
 /**
- * The program etcd with log segments of 1 MiB instead of 64: a disk of a test can then be so small that it fills in
- * seconds. Flags as etcd's.
+ * The `etcd` program with WAL segments of 1 MiB instead of 64, so that a test's disk can be small enough to fill in
+ * seconds. It takes etcd's flags.
  */
 import { readFileSync } from "node:fs";
 import { readDefaultHost } from "../../../src/cli/config/default-host.ts";

@@ -1,7 +1,7 @@
 /**
- * How long processes had work and no processor: time that a busy machine took, and not what is measured. From Linux's
- * /proc/PID/schedstat ("ran waited timeslices", nanoseconds, of the main thread, where Node does everything that
- * matters here). Zero elsewhere.
+ * Measures how long processes were runnable but waited for a CPU, so that tests can discount a busy machine. Reads
+ * Linux's /proc/PID/schedstat ("ran waited timeslices", in nanoseconds) for the main thread, where Node does everything
+ * that matters here. Zero on other systems.
  */
 import { readFileSync } from "node:fs";
 
@@ -10,12 +10,15 @@ function waitedMs(pid: number | undefined): number {
   try {
     return Number(readFileSync(`/proc/${pid ?? 0}/schedstat`, "utf8").split(" ")[1]) / 1e6;
   } catch {
-    // It has ended, or this is not Linux.
+    // The process has exited, or this is not Linux.
     return 0;
   }
 }
 
-/** Call it at the end of what is measured: what this process and the slowest of the others waited meanwhile, in sum. */
+/**
+ * Returns a function to call at the end of a measurement. It gives the CPU wait of this process plus the longest wait
+ * among `pids`.
+ */
 export function starvation(pids: readonly (number | undefined)[]): () => number {
   const measured = [process.pid, ...pids];
   const before = measured.map(waitedMs);

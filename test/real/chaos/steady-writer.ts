@@ -1,7 +1,4 @@
-/**
- * A writer that counts: puts one number after the other and reads back, on the members in turn, and keeps what it was
- * told.
- */
+/** A writer that puts consecutive numbers and reads them back, on the members in turn. It records the responses. */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
@@ -53,7 +50,7 @@ export class SteadyWriter {
     return this.#count;
   }
 
-  /** Resolves once its last call has ended; rejects when a read gave something that it must not. */
+  /** Resolves once the last call has finished. Rejects if a read returned an invalid value. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#done;

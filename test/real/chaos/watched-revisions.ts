@@ -1,4 +1,4 @@
-/** All changes of the load's keys by revision, as a watch from the beginning tells them. */
+/** All changes of the load's keys by revision, from a watch that starts at the first revision. */
 import { utf8Text } from "../../../src/base/bytes.ts";
 import { EventType } from "../../../src/proto/generated/kv.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/generated/rpc.ts";
@@ -11,9 +11,9 @@ import { starvation } from "./starvation.ts";
 const LIMIT_MS = 60_000;
 
 /**
- * Rejects when the watch is cancelled, goes back, or does not reach the revision in time. Waiting for a processor is
- * taken off: after fifty rounds there are ten thousand revisions of kilobytes, and beside thirty busy processes a
- * member of ours got a processor for 6 % of the time that it wanted one.
+ * Rejects if the watch is cancelled, goes backwards, or does not reach the revision in time. CPU waits extend the
+ * limit: fifty rounds leave ten thousand revisions of several kilobytes, and next to thirty busy processes a member got
+ * only 6% of the CPU time that it needed.
  */
 export function watchRevisions({ address, process }: ProcessMember, to: number): Promise<Revisions> {
   const endpoint = address.client;
@@ -36,7 +36,7 @@ export function watchRevisions({ address, process }: ProcessMember, to: number):
       else end(new Error(`${endpoint}: the watch is at revision ${newest}, not at ${to}`));
     };
     let timer = setTimeout(check, LIMIT_MS);
-    // Cancelling is told as an error, behind the end.
+    // grpc-js reports our own cancellation as an error, after `end` has run.
     stream.on("error", end);
     let newest = 0;
     stream.on("data", (response: { events: unknown[]; canceled: boolean; cancelReason: string }) => {

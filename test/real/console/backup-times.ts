@@ -28,7 +28,7 @@ export async function backupTimes(scenario: Scenario): Promise<void> {
   const member = await start();
   const client = new EtcdClient({ endpoints: member.endpoint });
   defer(() => client.close());
-  /** Returns a whole second at which the key had the value, and which is not an end of the archive. */
+  /** Returns a whole second at which the key had the value, and which is not the archive's first or last moment. */
   const timeWith = async (value: string): Promise<number> => {
     const write = async (text: string) => untilArchived(log, (await client.put("key", text)).header.revision);
     await write(value);
@@ -96,7 +96,7 @@ async function scheduledSnapshots(
 /** Types a time as the page shows it, to the second, and waits until the restore command has that moment. */
 async function selects(ui: ConsolePage, timeMs: number): Promise<void> {
   const local = new Date(timeMs - 60_000 * new Date(timeMs).getTimezoneOffset()).toISOString().slice(0, 19);
-  // The field's normal form has no zero seconds.
+  // The input's normalized value omits zero seconds.
   await ui.labelled("Exact time").fill(local.replace(/:00$/, ""));
   await ui.sees(`--to-time=${new Date(timeMs).toISOString()}`, "Selected moment");
   assert.doesNotMatch((await ui.page.getByRole("main").textContent())!, /last restorable moment/);

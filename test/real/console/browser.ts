@@ -138,7 +138,7 @@ export class ConsolePage {
     await page.setViewportSize(usual);
   }
 
-  /** Neither the page nor a card or dialog in it may be wider than its place. Charts take a frame to follow. */
+  /** Neither the page nor a card or dialog in it may overflow horizontally. Charts resize one frame later. */
   async #requireFit(name: string): Promise<void> {
     await this.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
     const wide: string[] = await this.page.evaluate(`

@@ -1,8 +1,8 @@
-/** Steps of the every-day scenario in which a slip could lose work, show a secret, or pass for a success. */
+/** Steps of the every-day scenario in which a user's mistake could lose work, show a secret, or look like a success. */
 import assert from "node:assert/strict";
 import type { Steps } from "./every-day.ts";
 
-/** These depend on how the server treats a request, so they run on stock etcd too. */
+/** These steps depend on how the server treats a request, so they run on stock etcd too. */
 export const ACCESS_MISTAKES: readonly ((steps: Steps) => Promise<void>)[] = [passwordForNone, narrowedPermission];
 export const KEY_MISTAKES: readonly ((steps: Steps) => Promise<void>)[] = [
   movedSecret,

@@ -108,7 +108,7 @@ async function keyboardAndLinks(ui: ConsolePage, client: EtcdClient): Promise<vo
   await ui.go("keys?key=many/1900");
   await ui.page.reload();
   await ui.page.getByRole("treeitem", { name: "1900", selected: true }).waitFor();
-  // Its neighbours are rendered only if it is in view.
+  // The selected key's neighbours are rendered only if it was scrolled into view.
   await ui.sees("1899", "Keys");
 }
 

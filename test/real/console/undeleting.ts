@@ -15,7 +15,7 @@ const OWN_KEY = "/registry/namespaces/shop";
 const POD = "/registry/pods/shop/web-1-a";
 const SECRET = "/registry/secrets/shop/db";
 const namespace = "shop";
-/** In the order of their deletion. The Pod is not restored, because its ReplicaSet makes it again. */
+/** In the order of their deletion. The Pod is not restored, because its ReplicaSet recreates it. */
 const OBJECTS: Readonly<Record<string, string>> = {
   "/registry/configmaps/shop/settings": jsonValue("ConfigMap/settings", { namespace }),
   [SECRET]: jsonValue("Secret/db", { namespace }, { data: { pin: "MQ==" } }),

@@ -70,7 +70,7 @@ class StatefulSet implements AsyncDisposable {
     }
   }
 
-  /** Retries, as during an election. */
+  /** Runs etcdctl with retries, since an election may be in progress. */
   etcdctl(ordinal: number, words: string): Promise<string> {
     const pod = this.pods[ordinal]!;
     return pod.until(words, () =>
@@ -78,7 +78,7 @@ class StatefulSet implements AsyncDisposable {
     );
   }
 
-  /** Checks that the first pods are the only members, vote and have the key. Returns their IDs. */
+  /** Checks that the first `count` pods are the only members, are voters and have the key. Returns their IDs. */
   async voters(count: number): Promise<string[]> {
     for (let i = 0; i < count; i++) assert.equal(await this.etcdctl(i, "get greeting"), "greeting\nhello\n");
     const list = await this.etcdctl(0, "member list");

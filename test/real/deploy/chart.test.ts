@@ -202,7 +202,7 @@ function checkOpenRelease(plane: ControlPlane): void {
   assert.doesNotMatch(plane.must(["-n", "store", "get", "secrets,networkpolicies"]), /open-etcd/);
   mustHelm(upgrade, plain);
 
-  // Its volumes outlast it.
+  // The release's volumes outlive the uninstall.
   assert.equal(run(["helm", "uninstall", ...plane.helmFlags(), "--namespace=store", "open"]).code, 0);
   const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
   const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "data-open-etcd-0" }, spec };

@@ -135,7 +135,7 @@ function copyLibraries(program: string, root: string): string[] {
   return libraries.map((path) => basename(path));
 }
 
-/** The same for a build of Node and for the native add-ons. */
+/** Copies the shared libraries of a Node build and of the native add-ons. */
 export function copyNodeLibraries(node: string, root: string): string[] {
   const { resolve } = createRequire(import.meta.url);
   const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "@yuuang/ffi-rs"].map((name) =>

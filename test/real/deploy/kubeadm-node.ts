@@ -37,7 +37,7 @@ export class KubeadmNode {
     must([...command, "ip", "route", "add", "default", "dev", "eth0"]);
   }
 
-  /** Below the node's /etc/kubernetes. */
+  /** A path under the node's /etc/kubernetes. */
   path(name: string): string {
     return join(this.root, "etc/kubernetes", name);
   }

@@ -1,4 +1,4 @@
-/** Real kubeadm initialises, joins and upgrades with contrib/kubeadm. The test takes the kubelet's part. */
+/** Real kubeadm initialises, joins and upgrades with contrib/kubeadm. The test acts as the kubelet. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";

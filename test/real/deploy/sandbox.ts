@@ -27,7 +27,7 @@ export function enterSandbox(...programs: string[]): false | string {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const unproxied = Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name));
   const env = { ...Object.fromEntries(unproxied), [INSIDE]: "1" };
-  // The shell is process 1, and reaps orphans. Everything in the namespaces ends with this process.
+  // The shell is process 1, and reaps orphans. Everything in the namespaces is killed when this process exits.
   const args = ["--pdeathsig=KILL", "unshare", ...UNSHARE, "sh", "-c", '"$@"; exit $?', "sh", ...command];
   process.exit(spawnSync("setpriv", args, { stdio: "inherit", env }).status ?? 1);
 }
@@ -39,7 +39,7 @@ export function must(command: readonly string[], options: { cwd?: string; input?
   return ran.stdout;
 }
 
-/** Like must(), while the test goes on. */
+/** Like must(), but asynchronous. */
 export async function execute(command: readonly string[]): Promise<string> {
   return (await promisify(execFile)(command[0]!, command.slice(1), { timeout: PATIENCE_MS })).stdout;
 }

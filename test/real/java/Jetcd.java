@@ -1,4 +1,5 @@
-// What jetcd, and grpc-java below it, make of a member: one line for each answer or error. Argument: the port on 127.0.0.1.
+// Calls a member with jetcd and grpc-java, and prints one line for each response or error. Argument: the port on
+// 127.0.0.1.
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -42,7 +43,7 @@ public class Jetcd {
     System.out.println(name + ": " + String.valueOf(answer).replaceAll("\\s+", " "));
   }
 
-  /** Prints what a call answers, or the last cause of its failure. */
+  /** Prints a call's response, or the root cause of its failure. */
   static <T> T tell(String name, Callable<? extends Future<T>> call) {
     try {
       T answer = call.call().get(20, TimeUnit.SECONDS);
@@ -56,7 +57,7 @@ public class Jetcd {
     }
   }
 
-  /** Events as text; errors and the end too. */
+  /** Returns the watch's events, errors and completion as text. */
   static BlockingQueue<String> watch(Client client, String prefix, WatchOption.Builder option) {
     BlockingQueue<String> seen = new LinkedBlockingQueue<>();
     client.getWatchClient().watch(bytes(prefix), option.isPrefix(true).withCreateNotify(true).build(), new Watch.Listener() {
@@ -127,7 +128,10 @@ public class Jetcd {
     tell("revoke again", () -> leases.revoke(one));
   }
 
-  /** grpc-java alone: packed requests, a large answer through a small window, calls given up, many at once. */
+  /**
+   * Tests grpc-java alone: compressed requests, a large response through a small window, cancelled calls, and many
+   * concurrent calls.
+   */
   static void transport(int port) throws Exception {
     ManagedChannel channel = NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().maxInboundMessageSize(1 << 28).flowControlWindow(70_000).build();
     var kv = KVGrpc.newFutureStub(channel);

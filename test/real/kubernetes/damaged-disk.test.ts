@@ -156,7 +156,7 @@ class Victim {
     await this.whileStopped((member) => {
       deleteFolder(member);
       renameSync(copy, member.dataDir);
-      // A snapshot of a volume keeps its inodes. A copy of the files would simply catch up.
+      // Imitates a volume snapshot, which keeps its inodes. On a recognizable copy the member would simply catch up.
       return claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: member.dataDir } });
     });
   }

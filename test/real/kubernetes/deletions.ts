@@ -1,4 +1,4 @@
-/** Deletions that people regret, each with the objects that it takes and the words that ask for them back. */
+/** Typical accidental deletions, each with the objects that it removes and the arguments that undelete them. */
 import type { ControlPlane } from "./control-plane.ts";
 
 export interface Deletion {
@@ -7,7 +7,7 @@ export interface Deletion {
   create(plane: ControlPlane, id: string): Promise<void>;
   /** The arguments of `kubectl delete`. */
   target(id: string): string[];
-  /** Matches `kind/name` of the objects that the deletion takes, at once or through a controller. */
+  /** Matches `kind/name` of the objects that the deletion removes, directly or through a controller. */
   readonly taken: RegExp;
   /** The arguments of `etcdctl undelete`. */
   selection(id: string): string[];

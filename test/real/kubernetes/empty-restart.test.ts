@@ -52,7 +52,7 @@ test("after an empty restart the restore refuses, and its printed command brings
     120_000,
   );
   await until(() => member.log().includes("does not continue the other data"));
-  // The API server of Kubernetes 1.38 still serves the pod from its watch cache, so the store itself is asked.
+  // The API server of Kubernetes 1.38 still serves the pod from its watch cache, so the test reads etcd directly.
   const stored = () => pasted(["etcdctl", "get", "/registry/pods/default/nginx-pod", "--endpoints", member.endpoint]);
   const empty = await stored();
   assert.deepEqual([empty.code, empty.stdout], [0, ""]);

@@ -142,7 +142,7 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
   await t.test("it is promoted only once the API server has stopped, and keeps the revision", async () => {
     assert.match(await paste(printed("Promote"), 1), /not promoted: the source still takes writes/);
     await plane.close();
-    // The guide says to repeat it while the API server's leases expire.
+    // The guide says to repeat the command while the API server's leases expire.
     assert.match(
       await eventually("it is promoted", () => paste(printed("Promote")), LIMIT_MS),
       /^Promoted at revision/,

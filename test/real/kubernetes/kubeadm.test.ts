@@ -1,6 +1,6 @@
 /**
- * A control plane made by kubeadm keeps a member in a static pod: our program runs with the very command of that pod,
- * answers its probes, and the client certificates of kubeadm open it. Needs kubeadm in the PATH.
+ * kubeadm runs etcd in a static pod. Our program runs with that pod's exact command, responds to its probes, and
+ * accepts kubeadm's client certificates. Needs kubeadm in the PATH.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -101,7 +101,7 @@ async function drill(t: TestContext, setting: { prefix: string; neighbour?: stri
     await cluster.close();
   });
   const { folder, endpoints: etcdServers } = cluster;
-  // As under Kamaji. The members then drop no history, so the cure needs doctor's compaction.
+  // As under Kamaji. The members then never compact, so the recovery needs doctor's compaction.
   const args = (prefix: string): string[] => [`--etcd-prefix=${prefix}`, "--etcd-compaction-interval=0"];
   const plane = await ControlPlane.start({ folder: join(folder, "plane"), etcdServers, args: args(setting.prefix) });
   planes.push(plane);

@@ -23,7 +23,7 @@ interface Setup {
   readonly endpoint: string;
 }
 
-/** Each way brings a deletion back, and returns what it told the user. */
+/** Each way undoes a deletion, and returns what it showed the user. */
 const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Promise<string>> = {
   command: async (setup, deletion, id) => undelete(setup, [...deletion.selection(id), "--yes"]).stderr,
   async export(setup, deletion, id) {
@@ -136,7 +136,7 @@ function undelete({ endpoint }: Setup, args: readonly string[]): RunResult {
 
 /**
  * Gives the garbage collector an orphan of the round's custom resource, and waits until it is gone. The collector then
- * knows that kind, and has had its turn at the objects that were written before.
+ * knows that kind, and has processed the objects that were written before.
  */
 async function untilCollected(plane: ControlPlane, id: string): Promise<void> {
   const ownerReferences = [{ apiVersion: `${id}.example.com/v1`, kind: "Db", name: "none", uid: id }];

@@ -1,6 +1,6 @@
 /**
- * Who calls while authentication is on. Each member gives tokens of its own, so a caller is a name here and a token
- * there. root may everything and stays so; alice and bob get and lose roles with the random calls.
+ * The callers while authentication is on. Each member issues its own tokens, so a caller is a name that maps to one
+ * token per member. root always has all permissions; alice and bob gain and lose roles through the random calls.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
@@ -37,7 +37,7 @@ export class Callers {
     await this.logIn();
   }
 
-  /** New tokens for all: after a restart, and now and then. */
+  /** Gets new tokens for all callers. Called after a restart, and occasionally in between. */
   async logIn(): Promise<void> {
     for (const name of NAMES) {
       const request = rpc.AuthenticateRequest.encode({ name, password: PASSWORD });
@@ -50,7 +50,7 @@ export class Callers {
     }
   }
 
-  /** Mostly root, so that something happens; undefined for a call without a token. */
+  /** Picks a caller: mostly root, so that calls take effect. Undefined means a call without a token. */
   pick(random: Prng): string | undefined {
     return random.chance(0.6) ? "root" : random.pick([undefined, "nobody", ...NAMES]);
   }

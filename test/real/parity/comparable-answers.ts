@@ -1,6 +1,6 @@
 /**
- * What is compared of an answer, and what is masked: random tokens, clocks, sizes of files, numbers of Raft that nobody
- * promised.
+ * Which parts of a response are compared, and which are masked: random tokens, clocks, file sizes, and Raft numbers
+ * that etcd does not guarantee.
  */
 import type { JsonObject, MethodInfo } from "../../../src/proto/message-codec.ts";
 import type { Answer } from "../../support/http-client.ts";
@@ -10,15 +10,15 @@ import { dropListedLeases, withoutListedLeases } from "./listed-leases.ts";
 /** Fields of responses whose values differ between any two servers. */
 const MASKED: Readonly<Record<string, readonly string[]>> = {
   Authenticate: ["token"],
-  // The twin may be of a later patch release.
+  // The real etcd may be of a later patch release.
   Status: ["version", "dbSize", "dbSizeInUse", "raftIndex", "raftAppliedIndex"],
   Hash: ["hash"],
   LeaseTimeToLive: ["TTL"],
 };
 
 /**
- * Lists that a real etcd gives in any order; Go's protobuf puts a second space into texts of alarms at the whim of the
- * build.
+ * Lists that real etcd returns in any order. Depending on the build, Go's protobuf also adds a second space to the
+ * texts of alarms.
  */
 const UNORDERED: Readonly<Record<string, readonly string[]>> = {
   LeaseLeases: ["leases"],
@@ -37,7 +37,7 @@ function masked(method: MethodInfo, response: JsonObject): JsonObject {
   return out;
 }
 
-/** Go's protobuf puts a hard space into its texts at the whim of the build. */
+/** Depending on the build, Go's protobuf puts a non-breaking space into its texts. */
 const plain = (text: string): string => text.replaceAll("\u00a0", " ").replaceAll("%C2%A0", " ");
 
 function comparableMessage({ response }: MethodInfo, message: Uint8Array): unknown {

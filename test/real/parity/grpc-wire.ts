@@ -1,15 +1,15 @@
 /**
- * gRPC calls over plain HTTP/2 that show everything a server answers: headers, message bytes, trailers, resets.
- * Requests are any bytes with any headers, so that calls which no client library would send can be compared too.
+ * gRPC calls over plain HTTP/2 that expose a server's whole response: headers, message bytes, trailers and resets.
+ * Requests can have any bytes and headers, so that calls which no client library would send can be compared too.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 
 export interface GrpcAnswer {
-  /** Those of the response, and the trailers behind them; an answer without messages has trailers only. */
+  /** The response's headers, followed by its trailers. A response without messages has only trailers. */
   readonly headers: Readonly<Record<string, string>>;
   readonly trailers: Readonly<Record<string, string>>;
   readonly messages: readonly Uint8Array[];
-  /** HTTP/2 error code with which the server ended the stream; 0 when it ended well. */
+  /** The HTTP/2 error code with which the server reset the stream; 0 if it ended normally. */
   readonly reset: number;
 }
 
@@ -17,7 +17,7 @@ export type Headers = Readonly<Record<string, string>>;
 
 const USUAL: Headers = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
-/** The five bytes of gRPC before each message. */
+/** Prepends gRPC's five-byte message prefix. */
 export function enveloped(message: Uint8Array, flag: number = 0): Buffer {
   const bytes = Buffer.alloc(5 + message.length);
   bytes[0] = flag;
@@ -43,13 +43,13 @@ export class GrpcWire {
     return session;
   }
 
-  /** A call whose client side stays open. An empty header takes the usual one away. */
+  /** Opens a call whose client side stays open. An empty header value removes the default header. */
   open(path: string, headers: Headers = {}): GrpcStream {
     const all = Object.entries({ ...USUAL, ":path": path, ...headers }).filter(([, value]) => value !== "");
     return new GrpcStream(this.#connected().request(Object.fromEntries(all), { endStream: false }));
   }
 
-  /** Sends the body, closes the client side and waits for the end; after `patienceMs` it ends the call itself. */
+  /** Sends the body, half-closes the stream and waits for its end. Cancels the call after `patienceMs`. */
   async call(path: string, body: Uint8Array, patienceMs: number, headers: Headers = {}): Promise<GrpcAnswer> {
     const stream = this.open(path, headers);
     stream.finish(body);

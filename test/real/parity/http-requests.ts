@@ -1,7 +1,4 @@
-/**
- * Random requests to the plain HTTP endpoints: paths that are there and paths that nearly are, any method, query and
- * header.
- */
+/** Random requests to the plain HTTP endpoints: valid and nearly valid paths, with any method, query and header. */
 import type { Asked } from "../../support/http-client.ts";
 import type { Prng } from "../../support/prng.ts";
 

@@ -1,7 +1,4 @@
-/**
- * What a run knows of the state of both members, learnt from the answers of the real one: random requests are drawn
- * around it.
- */
+/** The state of both members, as learned from real etcd's responses. Random requests are drawn to match it. */
 import {
   AlarmAction,
   AlarmMember,
@@ -18,7 +15,7 @@ export class Known {
   authEnabled = false;
   alarms: readonly AlarmMember[] = [];
 
-  /** After a call that went well. Every response has its header in front, as a range has. */
+  /** Updates the state after a successful call. Every response has its header in field 1, as RangeResponse does. */
   learn(method: MethodInfo, request: object, response: Uint8Array): void {
     const { header } = RangeResponse.decode(headerOnly(response));
     if (header === undefined) return;
@@ -37,7 +34,7 @@ export class Known {
   }
 }
 
-/** Field 1, whatever follows. */
+/** Extracts field 1, the header, from any response. */
 function headerOnly(response: Uint8Array): Uint8Array {
   return response.length > 1 && response[0] === 10 ? response.subarray(0, 2 + response[1]!) : new Uint8Array(0);
 }

@@ -1,7 +1,4 @@
-/**
- * Encodings of a message that no encoder writes: what a parser makes of them shows whether it reads protobuf as Go's
- * does.
- */
+/** Encodings of a message that no encoder writes. They show whether a parser reads protobuf as Go's does. */
 import type { Prng } from "../../support/prng.ts";
 
 function varint(value: bigint): number[] {
@@ -37,7 +34,7 @@ function anyField(random: Prng): number[] {
 /** The first nine bytes of a varint that is too long or too large. */
 const FULL: readonly number[] = [255, 255, 255, 255, 255, 255, 255, 255, 255];
 
-/** A piece that breaks the message wherever it stands. */
+/** Bytes that make a message invalid, wherever they are inserted. */
 function fault(random: Prng): number[] {
   return random.pick([
     [0x80],

@@ -1,13 +1,10 @@
-/**
- * Bodies for the gateway: the JSON of a message in the many ways in which it may be written, and in some in which it
- * may not.
- */
+/** Request bodies for the gateway: a message's JSON in many valid spellings, and in some invalid ones. */
 import type { JsonValue } from "../../../src/proto/message-codec.ts";
 import type { Prng } from "../../support/prng.ts";
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, c: string) => c.toUpperCase());
 
-/** Other ways to write the same, at a few places. */
+/** Rewrites a few places of the JSON in an equivalent form. */
 function rewritten(random: Prng, value: JsonValue): string {
   if (Array.isArray(value)) return `[${value.map((element) => rewritten(random, element)).join(",")}]`;
   if (typeof value === "object" && value !== null) {
@@ -18,7 +15,7 @@ function rewritten(random: Prng, value: JsonValue): string {
     if (random.chance(0.05)) fields.unshift('"unknown_field":{"a":[1,null,{"b":"\\u00e4"}]}');
     return `{${fields.join(random.chance(0.1) ? ", " : ",")}}`;
   }
-  // Numbers of 64 bits stand as text or as digits.
+  // A 64-bit integer may be a JSON string or a JSON number.
   if (typeof value === "string" && /^-?\d+$/.test(value) && random.chance(0.5))
     return random.chance(0.8)
       ? value

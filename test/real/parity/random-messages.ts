@@ -1,7 +1,7 @@
 /**
- * Random requests for any method, made from the generated tables of fields: a field's name says which pool its values
- * come from. Pools are small, so that requests meet, and hold the values at which implementations part: empty,
- * negative, far beyond 2^53, out of an enumeration.
+ * Random requests for any method, built from the generated field tables. A field's name selects its pool of values.
+ * Pools are small, so that requests interact, and hold the values on which implementations tend to differ: empty,
+ * negative, far beyond 2^53, or outside an enumeration.
  */
 import { EMPTY_BYTES, utf8 } from "../../../src/base/bytes.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/message-codec.ts";
@@ -28,7 +28,7 @@ const URLS = [
   "",
   "http://b:x",
 ];
-/** Beyond what a double tells apart, and the last one. */
+/** Integers beyond the exact range of a double. */
 const HUGE = [2 ** 53, 2 ** 60, 2 ** 62];
 
 export class RandomMessages {
@@ -62,7 +62,7 @@ export class RandomMessages {
     return message;
   }
 
-  /** A comparison mostly has the member that its target names. */
+  /** A compare usually sets the union member that its target names. */
   #unionMember(members: readonly FieldInfo[], message: Properties, depth: number): FieldInfo {
     const target = message["target"];
     if (typeof target === "number" && this.#random.chance(0.9)) return members[target] ?? members[0]!;

@@ -1,4 +1,4 @@
-/** Random calls to both members of a pair, one after the other, each answered alike. */
+/** Sends random calls to both members of a pair, one at a time. Both must give the same response. */
 
 import { setTimeout as delay } from "node:timers/promises";
 import { GATEWAY_ROUTES } from "../../../src/api/http/gateway-routes.ts";
@@ -62,19 +62,19 @@ const METHODS = new Map<MethodInfo, number>([
   [Auth.roleRevokePermission, 1],
 ] as unknown as [MethodInfo, number][]);
 
-/** A call that is not answered by then is given up, at both. */
+/** A call without a response after this time is abandoned on both members. */
 const PATIENCE_MS = 3000;
 
 /**
- * Never in odd encodings: a grant that lost its ID would get one of each server's choice, an alarm that nobody knows of
- * would stay, and a stream could get an order, a compaction a revision, that is left out below.
+ * Methods that never get odd encodings. A grant that lost its ID would get a different one on each server, an unknown
+ * alarm would stay active, and a stream or a compaction could get a sort order or revision that is excluded below.
  */
 const ALWAYS_PLAIN: ReadonlySet<string> = new Set(["LeaseGrant", "Alarm", "RangeStream", "Compact"]);
 
 const ALARM = Maintenance.alarm as unknown as MethodInfo;
 const PATHS = new Map([...GATEWAY_ROUTES].map(([path, method]) => [method, path]));
 
-/** What ends a real etcd, what differs on purpose, and leases with an ID of the server's choice. */
+/** Excludes requests that crash real etcd, deliberate differences, and leases whose ID the server chooses. */
 function isLeftOut(method: MethodInfo, request: object): boolean {
   switch (method.name) {
     case "Txn":
@@ -87,10 +87,10 @@ function isLeftOut(method: MethodInfo, request: object): boolean {
       return (request as rpc.CompactionRequest).revision <= 0;
     case "LeaseGrant":
       return (request as rpc.LeaseGrantRequest).id === 0n;
-    // Chunks follow the keys here, whatever they are sorted by: src/core/kv/range-stream.ts.
+    // etcd-ts sends chunks in key order, whatever the sort target: src/core/kv/range-stream.ts.
     case "RangeStream":
       return (request as rpc.RangeRequest).sortTarget !== rpc.SortTarget.KEY;
-    // Root stays who it is: what the other callers are comes from its calls.
+    // Root's password never changes, because root's calls set up the other callers.
     case "UserChangePassword":
       return (request as rpc.AuthUserChangePasswordRequest).name === "root";
     default:
@@ -109,9 +109,9 @@ export interface RunOptions {
   readonly seed: number;
   /** The share of requests in encodings that no client writes. */
   readonly odd: number;
-  /** The share of requests on the stream of watches; each waits some 100 ms. */
+  /** The share of requests on the watch stream; each waits about 100 ms. */
   readonly watches: number;
-  /** With users, roles and tokens. */
+  /** Whether authentication is on, with users, roles and tokens. */
   readonly auth: boolean;
 }
 
@@ -147,8 +147,8 @@ export class RandomRun {
   }
 
   /**
-   * Restarts both members, on the data directory of the other one if `exchange`; the difference that watches showed
-   * before.
+   * Restarts both members, with swapped data directories if `exchange` is set. Returns any difference that the watches
+   * showed before the restart.
    */
   async restart(exchange: boolean): Promise<Difference | undefined> {
     const difference = await this.#compareWatches("watches before a restart");
@@ -166,14 +166,14 @@ export class RandomRun {
     return KV.range as unknown as MethodInfo;
   }
 
-  /** One call to both; undefined when they answered alike. */
+  /** Sends one call to both members. Returns undefined if their responses are equal. */
   async step(): Promise<Difference | undefined> {
     this.#steps++;
     const random = this.#random;
     if (random.chance(this.#watchShare)) return this.#watch();
     if (random.chance(0.03)) return this.#plainHttp();
     if (random.chance(0.005)) await this.#callers?.logIn();
-    // An alarm that stays would end all that is interesting.
+    // An alarm that stayed active would block most of the interesting requests.
     const alarm = this.known.alarms[0];
     if (alarm !== undefined && random.chance(0.1)) {
       const request = rpc.AlarmRequest.create({ ...alarm, action: rpc.AlarmAction.DEACTIVATE });
@@ -232,14 +232,14 @@ export class RandomRun {
     return this.#difference(`${asked.method} ${path} ${JSON.stringify(asked.headers)} ${asked.body ?? ""}`, parts);
   }
 
-  /** A request on the stream of watches. */
+  /** Sends a request on the watch stream. */
   async #watch(): Promise<Difference | undefined> {
     const request = this.#messages.message(rpc.WatchRequest, 1);
     const before = await this.#compareWatches("watches");
     if (before !== undefined) return before;
     this.#watches!.send(request);
-    // etcd looks every 100 ms after watches that begin in the past: a compaction must not overtake that, nor a write a
-    // request for progress.
+    // etcd syncs watches that start in the past every 100 ms. Wait, so that a compaction cannot overtake that sync, nor
+    // a write a progress request.
     await delay(130);
     return this.#compareWatches(`Watch ${JSON.stringify(rpc.WatchRequest.toJson(request))}`);
   }
@@ -247,7 +247,7 @@ export class RandomRun {
   async #compareWatches(what: string): Promise<Difference | undefined> {
     const difference = this.#difference(what, await this.#watches!.differences());
     if (difference === undefined) return undefined;
-    // What differs once would differ for ever.
+    // Reopens the streams, because a difference would otherwise persist in every later comparison.
     this.#watches!.close();
     this.#openWatches();
     return difference;

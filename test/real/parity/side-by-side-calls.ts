@@ -1,6 +1,6 @@
 /**
- * A chosen sequence of calls to both members of a pair; what they answer differently is gathered, and told together at
- * the end.
+ * Sends a fixed sequence of calls to both members of a pair. Differences are collected, and reported together at the
+ * end.
  */
 import { isDeepStrictEqual } from "node:util";
 import { KVService } from "../../../src/proto/generated/rpc.ts";
@@ -15,7 +15,7 @@ const PATIENCE_MS = 15_000;
 
 export class SideBySideCalls {
   readonly twins: Twins;
-  /** Sent with every call that brings none of its own. */
+  /** Default headers, for calls that have none of their own. */
   headers: (twin: Twin) => Headers = () => ({});
   readonly #found: string[] = [];
 
@@ -23,7 +23,7 @@ export class SideBySideCalls {
     this.twins = twins;
   }
 
-  /** The answers, compared; fields of responses named in `masked` are not. */
+  /** Calls both members and compares their responses, except for the fields named in `masked`. */
   async ask<Q extends object, R extends object>(
     method: MethodInfo<Q, R>,
     request: Fields<Q>,
@@ -42,7 +42,9 @@ export class SideBySideCalls {
     return { real: first(real), ours: first(ours) };
   }
 
-  /** On both members. A caller that gives up waiting for a lock loses its key only after its answer. */
+  /**
+   * Waits until the key is deleted on both members. A lock waiter that gives up loses its key only after its response.
+   */
   async untilDeleted(key: Uint8Array): Promise<void> {
     const { path, request, response } = KVService.range;
     const bytes = enveloped(request.encode({ key }));
@@ -66,7 +68,7 @@ export class SideBySideCalls {
   }
 }
 
-/** With fields masked the bytes say nothing. */
+/** Masks the fields. The raw bytes are dropped then, since they would still differ. */
 function without(value: unknown, masked: readonly string[]): unknown {
   if (masked.length === 0) return value;
   return JSON.parse(

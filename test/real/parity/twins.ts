@@ -1,6 +1,6 @@
 /**
- * A real etcd and one of ours that hold themselves for the same member of the same cluster: they advertise equal URLs,
- * so that their IDs, hashes and whole answers are equal byte for byte.
+ * A real etcd and an etcd-ts that are configured as the same member of the same cluster. They advertise equal URLs, so
+ * that their IDs, hashes and whole responses are equal byte for byte.
  */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ const IDENTITY: readonly string[] = [
 
 export type Maker = "real" | "ours";
 
-/** One of the two: a process, a data directory, a connection. */
+/** One of the two members, with its process, data directory and connection. */
 export class Twin {
   readonly maker: Maker;
   readonly dataDir: string;
@@ -93,7 +93,7 @@ export class Twins {
     return Promise.all([ask(this.real), ask(this.ours)]);
   }
 
-  /** Versions of cluster and storage are decided some time after the start, through raft. */
+  /** Waits for the cluster and storage versions, which are set through Raft some time after the start. */
   async settled(): Promise<void> {
     await this.both(async (twin) => {
       for (;;) {
@@ -109,7 +109,7 @@ export class Twins {
     await this.both((twin) => twin.resume());
   }
 
-  /** Each goes on with the data directory of the other. */
+  /** Restarts the members with swapped data directories. */
   async exchange(): Promise<void> {
     await this.both((twin) => twin.stop());
     const [real, ours] = [this.real.dataDir, this.ours.dataDir];

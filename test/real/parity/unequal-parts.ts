@@ -1,4 +1,4 @@
-/** Where two values differ, a line for each place: whole answers side by side would hide it. */
+/** Lists each place where two values differ, which is hard to see in two whole responses. */
 import { isDeepStrictEqual } from "node:util";
 
 export function unequalParts(real: unknown, ours: unknown, path: string = ""): string[] {

@@ -1,6 +1,6 @@
 /**
- * One watch stream to each of two members, given the same requests. What comes is compared watch by watch, with the
- * events of messages joined: how many revisions share a message is a matter of timing.
+ * One watch stream to each of two members, given the same requests. Responses are compared watch by watch, with their
+ * events concatenated, because timing decides how many revisions share a message.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { EventType } from "../../../src/proto/generated/kv.ts";
@@ -12,7 +12,7 @@ import { unequalParts } from "./unequal-parts.ts";
 const PATIENCE_MS = 3000;
 const PAUSE_MS = 5;
 
-/** Watch ID -> what was told, in order. */
+/** Maps each watch ID to what it received, in order. */
 function told(messages: readonly Uint8Array[]): Record<string, string[]> {
   const byWatch: Record<string, string[]> = {};
   for (const message of messages) {
@@ -63,7 +63,7 @@ export class WatchPair {
     return [this.#real.messages.map(shape), this.#ours.messages.map(shape)];
   }
 
-  /** Waits until both have told the same; the differences when they do not come to that. */
+  /** Waits until both streams have delivered the same. Returns the differences if they never do. */
   async differences(): Promise<readonly string[]> {
     for (;;) {
       const parts = unequalParts(told(this.#real.messages), told(this.#ours.messages));
@@ -71,7 +71,10 @@ export class WatchPair {
     }
   }
 
-  /** Only waiting uses up the patience: to compare megabytes may take longer than all of it. */
+  /**
+   * Waits for another message. Only waiting counts against the timeout, because comparing megabytes can take longer
+   * than all of it.
+   */
   async #hearsMore(): Promise<boolean> {
     const heard = (): number => this.#real.messages.length + this.#ours.messages.length;
     const before = heard();

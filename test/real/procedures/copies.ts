@@ -8,7 +8,7 @@ import { base64, type Machine, type Site, shell } from "./site.ts";
 
 type Order = "before" | "after";
 
-/** Backs all members up in two passes. Between them, those that run take more writes. */
+/** Backs up all members in two passes. Between the passes, the running members take more writes. */
 async function backUpInOrder(site: Site, machines: readonly Machine[], markers: Order): Promise<readonly string[]> {
   let copied = site.acknowledged;
   for (const [pass, names] of (markers === "before"
@@ -78,7 +78,8 @@ function clone(state: "live" | "quiet"): Procedure {
     async run(site) {
       const machines = await site.cluster(3);
       const [a] = machines;
-      // A forced etcd drops entries that its WAL does not mark as committed, which takes a later write.
+      // With --force-new-cluster, etcd drops entries that its WAL does not mark as committed. Only a later write marks
+      // them.
       await site.insist(a, () => site.call(a, "kv/put", { key: base64("later") }));
       await settle();
       if (state === "quiet") await site.stop([a]);
@@ -107,7 +108,7 @@ const lostWrites: Procedure = {
     await site.up([a]);
     await backUpInOrder(site, [a], "after");
     await site.stop([a], "SIGKILL");
-    // The same files, with their earlier contents.
+    // Overwrites the files in place with their earlier contents.
     const wal = (await readdir(join(a.dataDir, "member/wal"))).find((name) => name.endsWith(".wal"))!;
     for (const file of ["member/snap/db", `member/wal/${wal}`])
       await shell("cp", join(backupOf(a), file), join(a.dataDir, file));

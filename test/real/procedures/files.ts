@@ -7,7 +7,7 @@ import { type Machine, shell } from "./site.ts";
 /** etcd's own folders in `member/`. Everything else there is a marker of etcd-ts. */
 export const ETCD_FOLDERS: readonly string[] = ["snap", "wal"];
 
-/** Gives a running member the time to bring its database and markers up to date. */
+/** Gives a running member time to bring its database and markers up to date. */
 export const settle = (): Promise<void> => sleep(3000);
 
 export const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });

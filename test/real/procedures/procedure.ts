@@ -6,14 +6,14 @@ export type Reason = "loses an acknowledged write" | "serves wrong data" | "spli
 
 export interface Procedure {
   readonly name: string;
-  /** What etcd must be seen to do here. etcd-ts must not do it, and may refuse instead. */
+  /** The harm that etcd must be observed to do in this procedure. etcd-ts must not do it, and may refuse instead. */
   readonly harm?: Reason;
   readonly skip?: string | false;
   /** Resolves if the cluster serves the right data at the end. */
   run(site: Site): Promise<void>;
 }
 
-/** A member was seen to do harm. */
+/** A member lost an acknowledged write or served wrong data. */
 export class Harm extends Error {
   readonly reason: Reason;
 

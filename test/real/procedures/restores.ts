@@ -85,7 +85,7 @@ const k3s: Procedure = {
       a.flags = [`--name=${name}`, `--initial-cluster=${clusterOf([renamed])}`];
       await site.up([a], FORCE);
       await site.stop([a]);
-      // Each start first reads its bootstrap data from a temporary copy.
+      // At each start, k3s first reads its bootstrap data from a temporary copy.
       const temporary = await site.machine(`${name}-tmp`);
       await copy(a.dataDir, temporary.dataDir);
       const kept = site.acknowledged;

@@ -30,7 +30,7 @@ const olderData: Procedure = {
     const [a] = await site.cluster(1);
     await backUp(a, ETCD_FOLDERS);
     const copied = site.acknowledged;
-    // More than stock etcd will write, in a later term.
+    // Writes more entries than stock etcd will, in a later term.
     await site.stop([a]);
     await site.up([a]);
     for (let i = 0; i < 20; i++) await site.write(a);

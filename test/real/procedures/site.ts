@@ -30,7 +30,7 @@ export interface StartOptions {
   readonly uid?: number;
 }
 
-/** Only a failing run waits so long. */
+/** A timeout that only a failing run reaches. */
 const PATIENCE_MS = 60_000;
 const QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false"];
 
@@ -118,7 +118,7 @@ export class Site {
     return (await response.json()) as Response;
   }
 
-  /** Repeats the attempt until it succeeds. Gives up at once if a member has exited by itself. */
+  /** Retries the attempt until it succeeds. Gives up at once if a member has exited unexpectedly. */
   async insist<T>(machine: Machine, attempt: () => Promise<T>): Promise<T> {
     for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(100)) {
       try {
@@ -176,7 +176,10 @@ export class Site {
     this.#removeFolder();
   }
 
-  /** Another member that exits with code 0 was ejected, which the one that is asked may yet show as a harm. */
+  /**
+   * Throws if a member has exited. Exit code 0 of a member other than `asked` is ignored: it was removed from the
+   * cluster, and the check on `asked` may still reveal that as a harm.
+   */
   #requireRunning(asked: Machine): void {
     for (const machine of this.#machines) {
       const end = machine.running?.child.exitCode ?? machine.running?.child.signalCode ?? undefined;

@@ -56,7 +56,7 @@ const fullQuota: Procedure = {
     let pods = 0;
     for (let share = 0; share < 0.92; share = await defragmentedShare())
       for (let left = 3 + 250 * (0.92 - share); left > 0; left--) await put(`pods/default/${pods++}`);
-    // After a restart, no resource has grown lately.
+    // The restart makes the member forget which resources have grown recently.
     await site.stop([a]);
     await site.up([a]);
     await assert.rejects(async () => {
@@ -87,7 +87,7 @@ const forgottenFlag: Procedure = {
     await site.write(others[0]!);
     await site.stop(others, "SIGKILL");
     site.start(a, FORCE);
-    // etcd serves by itself. A member that does not force waits for the others.
+    // etcd serves alone. A member that declines to force a new cluster waits for the others.
     const responds = (): Promise<true> => site.call(a, "kv/range", { key: base64("k") }, 1000).then(() => true);
     const isAlone = await eventually("a response", responds, 8000).catch(() => false);
     if (isAlone) await site.serve([a]);

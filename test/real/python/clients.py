@@ -140,7 +140,7 @@ def gateway(port):
         try:
             show(name, call(*args, **options))
         except etcd3gw.exceptions.Etcd3Exception as error:
-            # Parsed, as etcd puts a space behind commas or none, by build.
+            # Parsed, because etcd's spacing after commas depends on its build.
             show(name, f"{error} {json.loads(error.detail_text)}")
 
     tell_json("put", client.put, b"\xff\0", b"\0\xfe")
@@ -158,7 +158,7 @@ def gateway(port):
         tell_json("refresh", lock.refresh)
     tell_json("revoke", lock.lease.revoke)
     tell_json("revoke again", lock.lease.revoke)
-    # The client takes each chunk of the answer for one message: events that come together must not share one.
+    # The client treats each chunk of the response as one message, so simultaneous events must not share a chunk.
     events, cancel = client.watch_prefix("w")
     seen = queue.Queue()
     threading.Thread(target=lambda: [seen.put(event) for event in events], daemon=True).start()

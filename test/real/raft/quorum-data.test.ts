@@ -9,7 +9,7 @@ import { VoteResult } from "../../../src/core/raft/quorum/vote-result.ts";
 import { type Directive, valuesOf, wholeNumber } from "../../raft/data-driven.ts";
 import { runDataFiles } from "./data-files.ts";
 
-/** Gives the values to the voters in order of first mention; "_" is silence. */
+/** Assigns the values to the voters in order of first mention; "_" means no response. */
 function assign<T>(ids: readonly bigint[], values: readonly string[], parse: (text: string) => T): Map<bigint, T> {
   const voters = [...new Set(ids)];
   assert.equal(values.length, voters.length, "one value (or _) per voter");
@@ -73,7 +73,7 @@ function committed(config: MajorityConfig, joint: MajorityConfig | undefined, ac
   compare(index, new JointConfig(config, config).committedIndex(indexer), "via self-joint quorum");
   for (const [id, own] of acks) {
     if (own >= index) continue;
-    // Who is behind the committed index may be further behind without changing it.
+    // Lowering the index of a voter that is already below the committed index must not change the result.
     for (const lower of [own - 1, 0])
       compare(index, config.committedIndex(acksOf(new Map(acks).set(id, lower))), `overlaying ${id}->${lower}`);
   }

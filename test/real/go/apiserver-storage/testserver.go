@@ -80,7 +80,7 @@ func RunEtcd(t testing.TB, changes ...func(*embed.Config)) *kubernetes.Client {
 	return connected
 }
 
-// awaitListener spares the client a refused connection, after which it would wait for a second.
+// awaitListener waits for the port, because after a refused connection the client would back off for a second.
 func awaitListener(t testing.TB, address string) {
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		connection, err := net.Dial("tcp", address)

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// authChanges changes authentication under a client that may read /app/, and prints what its watches, lease, locks and
-// election make of it. Tokens must expire after two seconds.
+// authChanges changes authentication while a client that may read /app/ is active, and prints the effect on its
+// watches, lease, locks and election. Tokens must expire after two seconds.
 func authChanges(endpoints []string) {
 	login := func(user string) *clientv3.Client {
 		return got(clientv3.New(clientv3.Config{Endpoints: endpoints, Username: user, Password: "secret", Logger: zap.NewNop()}))

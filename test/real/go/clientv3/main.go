@@ -1,9 +1,9 @@
-// What programs do with etcd through its own Go client beyond single calls: locks, elections, transactions in memory, queues, watches, names.
-// usage: clientv3 situations ENDPOINT     on an empty member; says what each step came to, the same on every server that behaves alike
+// Exercises the higher-level features of etcd's Go client: locks, elections, STM, queues, watches and naming.
+// usage: clientv3 situations ENDPOINT     on an empty member; prints each step's result, for comparing servers
 //
-//	clientv3 restarts ENDPOINT...    works on while members restart, until its input ends (restarts.go)
-//	clientv3 moves ENDPOINT...       works on while the first member sends its clients away, until its input ends (moves.go)
-//	clientv3 auth ENDPOINT           changes authentication under open calls, on an empty member (auth.go)
+// 	clientv3 restarts ENDPOINT...    works on while members restart, until its input ends (restarts.go)
+// 	clientv3 moves ENDPOINT...       works on while the first member sends its clients away, until its input ends (moves.go)
+// 	clientv3 auth ENDPOINT           changes authentication under open calls, on an empty member (auth.go)
 package main
 
 import (
@@ -29,7 +29,7 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// patience is for calls that cannot come to anything.
+// patience is the timeout of calls that are expected to block.
 const patience = 2 * time.Second
 
 var background = context.Background()
@@ -59,7 +59,7 @@ func briefly(call func(context.Context) error) error {
 	return call(ctx)
 }
 
-// present waits until there are so many keys: those who wait for a lock have one too.
+// present waits until the prefix has the given number of keys. Lock waiters have a key too.
 func present(client *clientv3.Client, prefix string, keys int64) {
 	for got(client.Get(background, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())).Count != keys {
 		time.Sleep(10 * time.Millisecond)
@@ -124,7 +124,7 @@ func elections(client *clientv3.Client) {
 	fmt.Println("observed on:", open)
 }
 
-// accounts moves money between four at each level of isolation that keeps the sum.
+// accounts transfers money between four accounts, at each STM isolation level that preserves the sum.
 func accounts(client *clientv3.Client) {
 	for _, level := range []concurrency.Isolation{concurrency.SerializableSnapshot, concurrency.Serializable, concurrency.RepeatableReads} {
 		var group sync.WaitGroup
@@ -199,7 +199,7 @@ func watches(client *clientv3.Client) {
 	fmt.Println("progress:", progress.IsProgressNotify(), "open:", open, "compacted:", compacted.Err())
 }
 
-// names has a gRPC client find the servers of a service through etcd, and follow them as they come and go.
+// names has a gRPC client resolve a service's servers through etcd, and follow them as they are added and removed.
 func names(client *clientv3.Client) {
 	manager := got(endpoints.NewManager(client, "service"))
 	connection := got(grpc.NewClient("etcd:///service", grpc.WithResolvers(got(resolver.NewBuilder(client))),

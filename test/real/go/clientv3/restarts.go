@@ -19,8 +19,9 @@ const (
 	end         = "end"
 )
 
-// restarts holds a lock and writes through caches while members come and go. Prints a line for each event that was told twice or out of order, each
-// acknowledged write that was not told, each cache that is stale in the end, and a lost lock; then how much was written.
+// restarts holds a lock and writes through caches while members restart. It prints a line for each duplicate or
+// out-of-order event, each acknowledged write without an event, each cache that is stale in the end, and a lost lock.
+// Then it prints how much was written.
 func restarts(endpoints []string) {
 	client := dial(endpoints)
 	lock := concurrency.NewMutex(session(client), "lock")
@@ -80,7 +81,7 @@ func restarts(endpoints []string) {
 	fmt.Println("written:", len(acknowledged))
 }
 
-// follow gives what was written to the keys, by revision, and resumes where a watch ended for want of a leader.
+// follow returns the writes to the keys by revision. It resumes a watch that ends because there is no leader.
 func follow(client *clientv3.Client) map[int64]string {
 	told, last := map[int64]string{}, int64(0)
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(background))

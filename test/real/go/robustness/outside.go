@@ -1,5 +1,5 @@
-// Failures for etcd's robustness suite that need nothing of a server but that it is a process: they stand in for the suite's gofail points,
-// which only etcd's own program has. run.sh puts this file into a copy of the suite's package `failpoint`.
+// Process-level failures for etcd's robustness suite. They replace the suite's gofail points, which only etcd's own
+// program has. run.sh copies this file into a copy of the suite's package `failpoint`.
 package failpoint
 
 import (
@@ -21,7 +21,7 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 )
 
-// A call with its context, and the members that it may harm.
+// situation is the context of one injected failure: the cluster and the target member.
 type situation struct {
 	ctx     context.Context
 	t       *testing.T
@@ -59,7 +59,7 @@ var (
 )
 
 func init() {
-	// The suite's 200 ms are too short for a machine that has other work.
+	// The suite's timeout of 200 ms is too short on a busy machine.
 	if timeout, err := time.ParseDuration(os.Getenv("REQUEST_TIMEOUT")); err == nil {
 		traffic.RequestTimeout = timeout
 	}
@@ -116,7 +116,7 @@ func killDuring(name string, request trigger) outside {
 	}}
 }
 
-// killAndStart kills all the members before it starts the first again; they start together, since one alone has no quorum.
+// killAndStart kills all the members before it restarts any. They start concurrently, since one alone has no quorum.
 func killAndStart(ctx context.Context, members ...e2e.EtcdProcess) error {
 	for _, member := range members {
 		if err := member.Kill(); err != nil {

@@ -14,13 +14,15 @@ if [ ! -x "$work/suite" ]; then
   cp -r "$source" "$work/tests"; chmod -R u+w "$work/tests"; cd "$work/tests"
   sed -i '/^replace (/,/^)/d' go.mod
   cp "$here/outside.go" robustness/failpoint/
-  # The regression tests get the nearest failure from outside; too little traffic is told, but is no failure of the server.
+  # The regression tests use the closest process-level failure instead of their gofail point. Too little traffic is
+  # reported, but does not fail a test.
   sed -i -e 's/WithGoFailEnabled(true)/WithGoFailEnabled(false)/' -e 's/failpoint\.RaftBeforeSavePanic/failpoint.KillFailpoint/' \
     -e 's/failpoint\.DefragBeforeCopyPanic/failpoint.KillInDefragment/' -e 's/failpoint\.SleepBeforeSendWatchResponse/failpoint.PauseLeader/' \
     -e 's/failpoint\.BatchCompactBeforeSetFinishedCompactPanic/failpoint.KillInCompaction/' \
     -e 's/failpoint\.BlackholeUntilSnapshot/failpoint.PartitionUntilSnapshot/' robustness/scenarios/scenarios.go
   sed -i 's/t\.Errorf("Requiring minimal/t.Logf("Requiring minimal/' robustness/traffic/traffic.go
-  # Nobody reads the errors of the suite's proxy: it takes no connection any more once sixteen met a member that was still starting.
+  # Drains the errors of the suite's proxy. Otherwise it stops accepting connections after sixteen have hit a member
+  # that was still starting.
   sed -i 's/case <-ep\.proxy\.Ready():/&\n\t\t\tgo func(p proxy.Server) { for { select { case <-p.Error(): case <-p.Done(): return } } }(ep.proxy)/' framework/e2e/etcd_process.go
   CGO_ENABLED=0 go test -mod=mod -c -o "$work/suite" ./robustness
 fi

@@ -1,4 +1,5 @@
-// Says for each line of JSON on its input whether crypto/x509 trusts a client's chain, as crypto/tls would ask it: "true", or why not.
+// For each line of JSON on stdin, prints whether crypto/x509 trusts a client's chain when called as crypto/tls calls
+// it: "true", or the reason why not.
 package main
 
 import (
