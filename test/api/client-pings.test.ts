@@ -1,6 +1,6 @@
 /**
- * Where a client's keepalive pings count against it: in etcd only on connections that grpc-go serves, not on those of
- * Go's HTTP server.
+ * The limit on clients' keepalive pings. As in etcd, it applies only to connections that grpc-go would serve, not to
+ * those of Go's HTTP server.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import { freePort } from "../support/free-port.ts";
 
 const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, autoTls: true };
 
-/** Pings one after the other, without a call. Resolves to "kept", or to the reason of the GOAWAY. */
+/** Sends consecutive pings without a call. Resolves to "kept", or to the reason of the GOAWAY. */
 async function afterPings(url: string, count = 8, pauseMs = 0): Promise<string> {
   const session = connect(url, { rejectUnauthorized: false });
   let outcome = "kept";

@@ -1,7 +1,4 @@
-/**
- * A request that a member has admitted is applied by all of them, and again at each start: nothing in it may end the
- * program then.
- */
+/** Every member applies an admitted request, and again at each start. So no such request may crash the process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,4 +1,7 @@
-/** Nothing is sent unasked for a watch that has ended: npm's `etcd3` throws at a response for an unknown ID. */
+/**
+ * The server sends no unsolicited response for a watch that has ended: npm's `etcd3` throws on a response for an
+ * unknown ID.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -50,7 +50,8 @@ test("consecutive responses that reuse one buffer each arrive intact", async (t)
   const etcd = await startEtcd();
   t.after(() => etcd.close());
   const address = { host: "127.0.0.1", port: etcd.port };
-  // From below what is lent to above what is answered at once.
+  // The sizes range from below the threshold for lent buffers to above the limit of a response that is built in one
+  // step.
   const sizes = [1000, 40_000, 70_000, 300_000, 900_000, 1_200_000];
   const readers = sizes.map(async (bytes, i) => {
     const channel = await GrpcChannel.dial({ clock: new NodeClock(), address });

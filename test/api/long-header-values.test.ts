@@ -1,6 +1,6 @@
 /**
- * Anybody may send a megabyte of headers that an answer quotes. Each is twice or four times that here, to be far from
- * the limit either way.
+ * Any client may send a megabyte of headers, which a response then quotes. The values here are two or four times that
+ * size, to be far from the limit either way.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

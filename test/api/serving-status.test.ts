@@ -1,4 +1,4 @@
-/** How a member tells its clients to go elsewhere for a while. */
+/** How a member tells its clients to use other members for a while. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,4 +1,6 @@
-/** The pace of watch events (ADR 0039) on a simulated clock, over distances, value sizes and kinds of clients. */
+/**
+ * The pacing of watch events (ADR 0039) on a simulated clock, for various round-trip times, value sizes and clients.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WatchService } from "../../src/api/grpc/watch.ts";
@@ -29,7 +31,9 @@ class Connection {
     this.clock.settle();
   }
 
-  /** Offers so many repeated events in each millisecond. Returns for how many milliseconds the stream was held. */
+  /**
+   * Offers `repeatsPerMs` repeated events each millisecond. Returns for how many milliseconds the stream was held back.
+   */
   flood(durationMs: number, repeatsPerMs: number): { heldMs: number; repeats: number } {
     const result = { heldMs: 0, repeats: 0 };
     let isHeld = false;
@@ -67,7 +71,7 @@ class PacedCall extends FakeCall {
   }
 }
 
-/** Writes once a millisecond to the watchers of three streams. Each write must have left in its millisecond. */
+/** Writes once a millisecond to the watchers of three streams. Each write must be sent within its millisecond. */
 function expectNoDelay(connection: Connection, load: { valueBytes: number; watchers: number; writes: number }): void {
   const history = new EventHistory();
   const hub = new WatchHub(history);

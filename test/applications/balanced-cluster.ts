@@ -19,15 +19,18 @@ const GUIDE = "docs/guide/applications.md";
 export const LIMIT_MS = 180_000;
 /** The user of the applications, and the common name of their certificate. */
 export const LOGIN = { name: "patroni", password: "secret" } as const;
-/** PostgreSQL refuses to run as root. In a user namespace a program has another ID, and can still read root's cache. */
+/**
+ * PostgreSQL refuses to run as root. In a user namespace a program has another user ID, and can still read root's
+ * cache.
+ */
 export const UNPRIVILEGED: readonly string[] =
   process.getuid?.() === 0 ? ["unshare", "--user", "--map-user=65534", "--map-group=65534"] : [];
 
 export class BalancedCluster {
   readonly processes: ProcessCluster;
-  /** Of nginx. */
+  /** nginx's port. */
   readonly port: number;
-  /** For the applications. The drill's own requests go to each member's plain port. */
+  /** The members' TLS ports, for the applications. The drill's own requests go to each member's plain port. */
   readonly #tlsPorts: readonly number[];
   #nginx: ChildProcess | undefined;
 
@@ -107,7 +110,7 @@ export class BalancedCluster {
     await eventually("nginx passes a write on", () => this.writeThroughNginx().then(() => true));
   }
 
-  /** Always with the same flags. Resolves when all members are ready. */
+  /** Starts members, always with the same flags. Resolves when all are ready. */
   async start(...members: ProcessMember[]): Promise<void> {
     for (const member of members) this.processes.spawn(member, "new");
     for (const { name, url } of this.processes.members) {

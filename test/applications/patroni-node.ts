@@ -61,7 +61,7 @@ export class PatroniNode {
       },
     };
     mkdirSync(folder);
-    // JSON is YAML.
+    // Patroni reads YAML, of which JSON is a subset.
     writeFileSync(join(folder, "patroni.yml"), JSON.stringify(config));
     return new PatroniNode(name, folder, port);
   }
@@ -92,7 +92,7 @@ export class PatroniNode {
     await promisify(execFile)(cache("patroni/bin/patronictl"), ["-c", join(this.#folder, "patroni.yml"), ...args]);
   }
 
-  /** Patroni stops its PostgreSQL. */
+  /** Stops Patroni, which stops its PostgreSQL. */
   async close(): Promise<void> {
     if (this.isRunning && this.#process.kill("SIGTERM")) await once(this.#process, "exit");
   }

@@ -1,6 +1,6 @@
 /**
- * Two Patronis with PostgreSQL come through etcd's failures and restores without a restart. A writer offers a row to
- * both servers all the time: they may never both take it, and each row that was taken must end up on both.
+ * Two Patronis with PostgreSQL survive etcd's failures and restores without a restart. A writer continually offers a
+ * row to both servers. They must never both accept it, and each accepted row must end up on both.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -71,7 +71,7 @@ test("Patroni behind nginx", async (t) => {
 
   /** Waits for a primary that holds the lock, a replica, and two Patronis that follow etcd. Then checks the rows. */
   async function settled(): Promise<PatroniNode> {
-    // Patroni may pass over a setting that arrives while it changes its role, so each attempt makes a new one.
+    // Patroni may miss a setting that arrives while it changes its role, so each attempt writes a new one.
     await until("both follow a new setting", async () => {
       const memory = `${5 + settings++}MB`;
       await nodes[0]!.patronictl("edit-config", "--force", "--quiet", `--pg=work_mem=${memory}`);

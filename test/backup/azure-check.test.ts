@@ -11,7 +11,7 @@ useAzureVariables({ AZURE_STORAGE_SAS_TOKEN: "sv=2026-04-06&sig=secret" });
 
 const DENIED: Refusal = [403, "AuthorizationPermissionMismatch"];
 
-/** `left` counts the blobs and versions that stay. */
+/** `left` counts the blobs and versions that remain after the check. */
 async function check(t: TestContext, account: Account): Promise<{ code: number; stdout: string; left: number }> {
   const container = new MockContainer(account);
   const { code, stdout } = await etcdutl("backup", "check", await container.serve(t));

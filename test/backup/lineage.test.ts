@@ -1,4 +1,6 @@
-/** Refusals among histories, with real members. Every printed command is run as printed. */
+/**
+ * Refusals when an archive holds several backup histories, with real members. Every printed command is run unedited.
+ */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
@@ -248,7 +250,7 @@ test("recover uses the chosen backup history, not the longer log of another line
   }
   assert.match((await refusal(start({}, `${folder}/stale`))).message, /its backup has entry.*`etcdutl recover /);
   {
-    // A member with data does not depend on its store, so the stale one starts while that cannot be read.
+    // A member with data does not depend on its store, so the stale member starts while the archive is unreadable.
     renameSync(`${folder}/archive`, `${folder}/away`);
     writeFileSync(`${folder}/archive`, "");
     await using etcd = await start({}, `${folder}/stale`);

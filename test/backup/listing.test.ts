@@ -1,4 +1,4 @@
-/** Commands list only the ranges that they need, and tell the truth about encryption. */
+/** Commands list only the ranges that they need, and report encryption correctly. */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

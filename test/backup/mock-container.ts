@@ -6,7 +6,7 @@ import { listenOnLoopback, type Refusal } from "./mock-bucket.ts";
 
 export interface Account {
   readonly intercept?: (request: { method: string; name: string; query: URLSearchParams }) => Refusal | false | void;
-  /** Of the responses about the account and the container. */
+  /** The headers of the responses about the account and the container. */
   readonly properties?: Readonly<Record<string, string>>;
   readonly hasVersioning?: boolean;
   readonly hasSoftDelete?: boolean;

@@ -29,7 +29,7 @@ async function addBase(store: ObjectStore, history: string, point = POINT): Prom
   await writer.finishBase({ revision: point.revision, anchor: "0", etcdVersion: "3.7.1", runMs: 0 });
 }
 
-/** Each of three histories continues the one before. `changes` alter the two claims. */
+/** Writes a lineage of three backup histories, each continuing the previous one. `changes` alter the two claims. */
 async function writeLine(store: ObjectStore, changes: readonly Partial<Claim>[] = []): Promise<void> {
   const writer = new StoreWriter(store);
   await writeBase(writer, 1);

@@ -15,7 +15,7 @@ const HISTORY = "20270101T140000Z-c1-snapshots-00000001";
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2027, 0, 1);
 
-/** Takes a snapshot at each of these hours by the job's clock, and returns which ones are left. */
+/** Takes a snapshot at each of these hours on the job's clock, and returns those that are retained. */
 async function kept(
   hours: readonly number[],
   policy: SnapshotPolicy = { keep: 0, retentionMs: 3 * HOUR_MS },

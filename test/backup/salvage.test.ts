@@ -46,7 +46,7 @@ async function write(
   return dataDir;
 }
 
-/** That of an embedded member: `recover` finds nothing there. */
+/** The peer URL of an embedded member. `recover` finds nothing listening there. */
 const PEER = "http://127.0.0.1:0";
 const early = await write(fresh(), 0, 40);
 const whole = await write(copy(early), 40, 100);

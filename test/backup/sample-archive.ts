@@ -26,7 +26,7 @@ function putAt(index: number, value: Uint8Array = utf8("secret value")): Entry {
   return Entry.create({ index, term: 1, data: encodeRaftRequest(RequestField.Put, request, BigInt(index)) });
 }
 
-/** A base after entry `index`. */
+/** Writes a base backup after entry `index`. */
 export function writeBase(writer: ArchiveWriter, index: number, value?: Uint8Array): Promise<void> {
   return withTemporaryDirectory(async (directory) => {
     const database = await ReplayedDatabase.open(processContext().environment, `${directory}/db`);

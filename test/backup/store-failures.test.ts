@@ -27,7 +27,7 @@ async function failureOf(url: string, env: NodeJS.ProcessEnv): Promise<RequestEr
   }
 }
 
-// Only the proxy is told this address. It opens no tunnel.
+// Only the proxy receives this address, and it opens no tunnel.
 const ENDPOINT = "endpoint=https://127.0.0.2:1";
 
 for (const url of [`s3://bucket?${ENDPOINT}`, `azblob://backups?account=shop&${ENDPOINT}/shop`]) {

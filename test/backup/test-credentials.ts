@@ -2,7 +2,7 @@
 export const ACCESS_KEY = "test-access-key";
 export const SECRET_KEY = "test-secret-key";
 
-/** For this process and its children. */
+/** Sets the credentials for this process and its children. */
 export function useTestCredentials(): void {
   for (const name of Object.keys(process.env)) if (/^AWS_|^(https?|no)_proxy$/i.test(name)) delete process.env[name];
   Object.assign(process.env, {
@@ -16,7 +16,7 @@ export function useTestCredentials(): void {
 
 export const AZURE_KEY: string = btoa("test-account-key");
 
-/** Leaves only these of the variables that Azure's libraries read, for this process and its children. */
+/** Replaces all variables that Azure's libraries read with these, for this process and its children. */
 export function useAzureVariables(variables: Readonly<Record<string, string>>): void {
   for (const name of Object.keys(process.env))
     if (/^(AZURE|MSAL|MSI|IDENTITY|IMDS)_|^(https?|no|all)_proxy$/i.test(name)) delete process.env[name];

@@ -39,7 +39,7 @@ describe("back-off", { concurrency: true }, () => {
   for (const { url, Mock, busy } of STORES) {
     const scheme = url.split(":")[0];
 
-    /** Each request takes the first of `faults`, while there is one. */
+    /** Each request consumes the next of `faults`, until none is left. */
     const open = async (t: TestContext, faults: Fault[], options?: BackOffOptions) => {
       const { listener } = new Mock();
       const faulty: RequestListener = (request, response) => {

@@ -10,7 +10,7 @@ export function isMergedKey(key: string): boolean {
 
 export class UnmergedTwin extends Map<string, Uint8Array> {
   readonly #written: Map<string, Uint8Array> = new Map();
-  /** Nothing is ever removed from it. Retention shows through its markers. */
+  /** The archive without merging. No object is ever removed from it; retention shows only in its markers. */
   readonly archive: Archive = new Archive(new MemoryStore(this.#written));
 
   override set(key: string, bytes: Uint8Array): this {

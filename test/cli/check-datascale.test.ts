@@ -1,4 +1,7 @@
-/** Whom `etcdctl check datascale` believes when it asks for metrics: that request does not go the way of its calls. */
+/**
+ * Which certificates `etcdctl check datascale` trusts when it fetches metrics. That request does not use its gRPC
+ * connection.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -16,8 +19,8 @@ const known = new CertificateAuthority("known");
 const stranger = new CertificateAuthority("stranger");
 
 /**
- * The check's first line at a server that shows a certificate of `signer` after the first call. Its metrics are empty,
- * which ends the check.
+ * The check's first line against a server that presents a certificate from `signer` after the first call. The server's
+ * metrics are empty, which ends the check.
  */
 async function firstLine(
   t: TestContext,

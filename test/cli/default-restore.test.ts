@@ -1,4 +1,4 @@
-/** What every form of restore does without flags that ask for safety. */
+/** What every form of restore does by default, without safety flags. */
 import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";

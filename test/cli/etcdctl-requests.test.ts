@@ -1,6 +1,6 @@
 /**
- * What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy
- * cluster of one never gives.
+ * The requests that `etcdctl` sends, where its output does not show them, and how it handles responses that a healthy
+ * one-member cluster never gives.
  */
 
 import assert from "node:assert/strict";
@@ -37,7 +37,8 @@ import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
 
 /**
- * A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission.
+ * A fake watch that is created, sends these changes in one message each, and then fails with a leader or permission
+ * error.
  */
 function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []) {
   const requests: WatchRequest[] = [];
@@ -46,7 +47,7 @@ function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []
     clientStreams: true,
     open(call) {
       call.onMessage = (message) => {
-        // A second stream is one too many, and must not be followed by more.
+        // A second stream is already a failure, and must not lead to further ones.
         const isFirst = requests.push(WatchRequest.decode(message.slice())) === 1;
         call.send(WatchResponse.encode({ created: true }));
         for (const events of messages) call.send(WatchResponse.encode({ events }));
@@ -144,7 +145,7 @@ test("lock runs its program with the revision at which it acquired the lock, and
     const at = await member(
       t,
       played(LeaseService.leaseGrant, { id: 7n, ttl: 60 }),
-      // Joining twice does no harm.
+      // The transaction that joins the queue is safe to retry.
       played(KVService.txn, "timeout", behindAnother),
       played(KVService.range, { header }, { header: { revision: 9 }, kvs: [...own] }),
       played(KVService.deleteRange, { header, deleted: 1 }),
@@ -162,7 +163,7 @@ test("lock and elect print nothing while another client is ahead in the queue", 
       played(KVService.txn, { header, succeeded: true, responses: [{}, { responseRange: { kvs } }] }),
       played(KVService.range, { header, kvs }),
     );
-    // The wait ends there: this member has no watches.
+    // The command stops waiting here, because this member serves no watches.
     const { stdout, stderr } = await etcdctl(`${at} ${command}`);
     assert.equal(stdout, "");
     assert.match(stderr, /Unimplemented.*Watch/);
@@ -223,7 +224,7 @@ test("elect exits with an error when its lease is gone", { skip }, async (t) => 
   assert.deepEqual([stderr, code], ["Error: elect: session expired\n", 1]);
 });
 
-/** Runs until the test ends; its stdout fills up. */
+/** Runs etcdctl until the test ends, without reading its stdout. */
 function unread(t: TestContext, line: string) {
   const program = [join(repository, "dist/cli/etcdctl.js"), ...line.split(" ")];
   const child = spawn(process.execPath, program, { env: {}, timeout: 30_000, killSignal: "SIGKILL" });
@@ -242,7 +243,7 @@ test("lease keep-alive keeps renewing while its output is not read, and buffers 
         renewed.resolve();
         call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 0 }));
       };
-      // The lines of days, and then a renewal is due within a second.
+      // Sends as many responses as days of renewals would produce. The last TTL makes a renewal due within a second.
       for (let i = 1; i <= replies; i++)
         call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: i < replies ? 60 : 3 }));
     };
@@ -259,13 +260,13 @@ test("lease keep-alive keeps renewing while its output is not read, and buffers 
 for (const command of ["lock door", "elect office me"])
   test(`${command} keeps its lease while its output is not read`, { skip }, async (t) => {
     const renewed = deferred<void>();
-    // More than a pipe takes.
+    // Larger than a pipe's buffer.
     const own = { key: utf8("key"), value: new Uint8Array(2 << 20), createRevision: header.revision };
     let isPrinting = false;
     const open = (call: ServerCall): void => {
       let renewals = 0;
       call.onMessage = () => {
-        // The first one may have left before the printing began.
+        // The first renewal may have been sent before the printing began.
         if (isPrinting && ++renewals === 2) renewed.resolve();
         call.send(LeaseKeepAliveResponse.encode({ id: 7n, ttl: 3 }));
       };
@@ -279,7 +280,7 @@ for (const command of ["lock door", "elect office me"])
         succeeded: true,
         responses: [{}, { responseRange: { kvs: [{ createRevision: 2 }] } }],
       }),
-      // Who came before has gone.
+      // The earlier waiter's key is gone.
       played(KVService.range, { header }, { header, kvs: [own] }),
     );
     const child = unread(t, `${at} ${command}`);
@@ -290,13 +291,13 @@ for (const command of ["lock door", "elect office me"])
   });
 
 test("make-mirror keeps mirroring while its output is not read", { skip }, async (t) => {
-  // A named pipe, which another writer has filled. Node's own are sockets, which take a few more short lines.
+  // A named pipe that another writer has filled. Node's own pipes are sockets, which accept a few more short lines.
   const folder = scratchFolder(t);
   const pipe = join(folder, "stdout");
   assert.equal(spawnSync("mkfifo", [pipe]).status, 0);
   const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
   writeSync(fd, new Uint8Array(2 << 20));
-  // Half a minute passes at once, and stderr tells when a report was made.
+  // Makes half a minute pass at once, and prints to stderr when a report was made.
   const preload = `import { writeSync } from "node:fs";
     const wait = setTimeout;
     const report = (callback) => wait(() => (callback(), writeSync(2, ".")), 10);

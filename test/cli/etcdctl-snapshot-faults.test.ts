@@ -1,6 +1,6 @@
 /**
- * `etcdctl snapshot save` on a file system that fails as those of a network do, and from a server whose bytes do not
- * arrive as they were.
+ * `etcdctl snapshot save` on a file system that fails as network file systems do, and from a server whose bytes arrive
+ * corrupted.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -56,7 +56,7 @@ async function assertRefused(
   });
 }
 
-/** The fault of files whose `methods` fail. */
+/** A fault that makes these `methods` of files fail. */
 function failing(methods: string): string {
   return `const { open } = fs; fs.open = async (...args) => Object.assign(await open(...args), { ${methods} });`;
 }

@@ -1,6 +1,6 @@
 /**
- * `etcdctl` where scripts get something wrong: empty variables, odd settings. (Beside the original:
- * `test/real/etcdctl-*.test.ts`.)
+ * `etcdctl` under mistakes in scripts: empty variables and odd settings. `test/real/etcdctl-*.test.ts` compare it with
+ * etcd's etcdctl.
  */
 
 import assert from "node:assert/strict";
@@ -41,7 +41,10 @@ function etcdctl(args: readonly string[], env: Readonly<Record<string, string>> 
   return run(process.execPath, [...program, ...args], env);
 }
 
-/** Lines of a shell that knows `etcdctl`: it writes bytes into arguments that Node cannot, with `$(printf '\\377')`. */
+/**
+ * Runs a shell script that can call `etcdctl`. Unlike Node, a shell can pass any byte in an argument, as in `$(printf
+ * '\\377')`.
+ */
 function shell(script: string): Promise<Ended> {
   const program = `'${process.execPath}' '${join(repository, "dist/cli/etcdctl.js")}'`;
   return run("sh", ["-c", `etcdctl() { ${program} "$@"; }\n${script}`], {
@@ -101,7 +104,7 @@ for (const status of [0, 7]) {
   });
 }
 
-/** Interrupts etcdctl while a call of `method` waits for its answer, which comes a moment later or never. */
+/** Interrupts etcdctl while a call of `method` waits for its response, which arrives a moment later or never. */
 async function interruptedAt(method: string, isAnswered: boolean, args: readonly string[]): Promise<Ended> {
   const upstream = connectHttp2(etcd.clientUrl);
   let isFirst = true;
@@ -224,7 +227,7 @@ test("snapshot save does not write into the file of a running save, but overwrit
   assert.deepEqual([existsSync(`${path}.part`), (await readFile(path)).includes("xxx")], [false, false]);
 });
 
-/** Says of each folder that is synced what is in it. */
+/** A preload module that prints the contents of each folder that is synced. */
 const TELLS_SYNCS = `data:text/javascript,${encodeURIComponent(`
   import fs from "node:fs";
   import { syncBuiltinESMExports } from "node:module";
@@ -356,7 +359,7 @@ test("make-mirror reports why its source rejects it", { skip }, async (t) => {
   assert.deepEqual([stderr.replace(/^Hint: .*--user.*\n/m, ""), code], ["Error: etcdserver: user name is empty\n", 1]);
 });
 
-/** A port whose first connection breaks as soon as it carries a call; later ones lead to etcd. */
+/** A port whose first connection breaks as soon as it carries a call; later connections are forwarded to etcd. */
 async function portThatBreaksOnce(): Promise<Server> {
   const http2 = createHttp2Server();
   let isFirst = true;
@@ -403,7 +406,7 @@ test("Ctrl-C at the password prompt exits and restores the terminal's echo", {
   skip: skip || (hasScript ? false : "script(1) cannot make a terminal"),
 }, async () => {
   const program = `'${process.execPath}' '${join(repository, "dist/cli/etcdctl.js")}' user add ann`;
-  // The terminal signals the shell too, and dash would end by it where bash goes on.
+  // The terminal signals the shell too. Without the trap, dash would exit, whereas bash continues.
   const shell = spawn("script", ["-qfec", `trap : INT; ${program}; echo "ended with $?"; stty -a`, "/dev/null"]);
   const timer = setTimeout(() => shell.kill("SIGKILL"), 20_000);
   let shown = "";
@@ -412,7 +415,7 @@ test("Ctrl-C at the password prompt exits and restores the terminal's echo", {
     if (shown.endsWith("ann: ")) shell.stdin.write("\u0003");
   }
   clearTimeout(timer);
-  // No "^C" between the two: the echo is off before the question is shown.
+  // No "^C" is shown, because echo is turned off before the prompt is printed.
   assert.match(shown, /ann: (?:\r\n)?ended with 255\r\n/);
   assert.match(shown, / echo /);
 });

@@ -1,4 +1,7 @@
-/** The common ways in which a start or a disk fails. The last line names the cause, and its step is then followed. */
+/**
+ * The common ways in which a start or a disk fails. The last log line names the cause and a next step, which the test
+ * then follows.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -146,7 +149,8 @@ test("a leader that has lost committed entries stops, and the printed command re
   };
   await run([a, b, intact]);
   cpSync(a.dataDir, `${a.dataDir}.old`, { recursive: true });
-  // A snapshot of a volume does not show that it is one. A copy of the files would wait for the third member.
+  // Imitates a volume snapshot, which the member cannot detect. On a recognizable copy it would wait for the third
+  // member.
   rmSync(`${a.dataDir}.old/member/record.json`, { force: true });
   const client = operated.client(intact);
   let term = 0;

@@ -1,6 +1,6 @@
 /**
- * Command lines, environments and files for the server. `test/real/record-flags.ts` runs them with a real etcd and
- * records what it says; `flag-golden.test.ts` compares. In the texts `FILE` stands for the path of the case's file.
+ * Command lines, environments and files for the server. `test/real/record-flags.ts` records real etcd's output for
+ * them, and `flag-golden.test.ts` compares ours with it. `FILE` stands for the path of the case's file.
  */
 export interface FlagCase {
   readonly args: readonly string[];
@@ -184,7 +184,7 @@ export const REFUSED_CASES: readonly FlagCase[] = [
   { args: ["--config-file", "FILE", "--name=x", "--heartbeat-interval=0"], file: "election-timeout: 1\n" },
 ];
 
-/** What etcd accepts: its line "starting an etcd server" tells what it made of the settings. */
+/** Cases that etcd accepts. Its log line "starting an etcd server" shows how it interpreted the settings. */
 export const ACCEPTED_CASES: readonly FlagCase[] = [
   args(...SINGLE),
   args(

@@ -1,5 +1,5 @@
 /**
- * What the server says to flags, environment and files is what a real etcd 3.7.5 says (recorded by
+ * The server's output for flags, environment variables and files matches that of real etcd 3.7.5 (recorded by
  * test/real/record-flags.ts).
  */
 
@@ -50,7 +50,7 @@ const ACCEPTED_HERE: readonly string[] = [
   "peer-transport-security: {client-cert-auth: 'true'}\n",
   "client-transport-security: {allowed-cn: x}\n",
 ];
-/** Errors of etcd that name its own code or the wrong key. Ours keep only the exit status. */
+/** etcd errors that mention its own code or the wrong key. For these, only the exit status is compared. */
 const REWORDED = /panic|cannot unmarshal|UniqueURLs|setting up advertise-peer-urls|--log-rotate-config-json/;
 /** Values that are not known to be harmless: a URL's user information, and the value of an unknown variable. */
 const NOT_LOGGED_HERE = /u(@|%40)ser(?=@)|(?<=ETCD_NOPE=|"ETCD_V","variable-value":")1/g;
@@ -125,7 +125,7 @@ for (const { case: flagCase, starting } of golden.accepted) {
 /** Facts about the program and the machine. */
 const NOT_SETTINGS = ["etcd-version", "git-sha", "go-version", "go-os", "go-arch", "max-cpu-set", "max-cpu-available"];
 
-/** Shown by etcd but not defined there. */
+/** Flags that etcd's help shows, but that etcd does not define. */
 const UNDEFINED_FLAGS = ["  --discovery ''", "  --discovery-proxy ''"];
 
 test("the help has etcd's groups, flags and defaults in etcd's order", () => {

@@ -1,7 +1,4 @@
-/**
- * Texts that Go makes (URLs, durations, quoted text, zap's lines) are made the same here; recorded from Go 1.26 and zap
- * 1.27.
- */
+/** URLs, durations, quoted text and zap's log lines are formatted as in Go. Recorded from Go 1.26 and zap 1.27. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

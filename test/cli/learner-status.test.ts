@@ -1,4 +1,4 @@
-/** `etcdctl endpoint status` with a password, where a member takes no login. */
+/** `etcdctl endpoint status` with a password, on a member that cannot serve a login. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";

@@ -43,7 +43,7 @@ const locked = (traps: string): string[] => [
   `${traps}; sh -c 'echo $ETCD_LOCK_KEY; exec sleep 60' & wait`,
 ];
 
-// Side by side, since two of them wait for two seconds.
+// These tests run concurrently, since two of them wait for two seconds.
 describe("a lost lock", { concurrency: true }, () => {
   test(
     "lock terminates its command and that command's children, and fails although the command exits with 0",

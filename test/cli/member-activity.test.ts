@@ -135,7 +135,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
   });
 
   test("follows a wiped member that waits between its removal and its addition, and reports its death", async () => {
-    // It takes the only place for a learner.
+    // This learner takes the only learner slot.
     const addOther = () => client.cluster.add(["https://127.0.0.1:1"], { isLearner: true });
     await until(() => addOther().then(Boolean, () => false), "a learner is added", LIMIT_MS);
     await wipe(c);

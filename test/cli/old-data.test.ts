@@ -98,7 +98,7 @@ test("behind a proxy, a snapshot of a member that is cut off is no success", { s
 
   const { member } = cluster.members[2]!.server!.running;
   await member.linearizableRead();
-  // It neither hears nor leads from now on, and so misses a change that has no revision.
+  // Cuts the member off from Raft, so that it misses a change that creates no revision.
   t.mock.method(member.raft, "step", () => undefined);
   const addRole = () =>
     client.auth.addRole("late").then(

@@ -183,7 +183,7 @@ test("no member starts on an interrupted restore, and a plan moves nothing", asy
   assert.match(await run("recover", path, ...flags), /Nothing was written/);
   assert.deepEqual(readdirSync(path).sort(), ["member", "restore.unfinished"]);
   assert.match(await run("recover", path, ...flags, "--yes"), /old data is now in \S+restore-1\./);
-  // Killed at its very end.
+  // Simulates a restore that was killed at its very end.
   writeFileSync(join(path, "restore.unfinished"), "restore-1");
   assert.match(await refusal("recover", path, ...flags), /give "\S+restore-1" as the source instead/);
   assert.match(await run("snapshot", "restore", SNAPSHOT, ...flags), /restore-1\. It has writes after revision 3/);

@@ -61,7 +61,7 @@ test("recover outlasts the lock and the port of a member that fails to start", a
   const urls = [hostUrl("http", `127.0.0.1:${port}`)];
   const peers = { listenPeerUrls: urls, advertisePeerUrls: urls, initialCluster: `default=${urls[0]!.text}` };
   await (await startEtcd({ config: { dataDir, ...peers } })).close();
-  // The first attempt at each finds it taken.
+  // The first attempt of each command finds the port in use.
   const starting = createServer((socket) => {
     socket.destroy();
     starting.close();

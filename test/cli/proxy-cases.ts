@@ -1,6 +1,6 @@
 /**
- * Command lines of `etcd gateway` and `etcd grpc-proxy` that end by themselves. `test/real/record-proxy.ts` runs them
- * with a real etcd and records what it says; `proxy-golden.test.ts` compares.
+ * Command lines of `etcd gateway` and `etcd grpc-proxy` that exit by themselves. `test/real/record-proxy.ts` records
+ * real etcd's output for them, and `proxy-golden.test.ts` compares ours with it.
  */
 
 export const GATEWAY_CASES: readonly (readonly string[])[] = [

@@ -1,6 +1,6 @@
 /**
- * What `etcd gateway` and `etcd grpc-proxy` say to help and to what they refuse is, byte for byte, what a real etcd
- * 3.7.5 says (test/real/record-proxy.ts).
+ * The help and the errors of `etcd gateway` and `etcd grpc-proxy` match those of real etcd 3.7.5 byte for byte
+ * (test/real/record-proxy.ts).
  */
 
 import assert from "node:assert/strict";
@@ -48,7 +48,7 @@ async function run(args: readonly string[], resolveSrv: ResolveSrv = noSuchHost)
     lookupHost: (host) => (host.endsWith(".invalid") ? noSuchHost() : SYSTEM_DNS.lookupHost(host)),
     resolveSrv,
   });
-  // Which resolver was asked is the machine's affair; the recorded texts leave it out.
+  // The resolver's address depends on the machine, so the recorded texts omit it.
   const said = etcdPart(stderr).replaceAll(/ on [\da-f.:[\]]+:53/g, "");
   return { status, stdout: etcdPart(stdout), stderr: etcdPart(said), lines: sink.lines };
 }

@@ -82,7 +82,7 @@ test("with users, doctor names a tenant's culprit to root, and tells others that
   const fill = async (): Promise<never> => {
     for (let i = 0; ; i++) {
       await client.put(`/tenants/a/secrets/shop/s-${i}`, "x".repeat(100_000));
-      // It commits what is buffered.
+      // HashKV commits the buffered writes.
       await client.maintenance.hashKv();
     }
   };
@@ -120,7 +120,7 @@ test("du splits the file of a live member into live data, history, overhead and 
   await using etcd = await startEtcd();
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   for (let i = 0; i < 10; i++) await client.put("/app/config/a", "x".repeat(100_000));
-  // It commits what is buffered.
+  // HashKV commits the buffered writes.
   await client.maintenance.hashKv();
   const du = (...args: string[]) =>
     program("etcdctl", `--endpoints=${etcd.clientUrl}`, "--dial-timeout=60s", "du", ...args);

@@ -1,6 +1,6 @@
 /**
- * Who brings flags of etcd 3.5, as the manifests of older kubeadm have them, is told their names of today, wherever
- * they stand.
+ * Flags of etcd 3.5, as in the manifests of older kubeadm versions, are reported with their current names, wherever
+ * they are set.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -45,7 +45,7 @@ async function logsIn(username: string, password: string): Promise<boolean> {
 
 for (const [user, [form, save]] of Object.entries(Object.entries(SAVED_TEXT_FORMS)))
   test(`a password in ${form} is its whole line, in every place`, { skip }, async (t) => {
-    // The code units of Ċ have the byte of a newline.
+    // In UTF-16, Ċ contains the byte of a newline.
     const line = " first Ċ\rsecond ";
     const bytes = save(`${line}\nanother line\n`);
     assert.equal(await etcdctl(bytes, "--user=root:r", "user", "add", user, "--interactive=false"), "0 ");

@@ -1,6 +1,6 @@
 /**
- * Runs every TypeScript example of docs/reference/client.md and docs/reference/embedding.md against a server and
- * compares what it prints with its `// prints:` comments. Examples that make no client of their own get one.
+ * Runs every TypeScript example of docs/reference/client.md and docs/reference/embedding.md against a server, and
+ * compares its output with its `// prints:` comments. Examples that create no client are given one.
  */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * One client of three members that are restarted and killed, lose their leader and are cut off, again and again, under
- * a writer, a watcher, a lease and locks: no acknowledged write is lost, no event left out or told twice, no lock held
- * twice, and neither handles nor memory grow.
+ * One client of three members that are repeatedly restarted, killed, cut off and left without a leader, under a writer,
+ * a watcher, a lease and locks. No acknowledged write may be lost, no event missed or duplicated, and no lock held
+ * twice. Neither handles nor memory may grow.
  *
  * SURVIVAL_ROUNDS=100 for the long form (each round is one restart, one change of leader and one lost endpoint);
  * SURVIVAL_SEED replays the choices of a run.
@@ -26,7 +26,10 @@ const PAUSE_MS = 2;
 const PATIENCE_MS = 60_000;
 const HEAP_GROWTH_BYTES_MAX = 8 * 1024 * 1024;
 
-/** What a write may fail with while its member goes down or loses its leader: it may have taken effect, or not. */
+/**
+ * The errors that a write may get while its member goes down or loses its leader. The write may or may not have taken
+ * effect.
+ */
 const UNCERTAIN: ReadonlySet<ErrorKind> = new Set([
   "ConnectionLost",
   "Stopped",
@@ -71,7 +74,7 @@ test(`a client survives ${ROUNDS} restarts, changes of leader and lost endpoints
       second = held;
     });
 
-    // Two ways to watch the same.
+    // Two ways to watch the same keys.
     const told: number[] = [];
     let lastRevision = 0;
     const watcher = client.watch({ prefix: "w/" }, { progressNotify: true });
@@ -105,7 +108,7 @@ test(`a client survives ${ROUNDS} restarts, changes of leader and lost endpoints
       }
     })();
 
-    // Locks that go from hand to hand.
+    // Locks that several holders acquire in turn.
     let holders = 0;
     let turns = 0;
     let newestTurn = 0;
@@ -123,7 +126,7 @@ test(`a client survives ${ROUNDS} restarts, changes of leader and lost endpoints
       }
     });
     const running = Promise.all([writing, ...locking]);
-    // So that the first failure is what is told.
+    // Avoids unhandled rejections, so that the first failure is the one reported.
     for (const each of [waiting, iterating]) each.catch(() => undefined);
     let failure: unknown;
     running.catch((error: unknown) => {

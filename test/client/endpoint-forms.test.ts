@@ -18,7 +18,7 @@ import { echoTransport } from "../support/echo-transport.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
-/** Asks once for a key. Nobody answers, so it rejects. */
+/** Sends one request for a key. No server responds, so it rejects. */
 type Ask = (endpoint: string, isTlsGiven: boolean) => Promise<unknown>;
 
 const TLS = { rejectUnauthorized: false };
@@ -38,7 +38,7 @@ const askAsDiscovery: Ask = (endpoint, insecureSkipTlsVerify) => {
   return new DiscoveryService(config, new NodeClock()).get("k");
 };
 
-/** What a listener hears first while `ask` runs: "TLS", the first word, or "nothing". */
+/** What a listener receives first while `ask` runs: "TLS", the first word, or "nothing". */
 async function heard(t: TestContext, address: ListenOptions, ask: (port: number) => Promise<unknown>): Promise<string> {
   let first = "nothing";
   const server = createServer((socket) => {
@@ -94,7 +94,7 @@ for (const [who, ask] of [
   });
 }
 
-/** What a proxy that HTTPS_PROXY names hears first while `ask` runs. */
+/** What the proxy in HTTPS_PROXY receives first while `ask` runs. */
 function heardByHttpProxy(t: TestContext, ask: () => Promise<unknown>): Promise<string> {
   const { env } = process;
   return heard(t, LOOPBACK, (port) => {
@@ -103,7 +103,7 @@ function heardByHttpProxy(t: TestContext, ask: () => Promise<unknown>): Promise<
   });
 }
 
-/** Rejects unless the page says that all is well. */
+/** Rejects unless the health page reports success. */
 async function askHealth(page: string, endpoints: readonly string[], advertiseClientUrl = ""): Promise<void> {
   const proxy = await startLocalProxy(endpoints, { advertiseClientUrl });
   const { ok } = await fetch(`http://127.0.0.1:${proxy.port}${page}`).finally(() => proxy.close());

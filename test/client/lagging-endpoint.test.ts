@@ -1,4 +1,4 @@
-/** One of two endpoints is far behind, and answers serializable reads from what it has. */
+/** One of two endpoints lags far behind, and serves serializable reads from its stale data. */
 import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

@@ -1,4 +1,6 @@
-/** Two of three endpoints refuse, while other calls take their turns: what is made again must come to the third. */
+/**
+ * Two of three endpoints refuse calls, while other calls advance the round robin. A retry must still reach the third.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type EtcdErrorName, etcdError } from "../../src/base/errors/etcd-error.ts";
@@ -11,14 +13,17 @@ import { startLocalProxy } from "../support/local-proxy.ts";
 import { until } from "../support/until.ts";
 
 interface World {
-  /** Its next call goes to the first endpoint that refuses, and so does the one after each refusal of a stream. */
+  /** This client's next call goes to the first refusing endpoint, as does the call after each refused stream. */
   readonly client: EtcdClient;
-  /** Of the good endpoint alone. */
+  /** A client of the good endpoint only. */
   readonly direct: EtcdClient;
   readonly refusedStreams: () => number;
 }
 
-/** `refusal`: what streams end with; undefined: they get no answer. Other calls are refused as a learner does. */
+/**
+ * `refusal` is the error with which streams end; if undefined, they get no response. Other calls are refused as by a
+ * learner.
+ */
 async function world(t: TestContext, way: "client" | "proxy", refusal: EtcdErrorName | undefined): Promise<World> {
   const asked = new Set<unknown>();
   let streams = 0;
@@ -28,7 +33,7 @@ async function world(t: TestContext, way: "client" | "proxy", refusal: EtcdError
   };
   const open = (call: ServerCall): void => {
     streams++;
-    // It takes the turn of the good endpoint.
+    // This put uses up the good endpoint's turn in the round robin.
     client.put("other", "").then(
       () => refusal !== undefined && call.fail(etcdError(refusal)),
       () => undefined,
@@ -36,7 +41,7 @@ async function world(t: TestContext, way: "client" | "proxy", refusal: EtcdError
   };
   const router = new Map<string, GrpcMethod>([
     [KVService.put.path, { kind: "unary", handle }],
-    // With which `entries()` begins; the proxy reads before each watch.
+    // `entries()` begins with a Range, and the proxy sends one before each watch.
     [KVService.range.path, { kind: "unary", handle: way === "client" ? open : handle }],
     [WatchService.watch.path, { kind: "stream", clientStreams: true, open }],
     [LeaseService.leaseKeepAlive.path, { kind: "stream", clientStreams: true, open }],

@@ -14,7 +14,7 @@ import { EtcdClient } from "../../src/client/index.ts";
 export interface WriterReport {
   readonly acknowledged: number;
   readonly lost: readonly string[];
-  /** Between two acknowledgements since the last check. */
+  /** The longest time between two acknowledgements since the last check. */
   readonly gapMsMax: number;
 }
 

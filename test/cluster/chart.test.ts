@@ -18,7 +18,7 @@ const LIMIT_MS = 600_000;
 const VALUES = {
   nodeSpreading: "preferred",
   resources: { requests: { cpu: "200m" } },
-  // For a busy machine.
+  // Longer timeouts, for a busy machine.
   extraEnv: ["DIAL", "COMMAND"].map((kind) => ({ name: `ETCDCTL_${kind}_TIMEOUT`, value: "20s" })),
   scaleDown: { admissionPolicy: true },
   serviceAccount: { create: true },
@@ -163,7 +163,7 @@ step("the console", 3, async () => {
 
 step("all volumes deleted", 3, async () => {
   const members = await memberList();
-  // A backup lags by its interval, and promises nothing for later writes.
+  // A backup lags by its interval, and need not contain later writes.
   await tellWriter("pause");
   await node.until(
     `kubectl exec etcd-0 -- etcdctl put tick tock

@@ -15,7 +15,7 @@ import { scratchFolder } from "../support/scratch-folder.ts";
 
 const authority = new CertificateAuthority("authority");
 
-/** Asks a service that hangs up after the handshake. */
+/** Runs discovery against a service that disconnects after the TLS handshake. */
 async function ask(t: TestContext, pairs: { service: TestCertificate; own: TestCertificate }): Promise<void> {
   const dir = scratchFolder(t);
   const files = { cacert: join(dir, "ca.pem"), cert: join(dir, "cert.pem"), key: join(dir, "key.pem") };

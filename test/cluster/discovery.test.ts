@@ -1,7 +1,4 @@
-/**
- * Members that find each other: through a discovery service, and through SRV records of a resolver that answers as
- * told.
- */
+/** Members that find each other through a discovery service, and through the SRV records of a fake resolver. */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -146,13 +143,13 @@ test("discovery uses a service with TLS and authentication, after skipping an en
 });
 
 test("a member does not wait for its peers at an endpoint that has lost its leader", { timeout: 60_000 }, async (t) => {
-  /** Without the first pause before the service is asked again. */
+  /** A clock that skips the first backoff before the service is queried again. */
   class HastyClock extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {
       return super.setTimer(delayMs === 2000 ? 0 : delayMs, callback);
     }
   }
-  // Two clusters play the parts of one that is about to be split.
+  // Two clusters simulate the two sides of one that is about to be partitioned.
   const [good, cutOff] = await Promise.all([discoveryService(t, "2"), LocalCluster.start(2, {})]);
   t.after(() => cutOff.close());
   const endpoints = [cutOff.members[0]!.clientUrl, good.clientUrl];

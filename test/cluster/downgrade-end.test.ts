@@ -1,5 +1,5 @@
 /**
- * When a member is ready for a downgrade. That ends by itself once every member runs the release that it leads to
+ * When a member is ready for a downgrade. A downgrade ends by itself once every member runs the target release
  * (--downgrade-check-time), and not before.
  */
 import assert from "node:assert/strict";

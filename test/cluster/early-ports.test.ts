@@ -69,7 +69,7 @@ test("a member that restarts without a quorum rejects clients, and still passes 
   const first = { ...peerAt(a), listenClientUrls: [client] };
   for (const member of await Promise.all([start("a", first), start("b", peerAt(b))])) await member.close();
 
-  // Like the founder of a cluster that has grown, it knows of the other member only from its data.
+  // Like the founder of a cluster that has grown, this member knows the other only from its data.
   const starting = start("a", { ...first, initialCluster: `a=${a.text}` });
   await until(() => accepts(client));
   assert.deepEqual([await outcomeAt(client), await outcomeAt(client)], ["closed", "closed"]);

@@ -82,7 +82,7 @@ export function lastRevision(list: string): number {
 
 /** Waits until the node's archive restores the current state, without a choice of history. */
 export async function untilArchived(node: KubeNode): Promise<void> {
-  // The first base of a member that has just rejoined may be later than the present revision.
+  // The first base backup of a member that has just rejoined may be later than the current revision.
   const first = await revisionOf(node);
   const restore = "etcdutl backup restore file:///var/backups/etcd --output /tmp/trial.db && rm /tmp/trial.db";
   const last = "etcdutl backup list file:///var/backups/etcd | grep -oP 'revision \\K\\d+' | sort -n | tail -1";
@@ -104,7 +104,10 @@ export function untilRefused(node: KubeNode): Promise<string> {
   return node.until(`grep -h '"level":"fatal"' ${ETCD_LOGS} | grep -v '"msg":"discovery failed"'`);
 }
 
-/** "The whole cluster". `between` gets each node's list of backups, and may return further flags for the restore. */
+/**
+ * Runs the guide's section "The whole cluster". `between` gets each node's list of backups, and may return extra flags
+ * for the restore.
+ */
 export async function restoreCluster(
   nodes: readonly KubeNode[],
   between?: (lists: string[]) => string | Promise<string>,

@@ -1,6 +1,6 @@
 /**
- * Each member judges the addition of a learner by its own --max-learners: one that allows fewer than there are would
- * not know them all.
+ * Each member validates a learner's addition against its own --max-learners, so one with a lower limit would miss some
+ * learners.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * How a member ends that its cluster has removed, while it serves and when it hears of it only at its next start, and
- * one that failed.
+ * How a member exits after its removal, either while serving or when it learns of it at its next start, and after a
+ * failure.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Peer URLs that members are refused. */
+/** Peer URLs that a member update must reject. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Who moves the leadership, as the guides to upgrades and downgrades tell, looks into the leader's log for when that
- * began and that it is done.
+ * The leader logs the start and the end of a leadership transfer. Operators who follow the upgrade and downgrade guides
+ * look for these lines.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * What speaks against promoting a member that is no learner: first what its log says, as for a learner, then what it
- * is.
+ * The errors for promoting a member that is not a learner: its log is checked first, as for a learner, and then its
+ * role.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,8 +15,8 @@ import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 
 /**
- * As the leader sees it, and with the cluster version, which is the last entry of a start. The log is so short that one
- * entry less is "not in sync".
+ * Whether all logs match as the leader sees them, and include the cluster version, which is the last entry of a start.
+ * The log is so short that one missing entry means "not in sync".
  */
 function haveEqualLogs({ members }: LocalCluster): boolean {
   const leader = members.map(({ server }) => server!.running.member).find(({ isLeader }) => isLeader);

@@ -113,13 +113,13 @@ describe("day-two operations of a StatefulSet", { concurrency: 2, skip: SKIP_WIT
     incarnate("b");
     await site.start([last]);
     await site.ready();
-    // A leader that stops hands over, so the leader is among those that leave.
+    // A stopping leader transfers its leadership, so the new leader is among the members that leave.
     await site.cluster.stop(first, "SIGTERM");
     await site.start([first]);
     assert.match(await site.shrink(1), /^0 .*Moved the leadership to m0.*Removed.*Removed/s);
     for (const member of [second, last]) await site.exits(member, /removed/);
 
-    // The only member loses its volume. The data of the removed ones neither returns nor holds up the restore.
+    // The only member loses its volume. The removed members' data must neither return nor block the restore.
     await site.etcdctl("put", "key", "after the removals");
     await site.etcdctl("snapshot", "save", site.file("saved.db"));
     incarnate("c");

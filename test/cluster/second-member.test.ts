@@ -1,4 +1,4 @@
-/** A member that was alone waits for the second one, which asks it questions before it starts. */
+/** A member that was alone waits for the second one, which queries it before it starts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";

@@ -1,6 +1,6 @@
 /**
- * A name server that does not answer for the members that are down: the others, whose names are known, find each other,
- * and so do their clients.
+ * A name server does not respond for the members that are down. The other members, whose names resolve, still find each
+ * other, and their clients find them.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -65,6 +65,6 @@ test("three of five members form a cluster and serve etcdctl while DNS lookups o
     "k",
     "v",
   );
-  // Its output ends with the program, which must not wait for the answers either.
+  // stdout ends when the program exits, which must not wait for the DNS responses either.
   assert.equal(await text(put.stdout), "OK\n");
 });

@@ -22,11 +22,11 @@ async function doctor(url: string): Promise<Report> {
   return diagnose(await surveyor.survey().finally(() => surveyor.close()));
 }
 
-/** Without those that a busy machine causes. */
+/** Doctor's findings, without those that a busy machine causes. */
 const findingsOf = async (url: string): Promise<Report["findings"]> =>
   (await doctor(url)).findings.filter(({ check }) => check !== "disk-latency");
 
-/** Two that liveness probes use, and two for readiness. */
+/** Two endpoints that liveness probes use, and two for readiness. */
 const probes = (url: string): Promise<number[]> =>
   Promise.all(
     ["livez", "health?serializable=true", "readyz", "health"].map(

@@ -1,4 +1,4 @@
-/** Programs that a bundler has made one file of, with `etcd-ts/server` in it. */
+/** Programs that a bundler has combined with `etcd-ts/server` into one file. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

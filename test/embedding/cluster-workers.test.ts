@@ -1,6 +1,6 @@
 /**
- * Programs that run as workers of node:cluster, as under pm2: Node gives all that listen on the same address one
- * socket, unless they ask for their own.
+ * Programs that run as node:cluster workers, as under pm2. Node shares one socket among all workers that listen on the
+ * same address, unless they request an exclusive one.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

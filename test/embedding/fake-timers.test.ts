@@ -1,13 +1,11 @@
-/**
- * Tests of programs that use etcd put fake timers in the place of Node's (Jest, Vitest, node:test), and expect answers
- * all the same.
- */
+/** Users' tests replace Node's timers with fake ones (Jest, Vitest, node:test), and still expect responses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { startEtcd } from "../../src/server/index.ts";
 
-// Of Jest, which replaces most. node:test would do it for its own timers too, and this test could not end.
+// The globals that Jest replaces, which is the most of any runner. node:test's fakes would also stop its own timers,
+// and this test could not finish.
 const REPLACED = ["setTimeout", "clearTimeout", "setInterval", "setImmediate", "queueMicrotask"] as const;
 
 test("a client and a member keep working while the program's timers are faked", async (t) => {

@@ -14,8 +14,8 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 const nodeRequire = createRequire(import.meta.url);
 
 /**
- * That of Jest takes no ES modules (jose), and gives packages another `Object` than their callers have (bcrypt): this
- * one takes no packages at all.
+ * Jest's `require` loads no ES modules (jose), and gives packages a different `Object` than their callers have
+ * (bcrypt). This stricter one loads no packages at all.
  */
 function sandboxRequire(name: string): unknown {
   if (!isBuiltin(name)) throw new Error(`not for the sandbox: ${name}`);
@@ -26,7 +26,7 @@ function loadInSandbox(name: "client" | "server", replaced: object = {}): unknow
   const timers = { setTimeout, clearTimeout, setImmediate, queueMicrotask };
   const others = { process, Buffer, URL, TextEncoder, TextDecoder, AbortController, AbortSignal };
   const parsingContext = createContext({ ...timers, ...others, ...replaced });
-  // As Jest does: Node 20 has it in its own context only.
+  // As Jest does, because Node 20 defines the symbol only in its own context.
   runInContext('Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose")', parsingContext);
   const path = join(repository, "dist", name, "index.js");
   const module = { exports: {} };

@@ -113,7 +113,7 @@ test("a response of 1001 chunks whose last one is an empty list is not lost", as
   assert.deepEqual([answer.succeeded, answer.responses?.length], [true, 10]);
 });
 
-/** Gives the largest array that this process has copied into since. */
+/** Returns a function that gives the size of the largest array that this process has copied into since the call. */
 function largestCopy(t: TestContext): () => number {
   const { mock } = t.mock.method(Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array, "set");
   return () => mock.calls.reduce((bytes, call) => Math.max(bytes, (call.this as Uint8Array).length), 0);

@@ -138,7 +138,7 @@ test("shutdown does not wait for a WebSocket that has sent nothing, nor treat it
 }, async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-ts-websocket-"));
   const etcd = await startEtcd({ dataDir });
-  // It will not close either.
+  // This client never closes its side of the connection.
   const socket = connect({ port: etcd.port, host: "127.0.0.1", allowHalfOpen: true });
   socket.write(
     "GET /v3/lease/grant HTTP/1.1\r\nHost: test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n" +

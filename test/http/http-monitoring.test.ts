@@ -1,4 +1,4 @@
-/** What a server tells of itself: health, metrics, variables, profiles and slow requests. */
+/** A server's monitoring endpoints: health, metrics, variables, profiles and slow requests. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,6 +1,5 @@
 /**
- * A server of ours asked over HTTP/1.1 and HTTP/2: calls and refusals of the gateway, access rules, requests for other
- * protocols.
+ * Our server over HTTP/1.1 and HTTP/2: the gateway's calls and errors, access rules, and requests for other protocols.
  */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
@@ -79,7 +78,7 @@ test("errors have etcd's codes and messages, and a JSON syntax error gives its p
   }
   const get = await http1(`${etcd.clientUrl}/v3/kv/range`);
   assert.deepEqual([get.status, JSON.parse(get.body)], [501, { code: 12, message: "Method Not Allowed" }]);
-  // Larger than any request may be: refused, and the server goes on.
+  // A request over the size limit is refused, and the server keeps serving.
   const large = JSON.stringify({ key: text64("k"), value: text64("v".repeat(2_200_000)) });
   const oversized = await http1(`${etcd.clientUrl}/v3/kv/put`, { body: large });
   assert.equal(oversized.status, 429);
@@ -224,6 +223,6 @@ test("a request whose Grpc-Timeout expires before its body arrives is not served
 
 test("an idle HTTP/1.1 connection of a client has no time limit, as in etcd", async () => {
   await using etcd = await startEtcd();
-  // Where node:http has a limit, it names it in this header.
+  // If node:http has an idle limit, it reports it in this header.
   assert.equal((await fetch(`${etcd.clientUrl}/version`)).headers.get("keep-alive"), null);
 });

@@ -1,5 +1,5 @@
 /**
- * The HTTP surface over TLS: h2 by ALPN and HTTP/1.1, client certificates, and what their names do not do at the
+ * The HTTP surface over TLS: h2 by ALPN and HTTP/1.1, and client certificates, whose names do not authenticate at the
  * gateway.
  */
 import assert from "node:assert/strict";

@@ -137,7 +137,7 @@ test("import refuses a record beyond a limit before it has built it", async () =
     [`- key: ${"{".repeat(300)}a${"}".repeat(300)}`, "too many items"],
     [`- key: a\n  value: "${"a".repeat(quotedLength)}"`, "exceeds the limit of 12 MiB"],
     ...nightly([`- key: a\n  value: |\n${"\n".repeat(lines)}    a`, "exceeds the limit of 2,000,000 lines"]),
-    // This one is parsed, and only then found to be wrong.
+    // This input is fully parsed before it is found invalid.
     ...nightly([`- value: "${"a".repeat(quotedLength - 2)}"`, 'has no "key"']),
   ] as const)
     assertHas(await etcdctl(`import ${file(text)}`, 1), reason);

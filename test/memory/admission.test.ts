@@ -1,4 +1,4 @@
-/** Who is served when clients have used up the memory (ADR 0053). */
+/** Which clients are served when clients have used up the memory budget (ADR 0053). */
 import assert from "node:assert/strict";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { type TestContext, test } from "node:test";
@@ -8,7 +8,7 @@ import { startEtcd } from "../../src/server/index.ts";
 import { http1 } from "../support/http-client.ts";
 import { until } from "../support/until.ts";
 
-/** More than fit, with the guests that are taken. */
+/** More clients than fit, even with the extra connections that are admitted as guests. */
 const CLIENTS = 50;
 
 async function smallMember(t: TestContext): Promise<{ url: string; dial(): Promise<ClientHttp2Session> }> {
@@ -27,7 +27,7 @@ async function smallMember(t: TestContext): Promise<{ url: string; dial(): Promi
   return { url: etcd.clientUrl, dial };
 }
 
-/** Whether a message comes in response. */
+/** Whether the call gets a response message. */
 function isAnswered(session: ClientHttp2Session, path: string, message: Uint8Array, ends: boolean): Promise<boolean> {
   if (session.closed || session.destroyed) return Promise.resolve(false);
   const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc" });

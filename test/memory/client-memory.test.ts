@@ -1,6 +1,6 @@
 /**
- * What a member holds for its clients is bounded, whatever they do; those that behave are not harmed, and what they
- * held is given back (ADR 0053).
+ * The memory that a member holds for its clients is bounded, whatever they do. Well-behaved clients are not affected,
+ * and their memory is released (ADR 0053).
  */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
@@ -176,7 +176,7 @@ test("the fragments of one revision count once for all JSON watchers", async (t)
   await until(async () => (await counted()).bytes === 0);
 });
 
-// What llhttp holds is in no count of V8's.
+// V8's statistics do not include llhttp's memory.
 test("HTTP/1.1 headers are accounted while they arrive, and until the connection's next request", async (t) => {
   const { port, counted } = await filledMember(t);
   const socket = connect(port, "127.0.0.1").resume();

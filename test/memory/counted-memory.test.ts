@@ -1,5 +1,6 @@
 /**
- * What a member counts for a client is about what it keeps for it, also where a few bytes could keep many (ADR 0053).
+ * The memory that a member accounts to a client is close to what it really retains, even where a few request bytes
+ * could retain many (ADR 0053).
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -38,7 +39,7 @@ interface Shape {
   readonly begin: Hoarder["begin"];
   readonly hasOwnConnections?: true;
   readonly needsAuth?: true;
-  /** Keys and the sizes of their values: written before the requests, and when they wait. */
+  /** Keys and the sizes of their values, written before the requests and while they wait. */
   readonly before?: Readonly<Record<string, number>>;
   readonly after?: Readonly<Record<string, number>>;
 }
@@ -208,7 +209,7 @@ for (const shape of SHAPES) {
       if (shape.after !== undefined) await steadyCount();
       await write(shape.after);
       let found = "";
-      // What is being worked on is given back a little later.
+      // The memory of requests in progress is released a little later.
       for (let looks = 0; looks < 5; looks++) {
         const counted = await steadyCount();
         const kept = liveBytes() - before;

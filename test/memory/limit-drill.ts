@@ -35,7 +35,7 @@ const WAIT_MS = 600_000;
 const LEASE = 7n;
 const ALL = { key: utf8("\0"), rangeEnd: utf8("\0") };
 const FLAGS = [
-  // Requests may then take 105 s.
+  // With these timings, the request timeout is 105 s.
   "--heartbeat-interval=500",
   "--election-timeout=50000",
   "--snapshot-count=100",
@@ -45,11 +45,11 @@ const FLAGS = [
 
 export interface DrillOptions {
   readonly megabytes: number;
-  /** Default: as many as make the process, a full page cache and the data take 60% of the limit. */
+  /** Default: enough keys that the process, a full page cache and the data take 60% of the limit. */
   readonly keys?: number | undefined;
   /** All keys belong to one lease. */
   readonly isLeased: boolean;
-  /** Real etcd also opens a copy of what each kill has left. */
+  /** Real etcd also opens a copy of the data directory after each kill. */
   readonly withEtcd: boolean;
   /** Command of our members; default: the built program. */
   readonly ours?: readonly string[] | undefined;
@@ -58,21 +58,21 @@ export interface DrillOptions {
 export interface DrillResult {
   readonly outcome: string;
   readonly seconds: number;
-  /** The most anonymous memory, during the request and from the kill on. */
+  /** The peak anonymous memory, during the request and after the kill. */
   readonly peakMiB: number;
   readonly restartPeakMiB: number;
 }
 
 interface Operation {
-  /** It needs a drill whose keys belong to a lease. */
+  /** The operation needs a drill whose keys belong to a lease. */
   readonly isLeased?: boolean;
-  /** The start that replays it is killed too. */
+  /** The member is also killed while it replays the request at its restart. */
   readonly killsStart?: boolean;
-  /** Not measured. */
+  /** A setup step, which is not measured. */
   before?(drill: LimitDrill): Promise<unknown>;
-  /** Resolves to what has happened. */
+  /** Resolves to a description of the outcome. */
   run(drill: LimitDrill): Promise<string>;
-  /** After a kill that came once the request was in the log; default: nothing. */
+  /** Completes the operation after a kill and a restart. By default nothing is needed. */
   resume?(drill: LimitDrill): Promise<unknown>;
 }
 
@@ -119,7 +119,7 @@ async function listAll({ member, keys }: LimitDrill, order: Partial<RangeRequest
     assert.ok(kvs.every(({ modRevision }, i) => i === 0 || modRevision <= kvs[i - 1]!.modRevision));
 }
 
-/** Resolves once a watch from the first revision has seen so many events. */
+/** Resolves once a watch from the first revision has received `events` events. */
 function watchHistory({ member }: LimitDrill, events: number): Promise<void> {
   const stream = member.admin.watch();
   stream.write(WatchRequest.create({ createRequest: WatchCreateRequest.create({ ...ALL, startRevision: 1 }) }));
@@ -182,7 +182,7 @@ export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   },
   commit: {
     before: (drill) => deleteAll(drill),
-    // A hash waits for the commit.
+    // HashKV waits for the backend commit.
     run: ({ member }) => member.admin.hashKv(1).then(() => "committed"),
   },
   replay: { run: (drill) => deleteAll(drill), killsStart: true },
@@ -314,7 +314,7 @@ export class LimitDrill {
     return metricValue(parseMetrics(await (await fetch(`${member.url}/metrics`)).text()), name) ?? 0;
   }
 
-  /** Throws when a member has ended by itself. */
+  /** Waits for the condition. Throws if a member exits unexpectedly. */
   async until(condition: () => Promise<boolean>): Promise<void> {
     for (const endMs = performance.now() + WAIT_MS; !(await condition().catch(() => false)); await pause(50)) {
       const ended = this.#cluster.members.find((member) => member.unexpectedEnd !== undefined);
@@ -369,7 +369,7 @@ export class LimitDrill {
     const startMs = performance.now();
     const outcome = await operation.run(this);
     const runMs = performance.now() - startMs;
-    // A hash waits for the commit.
+    // HashKV waits for the backend commit.
     await this.member.admin.hashKv(1).catch(() => undefined);
     const tookMs = performance.now() - startMs;
     const expected = await this.#fingerprint();
@@ -390,7 +390,7 @@ export class LimitDrill {
     return { outcome, seconds: Math.round(tookMs / 100) / 10, peakMiB, restartPeakMiB: this.#takePeakMiB() };
   }
 
-  /** False if the work had ended before: the second run may be much quicker than the first. */
+  /** False if the operation finished before the kill: the second run may be much faster than the first. */
   async #killDuring(operation: Operation, delayMs: number): Promise<boolean> {
     await this.#startFrom("filled");
     await operation.before?.(this);
@@ -416,7 +416,7 @@ export class LimitDrill {
     assert.ok(!isReady, "the kill comes before the end of the replay");
   }
 
-  /** What real etcd, without a limit, makes of a copy of the stopped member's directory. */
+  /** The state that real etcd, without a memory limit, reads from a copy of the stopped member's directory. */
   async #takeOver(): Promise<object> {
     const dataDir = join(this.#cluster.folder, "taken-over");
     cpSync(this.member.dataDir, dataDir, { recursive: true });
@@ -433,8 +433,8 @@ export class LimitDrill {
   }
 
   /**
-   * A learner with all the data falls behind twice, and installs the leader's database: to the end, and with a kill.
-   * The last step of a drill.
+   * A learner with all the data falls behind twice and installs the leader's snapshot: once undisturbed, and once with
+   * a kill. The last step of a drill.
    */
   async installSnapshots(): Promise<DrillResult> {
     const cluster = this.#cluster;
@@ -451,7 +451,7 @@ export class LimitDrill {
     const installations = (): number => cluster.log(learner).split('"applying snapshot"').length;
     const fallBehind = async (): Promise<void> => {
       await cluster.stop(learner, "SIGTERM");
-      // It keeps entries for a while after it has sent a snapshot.
+      // Restarts the leader, which retains log entries for a while after it has sent a snapshot.
       await cluster.stop(this.member, "SIGTERM");
       await this.#spawn();
       for (let i = 0; i < 250; i++)

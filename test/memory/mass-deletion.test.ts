@@ -1,4 +1,4 @@
-/** A deletion takes no object for each of its keys, and the memory gauge knows what the data takes (ADR 0063). */
+/** A deletion allocates no object per key, and the memory gauge reflects the size of the data (ADR 0063). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { latin1, utf8 } from "../../src/base/bytes.ts";

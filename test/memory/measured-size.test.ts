@@ -1,4 +1,4 @@
-/** Memory that no account shows does not get a member in a container killed, or its clients refused (ADR 0053). */
+/** Unaccounted memory does not get a member in a container killed, or its clients refused (ADR 0053). */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { Agent, request } from "node:https";

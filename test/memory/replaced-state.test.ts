@@ -1,6 +1,6 @@
 /**
- * What a member has replaced, or needed only for its start, is garbage. The key index is much of its memory: there must
- * not be two.
+ * State that a member has replaced, or needed only for its start, is garbage-collected. The key index is much of its
+ * memory, so there must never be two.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ import { until } from "../support/until.ts";
 const SNAPSHOTS = { snapshotCount: 10, snapshotCatchupEntries: 2 };
 
 async function isCollected(reference: WeakRef<object>): Promise<boolean> {
-  // Who has looked at it keeps it until the end of the turn.
+  // A WeakRef that was dereferenced keeps its target alive until the end of the current job.
   await nextTurn();
   collectGarbage();
   return reference.deref() === undefined;

@@ -45,7 +45,7 @@ test("members with 320 MiB take 300 MB of writes, and one that missed them catch
 });
 
 /**
- * Has a member with 256 MiB put a key, and list ten values of so many bytes again and again in the same transaction.
+ * Has a member with 256 MiB run one transaction that puts a key and lists ten values of `valueBytes`, `lists` times.
  */
 async function putAndList(t: TestContext, { lists, valueBytes }: { lists: number; valueBytes: number }) {
   const flags = ["--max-txn-ops=10000"];

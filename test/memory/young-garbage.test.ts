@@ -1,14 +1,11 @@
-/**
- * Calls that have ended must be garbage while they are young: otherwise the heap fills with them until all of it is
- * collected.
- */
+/** Finished calls must be collected in V8's young generation. Otherwise they fill the heap until a full collection. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { extname } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-/** Calls that are kept take 900 bytes or more, the others some 30. */
+/** Calls that are promoted take 900 bytes or more, the others about 30. */
 const BYTES_MAX = 300;
 
 test("calls and short streams do not reach V8's old generation", () => {

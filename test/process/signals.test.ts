@@ -23,7 +23,7 @@ async function flags(dataDir: string): Promise<string[]> {
   ];
 }
 
-/** Collects what the stream says; `until` resolves once it has said the text. */
+/** Collects the stream's output; `until` resolves once it contains the text. */
 function reader(stream: NodeJS.ReadableStream): { said: () => string; until: (text: string) => Promise<void> } {
   let said = "";
   stream.on("data", (piece: Buffer) => {

@@ -1,6 +1,6 @@
 /**
- * A member that is told to stop does not wait for clients that would stay for good: it ends their streams with a status
- * that makes them go elsewhere.
+ * A stopping member does not wait for long-lived clients. It ends their streams with a status that makes them fail
+ * over.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ test("a stopping server explicitly ends watches, lease keep-alives and health wa
       ends.push(
         new Promise((onEnd) => {
           const call = channel.open(method, { onMessage: () => answered(), onEnd });
-          // A watch of the health is the reply to one request; the others take more.
+          // A health watch takes a single request; the other streams take more.
           if (method.startsWith("/grpc.health")) call.sendLast(request);
           else call.send(request);
         }),

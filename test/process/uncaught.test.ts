@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
-/** Runs the server, with `preload` in front of it, until it ends. Every line of its log must be JSON. */
+/** Runs the server with `preload` until it exits. Every line of its log must be JSON. */
 function lastWords(
   preload: string,
   ...flags: string[]
@@ -39,7 +39,8 @@ test("an uncaught error gives one line in the server's log and exit status 1", {
 });
 
 test("a disk failure during shutdown is not treated as a program error", { skip: SKIP_WITHOUT_PROGRAM }, () => {
-  // The second listener is that for clients: what the start has applied is not committed to the database yet.
+  // The second listener is the client one. At that point, what the start has applied is not committed to the database
+  // yet.
   const { status, last } = lastWords(
     `
     import fs from "node:fs";

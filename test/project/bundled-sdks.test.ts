@@ -57,7 +57,7 @@ test("credentials from variables, files, programs and token services work with t
   ];
   for (const [url, variables] of cases) {
     const env = { HOME: folder, AWS_ENDPOINT_URL_STS: issuerUrl, AWS_EC2_METADATA_DISABLED: "true", ...variables };
-    // Under --jitless, an SDK that touches Node's fetch() or its classes ends the process.
+    // Under --jitless, an SDK that touches Node's fetch() or its classes crashes the process.
     const args = ["--jitless", join(folder, "dist/cli/etcdutl.js"), "backup", "check", url];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env });
     assert.match(stdout + stderr, /^OK: /m, Object.keys(variables).join());

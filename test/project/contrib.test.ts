@@ -1,6 +1,6 @@
 /**
- * The dashboard and the alert rules: they parse, their expressions are balanced, and every family they name is one that
- * a server of ours shows (peers and alarms, which show later, are named here).
+ * The dashboard and the alert rules parse, their expressions are balanced, and our server exposes every metric family
+ * that they name. Families that appear only later, such as those of peers and alarms, are listed here.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The runner behind `npm test` and the suites with real programs: what it calls passed and failed. */
+/** The runner behind `npm test` and the suites with real programs: what it reports as passed and as failed. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * What types cannot see: the one direction of imports, the purity of the deciding layers, file sizes, dead files, what
- * documents name. Works on the sources as text, from the repository root.
+ * Rules that types cannot check: the direction of imports, the purity of the core layers, file sizes, dead files, and
+ * the names in documents. Works on the sources as text, from the repository root.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { repository as root } from "../support/repository.ts";
 
 const FOUNDATION = ["base", "proto", "codec", "core", "io", "io/node"];
-/** Layer -> the layers it may import. `io` are interfaces; `io/node` is the real outside. */
+/** Layer -> the layers it may import. `io` holds interfaces; `io/node` implements them on the real system. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   base: [],
   proto: ["base"],
@@ -49,15 +49,17 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "proxy",
   ],
 };
-/** Rooms of large folders, each of which may import those before it; files beside the rooms may import all. */
+/**
+ * The subfolders ("rooms") of large folders. Each may import those listed before it; files outside them may import all.
+ */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
   server: ["config", "member", "services", "jobs", "cluster", "monitoring", "start"],
   "net/transport": ["socket", "http2", "grpc", "http", "server", "client"],
   "cli/etcdctl": ["terminal", "connection", "arguments", "commands"],
 };
 /**
- * Rooms whose files are one machine in parts: a connection and its calls, raft and its roles. Elsewhere imports make no
- * circle, types included.
+ * Subfolders whose files form one state machine, such as a connection and its calls, or Raft and its roles. Only these
+ * may have import cycles, counting type imports.
  */
 const TIED: readonly string[] = ["core/raft", "core/watch", "net/transport/client", "net/transport/server"];
 const PURE: readonly string[] = ["base", "proto", "codec", "core"];
@@ -171,7 +173,7 @@ test("pure layers use no clock, randomness, platform module or async function", 
   for (const source of sources) {
     if (source.isTest || !PURE.includes(source.layer)) continue;
     source.code.split("\n").forEach((line, i) => {
-      // The one place that asks the platform.
+      // The only file that may detect the platform.
       if (source.path === join("src", "base", "platform.ts")) return;
       const hit = banned.exec(line);
       if (hit) wrong.push(`${source.path}:${i + 1}: ${hit[0].trim()}`);

@@ -1,4 +1,4 @@
-/** Every generated codec by full name, and where the repository is. */
+/** Every generated codec by its full name, and the repository's path. */
 import assert from "node:assert/strict";
 import * as auth from "../../src/proto/generated/auth.ts";
 import * as election from "../../src/proto/generated/election.ts";

@@ -1,6 +1,6 @@
 /**
- * Hostile bytes: a decoder either gives a message or throws ProtoError, in time that grows with the input's length
- * only.
+ * On hostile bytes, a decoder either returns a message or throws ProtoError, in time that depends only on the input's
+ * length.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -109,7 +109,7 @@ test("malformed wire format is refused", () => {
   refused(PutRequest, "3d 00 00 00"); // short fixed32
   refused(PutRequest, "39 00 00 00 00 00 00 00"); // short fixed64
   refused(PutRequest, "f8 ff ff ff ff 01 00"); // tag of more than 32 bits
-  // inner length beyond its message though inside of the outer one
+  // An inner length that exceeds its own message, but not the outer one.
   refused(RangeResponse, "12 03 0a 05 61 62 63 64 65");
   refused(WatchCreateRequest, "2a 02 01 80 00"); // packed list ends inside of a varint
   refused(CODECS.get("etcdserverpb.AuthUserAddRequest")!, "0a 02 c3 28"); // not UTF-8
@@ -125,12 +125,12 @@ test("odd but legal wire format is read", () => {
     PutRequest.decode(bytesOf("3b 08 01 43 0a 01 61 44 3c 0a 01 61 3d 00 00 00 00 08 05")).key,
     Uint8Array.of(97),
   );
-  // packed and not
+  // Both packed and unpacked.
   assert.deepEqual(WatchCreateRequest.decode(bytesOf("28 01 2a 02 00 01 28 00")).filters, [1, 0, 1, 0]);
   const merged = RangeResponse.decode(bytesOf("0a 02 08 05 0a 02 18 07")); // two parts of one header
   assert.equal(merged.header?.clusterId, 5n);
   assert.equal(merged.header?.revision, 7);
-  // the last member of a oneof counts
+  // The last member of a oneof wins.
   const last = TxnRequest.decode(bytesOf("12 08 0a 00 12 04 0a 02 61 62")).success[0];
   assert.equal(last?.requestRange, undefined);
   assert.equal(last?.requestPut?.key.length, 2);

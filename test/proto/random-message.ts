@@ -1,4 +1,4 @@
-/** Random messages of any kind, from a seed, leaning to the edges of each type. */
+/** Seeded random messages of any type, biased towards the boundary values of each field. */
 import type { FieldInfo } from "../../src/proto/message-codec.ts";
 import type { AnyCodec } from "./codecs.ts";
 

@@ -24,7 +24,7 @@ async function throughProxy(clusters: LocalCluster[], use: (client: EtcdClient) 
   const proxy = await startLocalProxy(clusters.map(({ members }) => members[0]!.clientUrl));
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
   try {
-    // Until then calls go round the endpoints that are connected already.
+    // Until all endpoints are connected, calls rotate only among those that are.
     const seen = new Set<bigint>();
     await until(
       async () => seen.add((await client.maintenance.status()).leader).size === Math.min(2, clusters.length),

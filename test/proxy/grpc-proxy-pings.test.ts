@@ -1,6 +1,6 @@
 /**
- * --dial-keepalive-time, --dial-keepalive-timeout and the time for a connection hold for what the gRPC proxy asks of
- * the cluster for its own sake.
+ * --dial-keepalive-time, --dial-keepalive-timeout and the dial timeout also apply to the gRPC proxy's own requests to
+ * the cluster.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** What the gRPC proxy asks of the cluster for its own sake, when the endpoint that it was given has gone. */
+/** The gRPC proxy's own requests to the cluster, after its configured endpoint has gone away. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
@@ -24,7 +24,7 @@ test("with auto sync, the proxy's health check and registration also use the mem
 
   const health = await fetch(`http://127.0.0.1:${proxy.port}/health`);
   assert.deepEqual(await health.json(), { health: "true", reason: "" });
-  // On a busy machine so short a lease may have ended by itself.
+  // On a busy machine, such a short lease may have expired already.
   await until(async () => {
     const kv = await registration();
     return (

@@ -1,4 +1,4 @@
-/** Watches through the gRPC proxy that share one at the cluster, or have to begin it again. */
+/** Watches through the gRPC proxy that share one upstream watch, or must restart it. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -78,7 +78,7 @@ test("a watch requested while the cluster is down starts when the cluster is bac
     const { header } = await client.put("k", "before");
     await etcd.close();
     const event = client.watch("k", { startRevision: header.revision + 1 }).next();
-    // Either way it is handled.
+    // Avoids an unhandled rejection.
     event.catch(() => undefined);
     await delay(200);
     etcd = await startEtcd({ dataDir, port });
@@ -97,7 +97,7 @@ test("a rejection does not overtake the confirmation of an earlier watch, becaus
   const proxy = await startLocalProxy([etcd.clientUrl]);
   const client = new EtcdClient({ endpoints: `127.0.0.1:${proxy.port}` });
   try {
-    // From the first confirmation on the client asks for watches without waiting.
+    // After the first watch is confirmed, the client sends create requests without waiting.
     await client.watch("first").established;
     const watchers = [client.watch("k"), client.watch("x".repeat(300_000))];
     for (const watcher of watchers) watcher.on("error", () => undefined);
@@ -123,7 +123,7 @@ test("an event above --max-recv-bytes ends no watch, because all clients share i
     const watchers = [one.watch("small"), other.watch("large")];
     for (const { established } of watchers) await established;
     const events = Promise.all(watchers.map((watcher) => watcher.next()));
-    // Either way it is handled.
+    // Avoids an unhandled rejection.
     events.catch(() => undefined);
     await writer.put("large", "x".repeat(20_000));
     await writer.put("small", "x");

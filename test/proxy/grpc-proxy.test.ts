@@ -83,7 +83,7 @@ test("reads, writes, transactions and errors match the cluster's", async () => {
 });
 
 test("a serializable read is served from the cache for a second, or until a write through the proxy invalidates it", async () => {
-  // What the proxy remembers does not grow old on a busy machine.
+  // A stopped clock, so that the proxy's cache does not expire on a busy machine.
   const clock = new StoppedClock();
   await withProxy(
     {},
@@ -91,7 +91,7 @@ test("a serializable read is served from the cache for a second, or until a writ
       const read = async (): Promise<string | undefined> => (await client.get("cached", { serializable: true }))?.value;
       await client.put("cached", "1");
       assert.equal((await client.get("cached"))?.value, "1");
-      // Behind the proxy's back: serializable reads may be old.
+      // This write bypasses the proxy, so its serializable reads may be stale.
       await direct.put("cached", "2");
       assert.equal(await read(), "1");
       assert.equal(await metric(proxy, "etcd_grpc_proxy_cache_hits_total"), 1);
@@ -274,7 +274,7 @@ test("in a namespace a user may watch the keys that it may read there, and no ot
   await using root = as("root");
   await using alice = as("alice");
   await alice.watch("inside").established;
-  // The cluster is not asked for a watch that joins another one.
+  // A watch that joins another one is not sent to the cluster.
   await root.watch("outside").established;
   await assert.rejects(alice.watch("outside", { startRevision: 1000 }).established, { kind: "PermissionDenied" });
 });
@@ -294,14 +294,14 @@ test("the member list shows the cluster's members without an advertised address,
 
 test("registered proxies list each other, and one that stops disappears with its lease", async () => {
   const settings = { resolverPrefix: "resolver", resolverTtlSeconds: 1 };
-  // Nobody's entry.
+  // An entry that belongs to no proxy.
   await direct.put("resolver/junk", "null");
   await direct.put("resolver-of-others/127.0.0.1:10", '{"Addr":"127.0.0.1:10","Metadata":"{}"}');
   await withProxy({ ...settings, advertiseClientUrl: "127.0.0.1:11", hostName: "one" }, async (client) => {
     const names = async (): Promise<string[]> => (await client.cluster.members()).map(({ name }) => name).sort();
     await withProxy({ ...settings, advertiseClientUrl: "127.0.0.1:12", hostName: "two" }, async () => {
       await until(async () => (await names()).join() === "one,two", "both are known");
-      // On a busy machine so short a lease may end by itself, and the proxy then registers again.
+      // On a busy machine such a short lease may expire, and the proxy then registers again.
       assert.equal(
         (await eventually("it is registered", () => direct.get("resolver/127.0.0.1:12"))).value,
         String.raw`{"Op":0,"Addr":"127.0.0.1:12","Metadata":"{\"name\":\"two\"}"}`,
@@ -369,7 +369,7 @@ test("many requests for a member's metrics do not each open a connection", async
   const flags = FrameFlag.EndHeaders | FrameFlag.EndStream;
   for (let id = 1; id < 40; id += 2) raw.send(frame(FrameType.Headers, flags, id, raw.encoder.encode(fields)));
   await until(() => asked.length >= 8);
-  // For further ones, which must not come.
+  // Waits for further requests, which must not arrive.
   await delay(100);
   for (let answered = 0; answered < 20; answered++) {
     await until(() => asked.length > answered);

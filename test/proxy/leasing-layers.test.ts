@@ -1,7 +1,4 @@
-/**
- * Several leasing layers above one member, without proxies around them: how they ask each other for keys, also under
- * load.
- */
+/** Several leasing layers on one member, without proxies: how they request keys from each other, also under load. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -37,16 +34,16 @@ after(async () => {
 interface Layer {
   readonly kv: LeasingKv;
   readonly read: (key: string) => Promise<RangeResponse>;
-  /** Requests to the cluster. */
+  /** The number of requests sent to the cluster. */
   readonly asked: () => number;
-  /** Lets time pass for what has been given up. */
+  /** Advances the clock that times the backoff for released keys. */
   readonly skip: (ms: number) => void;
   readonly close: () => Promise<void>;
 }
 
 /**
- * A layer as a proxy has it; `backoffMs` -1: without waiting between giving a key up and owning it again. Each of its
- * transactions passes `txnGate`.
+ * A layer as a proxy has it. With a `backoffMs` of -1, it may own a released key again immediately. Each of its
+ * transactions waits for `txnGate`.
  */
 async function leasingLayer({ backoffMs = -1, txnGate = async (): Promise<void> => {} } = {}): Promise<Layer> {
   const clock = new NodeClock();
@@ -108,7 +105,7 @@ async function leasingLayer({ backoffMs = -1, txnGate = async (): Promise<void> 
 
 test("the owners of all keys in a range are asked to release them together before it is deleted", async () => {
   const names = Array.from({ length: 20 }, (_, i) => `many${i}`);
-  // Asked one after the other, they would own the first keys again before the last is free.
+  // If the owners were asked one at a time, they would own the first keys again before the last was released.
   let asked = 0;
   const together = deferred();
   const txnGate = async (): Promise<void> => {
@@ -193,14 +190,14 @@ test("under load every read is at least as new as the last write that was acknow
         const least = acknowledged.get(name) ?? 0;
         const { kvs, header } = await kv.range(RangeRequest.create({ key }), scope());
         reads++;
-        // A deleted key shows by the revision of the answer.
+        // For a deleted key, the response's revision is used.
         const seen = kvs[0]?.modRevision ?? header!.revision;
         assert.ok(seen >= least, `${name}: read ${seen} after ${least} was acknowledged (step ${i})`);
       }
     }
   };
   try {
-    // Until the sessions stand.
+    // Waits until the layers' sessions are established.
     await until(async () => {
       for (const { kv } of layers) await kv.range(RangeRequest.create({ key: utf8("warm") }), scope());
       return (await direct.get("load/warm")) !== undefined;
@@ -216,7 +213,7 @@ test("under load every read is at least as new as the last write that was acknow
     const asked = layers.reduce((sum, layer) => sum + layer.asked(), 0) - before;
     t.diagnostic(`${reads} reads, ${writes} writes, ${asked} requests to the cluster`);
     assert.ok(writes > 100 && reads > 500);
-    // Nobody writes any more: the reads of one are from its memory.
+    // Without further writes, a layer serves its reads from memory.
     const [{ kv, asked: askedByFirst }] = layers;
     const request = RangeRequest.create({ key: utf8("load0") });
     await kv.put(PutRequest.create({ key: utf8("load0"), value: utf8("last") }), scope());

@@ -48,7 +48,7 @@ test("a key that was read is owned and served from memory, until a write elsewhe
   const [one, two] = clients as [EtcdClient, EtcdClient];
   await direct.put("a", "1");
   await own(one, "a");
-  // Past the leasing, which only those who take part in it hold to: shows that the read is from memory.
+  // A direct write bypasses the leasing protocol, and so shows that the read comes from memory.
   await direct.put("a", "unseen");
   assert.equal((await one.get("a"))?.value, "1");
   await two.put("a", "2");

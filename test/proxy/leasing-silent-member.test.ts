@@ -1,5 +1,6 @@
 /**
- * A proxy with --experimental-leasing-prefix has two ways to one member, and one falls silent as a paused member does.
+ * A proxy with --experimental-leasing-prefix has two routes to one member, and one stops responding, as a paused member
+ * does.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +13,7 @@ import { CutProxy } from "../support/cut-proxy.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";
 import { until } from "../support/until.ts";
 
-/** Timers of ten seconds take one. */
+/** A clock on which timers of ten seconds take one. */
 class HastyClock extends NodeClock {
   override setTimer(delayMs: number, callback: () => void): Timer {
     return super.setTimer(delayMs / 10, callback);

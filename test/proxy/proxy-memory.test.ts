@@ -35,7 +35,7 @@ for (const name of [
     const other = await dial(`http://${address}`);
     t.after(() => other.close());
     const write = (value: Uint8Array) => other.unary(put.path, put.request.encode({ key: utf8("large"), value }));
-    // The transactions are to be large themselves, not their answers.
+    // In the transaction cases the requests must be large, not their responses.
     await write(new Uint8Array(name.startsWith("gets") ? MEGABYTE : 1));
     const hoarder = HOARDERS.find((each) => each.name === name)!;
     const sockets = await hoard(hoarder, port, 1000 * MEGABYTE, () => proxy.log().includes(EVICTED));

@@ -19,8 +19,8 @@ const serves: Member = (call) => call.reply(EMPTY);
 const stops: Member = (call) => call.fail(etcdError("Stopped"));
 
 /**
- * A client that repeats nothing, of a proxy that is connected to all of these. They play the given methods; ranges are
- * served unless given.
+ * A client without retries, for a proxy that is connected to all these fake members. They serve the given methods, and
+ * a default Range.
  */
 async function clientOf(t: TestContext, members: readonly Member[], paths: readonly string[]): Promise<EtcdClient> {
   const asked = new Set<number>();

@@ -1,4 +1,6 @@
-/** Asynchronous storage writes: what may leave before it is durable and what may not (Raft thesis, 3.8 and 10.2.1). */
+/**
+ * Asynchronous storage writes: which messages may be sent before their state is durable (Raft thesis, 3.8 and 10.2.1).
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -13,7 +15,7 @@ import {
 } from "../../src/core/raft/index.ts";
 import { entry, Member, message, type Overrides } from "./group.ts";
 
-/** Splits a Ready: storage work, and what leaves at once. */
+/** Splits a Ready into storage work and the messages that are sent immediately. */
 function split(member: Member): { append: Message | undefined; apply: Message | undefined; sent: Message[] } {
   const { messages } = member.raw.ready();
   return {
@@ -39,7 +41,7 @@ function deliver(member: Member, responses: readonly Message[]): Message[] {
 const asyncMember = (id: bigint, voters: bigint[], overrides: Overrides = {}): Member =>
   new Member(id, voters, { asyncStorageWrites: true, ...overrides });
 
-/** Work until nothing is left, everything at once; returns what was sent. */
+/** Handles all work synchronously until none is left; returns the messages sent. */
 function drain(member: Member): Message[] {
   const out: Message[] = [];
   while (member.raw.hasReady()) {
@@ -143,7 +145,7 @@ test("an append response of an earlier term does not make replaced entries stabl
     follower.raw.step(message(MessageType.MsgApp, { from: 1n, to: 2n, term, entries }));
     return split(follower).append!;
   };
-  // x, then y over it, then x again while all three writes are under way.
+  // Writes x, overwrites it with y, then writes x again, with all three writes in flight.
   const writes = [append(1, 1, "x"), append(2, 2, "y"), append(3, 1, "x")];
   store(follower, writes[0]!);
   store(follower, writes[1]!);
@@ -204,7 +206,9 @@ test("committed entries wait while those that are being applied fill maxCommitte
   }
 });
 
-/** Candidate 1 wins term 1 and replicates to 2 before its term is on disk, crashes, and stands again with 3's vote. */
+/**
+ * Candidate 1 wins term 1 and replicates to 2 before its term is on disk, crashes, and campaigns again with 3's vote.
+ */
 function termWonTwice(earlyVoteRequests: boolean): { first: Entry[]; second: Entry[] } | "vote requests wait" {
   const member = asyncMember(1n, [1n, 2n, 3n], { earlyVoteRequests });
   const win = (text: string, voters: readonly bigint[], durable: boolean): Entry[] | undefined => {

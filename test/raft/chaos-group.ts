@@ -1,11 +1,11 @@
 /**
- * A group of raft nodes in one process under a seeded sequence of accidents: messages are lost, doubled and reordered,
+ * A group of raft nodes in one process under a seeded sequence of faults: messages are lost, duplicated and reordered,
  * links are cut, nodes crash at any point between Ready and advance() and restart from what they had saved, logs are
  * compacted, the membership changes and leadership moves. Messages travel as bytes, so that nodes share no objects.
  *
- * Checked all along (Raft paper, figure 3): election safety, log matching, leader completeness, state machine safety;
- * and that a read index is never below what was applied anywhere when the read was asked for. At the end the network
- * heals and the group must make progress again.
+ * Checked throughout (Raft paper, figure 3): election safety, log matching, leader completeness, state machine safety;
+ * and that a read index is never below the highest index applied anywhere when the read was requested. At the end the
+ * network heals and the group must make progress again.
  */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
@@ -99,10 +99,10 @@ export class ChaosGroup {
   /** Links that are cut, as "from>to". */
   readonly #cut = new Set<string>();
   readonly #leaderOfTerm = new Map<number, bigint>();
-  /** What was applied anywhere, by index; term of the node that applied it first. */
+  /** The state at each applied index, with the term of the node that applied it first. */
   readonly #applied = new Map<number, { version: Version; seenAtTerm: number }>();
   #appliedMax = 0;
-  /** Applied anywhere when the read was asked for. */
+  /** For each read, the highest index that any node had applied when it was requested. */
   readonly #reads: number[] = [];
   #healed = false;
   proposals = 0;
@@ -180,7 +180,7 @@ export class ChaosGroup {
     this.#checkLogMatching();
   }
 
-  /** Ends all accidents and checks that the group elects a leader and applies something new everywhere. */
+  /** Ends all faults, and checks that the group elects a leader and applies a new entry on every node. */
   heal(): void {
     this.#healed = true;
     this.#cut.clear();
@@ -193,13 +193,13 @@ export class ChaosGroup {
       const progress = leader.raw.status().progress.list;
       for (const { id, pendingSnapshot } of progress) {
         if (pendingSnapshot === 0 || !this.#chance(20)) continue;
-        // A snapshot from before a member was added again does not help it, so make a new one.
+        // A snapshot from before a member was re-added cannot catch that member up, so make a new one.
         this.#compact(leader, 1);
         leader.raw.reportSnapshot(id, "failure");
       }
       if (target === undefined || round % 100 === 0) {
         if (leader.raw.propose(utf8("after healing")) === undefined) target = leader.raw.basicStatus().applied + 1;
-        // A leader that was removed leads on but takes nothing new, until somebody asks it to hand over.
+        // A removed leader keeps leading but drops proposals, until it is told to transfer leadership.
         else leader.raw.transferLeader(leader.storage.version.confState.voters[this.#random(2)] ?? NONE);
       } else {
         const { voters, learners } = leader.storage.version.confState;
@@ -311,14 +311,14 @@ export class ChaosGroup {
     const { storage } = node;
     node.appendWork = [];
     node.applyWork = [];
-    // What was applied beyond the commit index on disk is applied again (and must be the same again).
+    // Entries applied beyond the commit index on disk are applied again, and must give the same state.
     const commit = storage.initialState().hardState!.commit;
     while (storage.version.index > commit) storage.versions.pop();
     node.raw = this.#start(node.id, storage);
     node.wasLeaderAt = 0;
   }
 
-  /** Handles a Ready or one piece of work of a storage thread. */
+  /** Handles a Ready, or one message of a storage thread. */
   #work(node: ChaosNode): void {
     if (this.#options.asyncStorageWrites) this.#workAsync(node);
     else if (node.raw.hasReady()) this.#workSync(node);
@@ -384,7 +384,7 @@ export class ChaosGroup {
     snapshot: Snapshot | undefined,
   ): void {
     if (hardState !== undefined) {
-      // The snapshot on disk may be ahead of a write that was already under way when it was made.
+      // The snapshot on disk may be ahead of a HardState write that was already in flight when the snapshot was made.
       const commit = Math.max(hardState.commit, storage.firstIndex() - 1, snapshotIndex(storage.snapshot()));
       storage.setHardState({ ...hardState, commit });
     }
@@ -405,7 +405,7 @@ export class ChaosGroup {
       if (entry.index <= last.index) continue;
       assert.equal(entry.index, last.index + 1, "an entry was left out");
       let { confState } = last;
-      // What a snapshot already covers has changed the configuration with the snapshot.
+      // A configuration change that a pending snapshot covers has already taken effect with that snapshot.
       if (entry.type !== EntryType.EntryNormal && entry.index > raw.pendingSnapshotIndex)
         confState = raw.applyConfChange(entryConfChange(entry)!);
       const { index, term, data } = entry;
@@ -427,7 +427,7 @@ export class ChaosGroup {
     if (version.index < storage.firstIndex() + entriesMin) return;
     const made = storage.createSnapshot(version.index, version.confState, utf8(String(version.hash)));
     if (made instanceof RaftError) return;
-    // A snapshot on disk vouches for its commit index.
+    // A snapshot on disk implies that its index is committed.
     const hardState = storage.initialState().hardState!;
     if (hardState.commit < version.index) storage.setHardState({ ...hardState, commit: version.index });
     storage.compact(version.index - this.#random(4));

@@ -15,7 +15,7 @@ export interface CommandArg {
 }
 
 export interface Directive {
-  /** Where it stands, for messages. */
+  /** The directive's position in its file, for error messages. */
   readonly position: string;
   readonly command: string;
   readonly args: readonly CommandArg[];

@@ -212,7 +212,7 @@ test("two candidates of one term: the one with the longer log wins in the end (R
   assert.deepEqual([group.get(1).state, group.get(3).state], [StateLeader, StateCandidate]);
   group.recover();
   group.campaign(3);
-  // 1 gave way to the higher term but 3 lacks its entry, so 3 loses.
+  // 1 stepped down for the higher term, but 3 lacks its entry, so 3 loses.
   assert.deepEqual([group.get(1).state, group.get(3).state], [StateFollower, StateFollower]);
   group.campaign(1);
   assert.equal(group.get(1).state, StateLeader);

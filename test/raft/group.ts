@@ -1,6 +1,6 @@
 /**
- * A group of raft nodes for tests of single claims: synchronous storage, messages delivered in order, links and message
- * types can be switched off. A `Member` alone serves to look at the answers of one node to messages made by hand.
+ * A group of raft nodes for tests of single properties: storage is synchronous, messages are delivered in order, and
+ * links and message types can be switched off. A lone `Member` shows one node's responses to hand-made messages.
  */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
@@ -28,7 +28,7 @@ export type Overrides = Partial<Config> & {
   readonly learners?: readonly bigint[];
   /** Terms of entries 1, 2, ... that are in the log already. */
   readonly logTerms?: readonly number[];
-  /** Saved before this start. */
+  /** The HardState that was saved before this start. */
   readonly hardState?: { readonly term: number; readonly vote?: bigint; readonly commit?: number };
 };
 
@@ -135,7 +135,7 @@ export class Member {
     return messages;
   }
 
-  /** The answers to a message. */
+  /** Steps a message, and returns the node's responses. */
   answers(type: MessageType, fields: Partial<Message>): Message[] {
     this.take();
     this.raw.step(message(type, { to: this.id, ...fields }));
@@ -179,7 +179,7 @@ export class Group {
     return member;
   }
 
-  /** Nothing passes between the two. */
+  /** Cuts the link between two members in both directions. */
   cut(a: number, b: number): void {
     this.#cut.add(`${a}>${b}`).add(`${b}>${a}`);
   }

@@ -5,8 +5,8 @@
  *
  * DIR is the testdata directory of a copy of etcd-io/raft v3.7.0 in which election timeouts are not random
  * (globalRand.Intn returns 0); `go test -run TestInteraction .` there then compares every log line, message and Ready.
- * A script ends before a command on which our side stops with a broken invariant. There is no send-snapshot: from a
- * node that does not lead it forges a leader.
+ * A script ends before a command on which our side stops with a broken invariant. send-snapshot is not used, because a
+ * snapshot from a non-leader would make that node pass for a leader.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

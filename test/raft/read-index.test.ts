@@ -166,7 +166,8 @@ test("the only voter knows its read index itself, once it has committed an entry
   const lone = new Member(1n, [1n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 1 } });
   assert.equal(lone.raw.ownReadIndex(), -1);
   lone.raw.campaign();
-  // Entries 2 and 3 may have been acknowledged before the restart: the commit index of the disk is no index to read at.
+  // Entries 2 and 3 may have been acknowledged before the restart, so the commit index on disk is not a safe read
+  // index.
   assert.equal(lone.raw.ownReadIndex(), -1);
   lone.handle(lone.raw.ready());
   lone.raw.advance();
@@ -204,7 +205,7 @@ test("the only voter of the incoming half of a joint configuration answers no re
 });
 
 test("a member left as the only voter serves reads after it commits an entry of its term (Raft thesis, 6.4)", () => {
-  // The other one was removed by entry 2, and has committed entry 3 since.
+  // The other voter was removed by entry 2, and has committed entry 3 since.
   const left = new Member(2n, [2n], { logTerms: [1, 1, 1], hardState: { term: 1, commit: 2 } });
   left.raw.campaign();
   left.handle(left.raw.ready());
@@ -261,6 +262,6 @@ test("pending reads are not released by voters that have confirmed nothing yet (
   assert.equal(reads.advance(new JointConfig(new MajorityConfig([1n, 2n, 3n]))).length, 1);
   ask();
   ask();
-  // With a fourth voter the majority has confirmed less than the one before had.
+  // With a fourth voter, the new majority has confirmed fewer reads than the previous one had.
   assert.deepEqual(reads.advance(new JointConfig(new MajorityConfig([1n, 2n, 3n, 4n]))), []);
 });

@@ -32,7 +32,7 @@ export class RedirectLogger implements RaftLogger {
     if (!this.quiet) this.#text += text;
   }
 
-  /** Indents by two spaces what is written meanwhile. */
+  /** Indents by two spaces whatever `action` writes. */
   indented(action: () => void): void {
     const before = this.#text;
     this.#text = "";

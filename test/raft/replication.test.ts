@@ -379,7 +379,7 @@ test("no snapshot goes to a member that was not heard from, nor while the storag
   storage.snapshot = () => SNAPSHOT_TEMPORARILY_UNAVAILABLE;
   assert.deepEqual(sentOnAnswer(), []);
   storage.snapshot = () => snapshot;
-  // The check of the quorum, which member 2 passes, forgets who was active.
+  // CheckQuorum, which passes thanks to member 2, resets the record of which members were active.
   leader.tick(10);
   leader.take();
   leader.propose("x");

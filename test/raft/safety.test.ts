@@ -1,6 +1,6 @@
 /**
- * Raft's safety under random accidents. RAFT_SEED=n replays one seed of every kind, RAFT_SEEDS=n sets how many there
- * are.
+ * Raft's safety under random faults. RAFT_SEED=n replays one seed of every kind, and RAFT_SEEDS=n sets the number of
+ * seeds.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** Two of three members, the third is down, stand for election in the same moment: how long until one leads? */
+/** One of three members is down, and the other two campaign at the same moment: how long until one leads? */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, NONE, StateType } from "../../src/core/raft/index.ts";
@@ -51,7 +51,7 @@ test("a split vote is followed by another election within half a timeout, not af
   const alone = seeds.map((seed) => ticksToLeader(seed, false));
   assert.ok(Math.min(...alone) >= ELECTION_TICKS);
   const helped = seeds.map((seed) => ticksToLeader(seed, true));
-  // Both draw the same short wait one time in five, and wait as raft does after that.
+  // One time in five, both draw the same short wait, and then fall back to Raft's normal timeout.
   const soon = helped.filter((ticks) => ticks <= ELECTION_TICKS / 2).length;
   assert.ok(soon > 140, `${soon} of ${seeds.length}`);
   const sum = (ticks: readonly number[]): number => ticks.reduce((a, b) => a + b, 0);

@@ -1,6 +1,6 @@
 /**
- * An empty file of authorities (a secret that was not filled, a download that failed) vouches for nobody. Without a
- * file, the machine's authorities vouch. Node would take its own list in both cases.
+ * An empty CA file (an unfilled secret, a failed download) trusts no certificate. Without a file, the machine's CAs are
+ * trusted. Node would use its built-in list in both cases.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -23,7 +23,8 @@ const KNOWN_TO_NODE_TOO = { ...KNOWN_TO_MACHINE, NODE_OPTIONS: "--use-openssl-ca
 const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 
 /**
- * Whether a program talks to a server of the authority `ca.pem`. It runs in a folder with that file and `empty.pem`.
+ * Whether a program accepts a server certificate from the CA `ca.pem`. It runs in a folder with that file and
+ * `empty.pem`.
  */
 async function believes(
   program: (url: string) => readonly string[],
@@ -91,7 +92,7 @@ for (const [env, expected] of [
   });
 
   test(`the gRPC proxy without a flag of TLS ${what}`, { skip }, async () => {
-    // It connects to register itself.
+    // The proxy connects to the cluster to register itself.
     const start = ["grpc-proxy", "start", "--listen-addr=127.0.0.1:0", "--resolver-prefix=p", "--resolver-ttl=60"];
     assert.equal(await believes((url) => [SERVER_PROGRAM, ...start, `--endpoints=${url}`], env), expected);
   });

@@ -1,4 +1,4 @@
-/** Leases while authentication is on: who is told of their keys, and that they end. */
+/** Leases while authentication is on: who may see their keys, and that they still expire. */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

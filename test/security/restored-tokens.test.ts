@@ -48,7 +48,7 @@ for (const kind of ["simple", "jwt"])
 
     const expected = `etcdserver: ${kind === "jwt" ? "revision of auth store is old" : "invalid auth token"}`;
     assert.equal(await refusal("kv/range", old), expected);
-    // As in etcd, a JWT that is ahead writes with its user's present rights.
+    // As in etcd, a JWT with a future auth revision writes with its user's current permissions.
     assert.equal(await refusal("kv/put", old), kind === "jwt" ? undefined : expected);
     await addRoles(restored, 4);
     assert.equal(await refusal("kv/put", old), expected);

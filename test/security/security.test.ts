@@ -55,7 +55,7 @@ class Caller {
   constructor(etcd: Etcd, secure: ChannelCredentials = credentials.createInsecure(), headers: object = {}) {
     this.client = new Client(`127.0.0.1:${etcd.port}`, secure, {
       "grpc.use_local_subchannel_pool": 1,
-      // It would send the address as the server's name, which Node 26 refuses.
+      // grpc-js would send the IP address as the TLS server name, which Node 26 refuses.
       "grpc.ssl_target_name_override": "localhost",
     });
     this.metadata = new Metadata();
@@ -230,7 +230,7 @@ test("a signed token from an auth revision that the member has not reached canno
 });
 
 test("a watch and a position in a lock's queue survive unrelated changes of users", async () => {
-  // A signed token names the revision of its login: every change makes it too old for further calls.
+  // A JWT carries the auth revision of its login, so every auth change invalidates it.
   const authToken = `jwt,sign-method=HS256,priv-key=${write("a shared key of enough bytes for HS256")}`;
   await using etcd = await startEtcd({ config: { bcryptCost: 4, authToken } });
   await addUsers(etcd);
@@ -250,7 +250,7 @@ test("a watch and a position in a lock's queue survive unrelated changes of user
     ).key;
   const held = await lock();
   const waiting = lock();
-  // Its key is there: it stands in line.
+  // The second caller is waiting for the lock once its key exists.
   const line = rpc.RangeRequest.encode(rpc.RangeRequest.create({ key: utf8("a-lock/"), rangeEnd: utf8("a-lock0") }));
   while (rpc.RangeResponse.decode(await alice.call(`${KV}Range`, line)).count < 2);
 
@@ -315,7 +315,7 @@ test("passwords, their hashes and tokens are in no log line and no refusal, at a
   const logger = recordingLogger(note);
   const secrets: string[] = ["root secret", "alice secret", "a wrong guess", "another secret", "c2VjcmV0IGhhc2g="];
   const refusals: string[] = [];
-  // Everything counts as slow: requests are written out.
+  // Every request counts as slow, so all of them are logged.
   await using etcd = await startEtcd({
     logger,
     config: { bcryptCost: 4, warningApplyDurationMs: 0, warningUnaryRequestDurationMs: 0.000001 },

@@ -1,6 +1,6 @@
 /**
- * --bootstrap-defrag-threshold-megabytes: a database with that much free space is defragmented at the start, any other
- * is left alone and said so.
+ * --bootstrap-defrag-threshold-megabytes: a database with that much free space is defragmented at the start. Otherwise
+ * the member logs that it skipped the defragmentation.
  */
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";

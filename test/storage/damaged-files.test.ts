@@ -1,7 +1,7 @@
 /**
- * Files of a member that were cut, emptied or overwritten while it was down: the start is refused with one line that
- * names file, place and reason, the program ends with code 1, and no file is written to. (On the simulated disk:
- * `test/sim/disk-faults.test.ts`.)
+ * Files of a member that were truncated, emptied or overwritten while it was down. The start is refused with one line
+ * that names the file, position and reason, the program exits with code 1, and no file is modified. For the simulated
+ * disk, see `test/sim/disk-faults.test.ts`.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -84,7 +84,7 @@ const zeros =
     writeFileSync(join(dataDir, file), bytes);
   };
 
-/** Wherever it stands in a database, as another program would. */
+/** Replaces the text everywhere in a database file, as another program would. */
 function replaceIn(path: string, text: string, by: string): void {
   const bytes = readFileSync(path, "latin1");
   assert.ok(bytes.includes(text));
@@ -270,8 +270,7 @@ test("a database of a later storage version is refused", async () => {
 test("a first start that stopped before it wrote to the WAL is repeated", async () => {
   const dataDir = copyOf(await plain);
   for (const path of [DB, "member/wal-mark"]) rmSync(join(dataDir, path));
-  // A new log begins with a checksum, the member's identity and an empty snapshot; a length and padding stand before
-  // each.
+  // A new WAL begins with a checksum, the member's identity and an empty snapshot; a length and padding precede each.
   const log = readFileSync(join(dataDir, WAL));
   let end = 0;
   for (let record = 0; record < 3; record++) end += 8 + log.readUInt32LE(end) + (log[end + 7]! & 7);
@@ -302,7 +301,7 @@ for (const name of ["missing", "empty"])
       await assert.rejects(startEtcd({ dataDir: late }), /database file \(.*snap\/db\) of the backend is missing/);
   });
 
-/** Runs the program to its end. */
+/** Runs the program until it exits. */
 function start(dataDir: string, ...more: string[]) {
   const urls = ["--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1"];
   const [program, ...first] = OUR_ETCD;

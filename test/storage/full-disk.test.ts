@@ -1,7 +1,7 @@
 /**
- * A file system that fills while a member runs, a small tmpfs: writes are refused with NOSPACE, reads and watches go
- * on, and when there is space again so do writes; nothing that was acknowledged is lost. (At every operation, on the
- * simulated disk: `test/sim/disk-faults.test.ts`.)
+ * A small tmpfs fills up while a member runs. Writes are refused with NOSPACE, reads and watches continue, and writes
+ * resume once there is free space. No acknowledged write is lost. `test/sim/disk-faults.test.ts` tests every operation
+ * on the simulated disk.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -40,7 +40,7 @@ async function count(etcd: Etcd, serializable: boolean): Promise<number> {
   return Number(answer.count ?? 0);
 }
 
-/** What operators look at: /health, the alarms in the answers of Status and Alarm, and the metric. */
+/** What operators look at: /health, the alarms in the responses of Status and Alarm, and the metric. */
 async function told(etcd: Etcd): Promise<unknown> {
   const health = await http1(`${etcd.clientUrl}/health`);
   const excluded = await http1(`${etcd.clientUrl}/health?exclude=NOSPACE`);
@@ -99,7 +99,7 @@ test("a disk that fills while running refuses writes with NOSPACE, reads go on, 
       assert.equal((await call(etcd, "/v3/maintenance/hash", {})).status, 200);
       const saved = await http1(`${etcd.clientUrl}/v3/maintenance/snapshot`, { body: "{}" });
       assert.match(saved.body, /^\{"result":\{/);
-      // Deletions are not refused for want of space (they make some), and neither is anything that reads.
+      // A full disk rejects neither deletions, which free space, nor reads.
       assert.equal((await call(etcd, "/v3/maintenance/status", {})).status, 200);
       assert.deepEqual(await told(etcd), {
         health: [503, '{"health":"false","reason":"ALARM NOSPACE"}', 200],
@@ -139,7 +139,7 @@ test("a disk that fills while running refuses writes with NOSPACE, reads go on, 
 });
 
 test("a member whose disk is full stops and starts", { skip: SKIP, timeout: 60_000 }, async (t) => {
-  // Room for one segment: a prepared one would leave its room to the database when the log is closed.
+  // Only one WAL segment fits. A preallocated second one would free its space for the database when the WAL is closed.
   const small = smallFileSystem(70);
   assert.ok(typeof small === "object");
   t.after(small.remove);

@@ -1,6 +1,6 @@
 /**
- * The log of a member that ran etcd 3.5 holds requests to the store of etcd 2: they are applied where they tell of
- * members, and passed over else.
+ * The WAL of a member that ran etcd 3.5 holds v2 store requests. Those about members are applied, and the others are
+ * skipped.
  */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readdirSync } from "node:fs";
@@ -27,7 +27,7 @@ test("a log of etcd 3.5 is applied, and the storage version follows", { timeout:
         (await client.cluster.members()).map(({ name }) => name),
         ["m1"],
       );
-      // A snapshot has passed those requests: the original opens the directory too.
+      // Once a snapshot covers those requests, real etcd opens the directory too.
       while (!readdirSync(join(dataDir, "member/snap")).some((name) => name.endsWith(".snap"))) await setTimeout(20);
       while ((await client.maintenance.status()).storageVersion !== "3.7.0") await setTimeout(20);
     } finally {

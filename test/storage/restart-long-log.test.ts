@@ -1,6 +1,6 @@
 /**
- * A member whose log is longer than what may be committed and not yet applied (5000 entries) comes back: it refuses
- * requests meanwhile, its own too.
+ * A member restarts with a log that exceeds the limit of committed but unapplied entries (5000). Until it has caught up
+ * it refuses requests, including its own.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Windows by injection: its path separators, permission bits and refusals, on the real files of this system. */
+/** Emulates Windows on this system's real files, by injecting its path separators, permission bits and errors. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

@@ -12,7 +12,7 @@ const KUBELET = {
   apiVersion: "kubelet.config.k8s.io/v1beta1",
   kind: "KubeletConfiguration",
   cgroupDriver: "cgroupfs",
-  // These four are part of the confinement.
+  // The next four settings are part of the node's confinement.
   protectKernelDefaults: true,
   makeIPTablesUtilChains: false,
   oomScoreAdj: 0,

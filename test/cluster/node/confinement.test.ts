@@ -38,7 +38,7 @@ for (const end of ["SIGINT", "SIGKILL", "an exception"]) {
     const folder = String(await once(owner.stdout, "data"));
     const changes = (): string[] => hostChanges({ before, after: hostState(basename(folder)) });
     assert.match(changes().join("\n"), /^\+ \/sys\/fs\/cgroup\/pids\//m);
-    // To the process group, as a terminal does.
+    // Signals the process group, as a terminal does.
     if (end.startsWith("SIG")) process.kill(-owner.pid!, end);
     else owner.stdin.write("fail");
     await until(() => !existsSync(folder), "the node is removed", 180_000);

@@ -3,7 +3,10 @@ import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { childCgroups, hierarchies } from "./cgroups.ts";
 
-/** The kernel changes these by itself. Reading stat_refresh is an action, and reading stable_secret can fail. */
+/**
+ * Sysctls to ignore. The kernel changes them by itself, reading stat_refresh has a side effect, and reading
+ * stable_secret can fail.
+ */
 const UNSTABLE = /\/(ns_last_pid|perf_event_max_sample_rate|tcp_fastopen_key|stat_refresh|stable_secret)$/;
 const DATA_DIRECTORIES = ["/opt", "/run", "/usr/libexec", "/var/backups", "/var/lib", "/var/log"];
 
