@@ -107,7 +107,7 @@ test("a sick member is named with its cause by its peers, even if it does not re
     ["1", "member m1 is sick: it is starved of CPU", "reported by m2 as cpu-starved"],
   ]);
   assert.equal(sick(silent, naming("2", "disk-full")).length, 1);
-  // Other findings cover these.
+  // Other findings already report these two cases.
   assert.deepEqual([sick(member("1"), naming("2", "disk-full")), sick(silent, naming("2", "unreachable"))], [[], []]);
 });
 

@@ -53,7 +53,7 @@ test("a waiter's uncertain lease is renewed before it gets the lock", async (t) 
   const lease = await holder.lease(60);
   const waiting = holder.lock("hatch", { lease });
   await until(async () => (await client.count({ prefix: "hatch/" })) === 2);
-  // No renewal is due.
+  // Prevents renewals of the lease.
   lease.renewAtMs = Number.POSITIVE_INFINITY;
   const told = once(lease, "uncertain");
   hand.advance(60_000);

@@ -46,7 +46,7 @@ test("a renewal whose response arrives after the TTL leaves the lease uncertain"
   clock.aheadMs = 5000;
   await renewing;
   assert.equal(lock.isHeld, false);
-  // The next renewal was sent after that.
+  // This renewal is sent after the clock jump, so its response arrives within the TTL.
   await lock.lease.keepAliveOnce();
   assert.equal(lock.isHeld, true);
   await lock.release();

@@ -12,7 +12,7 @@ async function replay(revisions: readonly number[], last: number): Promise<{ vis
   let open = 0;
   const read: StretchReader = async ({ from, to, revisionsMax, visit }) => {
     if (open++ === 0) result.rounds++;
-    // Stretches finish out of order.
+    // The reads of the revision ranges finish out of order.
     for (let turns = 1 + (open % 3); turns > 0; turns--) await nextTurn();
     const found = revisions.filter((revision) => from <= revision && revision <= to).slice(0, revisionsMax);
     for (const modRevision of found)

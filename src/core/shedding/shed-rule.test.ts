@@ -13,7 +13,10 @@ interface Spec extends Partial<MemberFacts & Vitals> {
   readonly hasReport?: boolean;
   readonly isLearner?: boolean;
 }
-/** The members with IDs from 1. Member 2 decides, and member 1 leads. `null` is a member that it does not hear. */
+/**
+ * The members, with IDs from 1. Member 2 runs the rule, and member 1 leads. `null` is a member that member 2 does not
+ * hear from.
+ */
 type World = readonly (Spec | null)[];
 
 const STARVED: Spec = { starvedShare: 1, lagShare: 0.8, cpuWaitShare: 0.98, cpuUseShare: 0.02, cpuSupplyShare: 0.02 };
@@ -21,7 +24,9 @@ const STALLED: Spec = { logStallMs: 5000, logPeakMs: 5000 };
 const HALTING: Spec = { links: { 1: { ...UP, upMs: 300 } } };
 const LEADERLESS: Spec = { hasLeader: false };
 
-/** Runs the rule through worlds that each last some seconds, and lists its steps with their times. */
+/**
+ * Runs the rule through phases, each a cluster state that lasts some seconds. Lists the rule's steps with their times.
+ */
 function steps(...phases: [seconds: number, world: World][]): string[] {
   return run(phases).taken;
 }

@@ -166,7 +166,7 @@ test("cached reads share one check of anonymous access, but never one that was s
 
 test("a revoked permission, or authentication that is enabled at another endpoint, ends access at once", async (t) => {
   await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
-  // No entry expires.
+  // The clock is stopped, so that no cache entry expires.
   const proxy = await startLocalProxy([etcd.clientUrl], {}, undefined, new StoppedClock());
   t.after(() => proxy.close());
   const viaProxy = { endpoints: `127.0.0.1:${proxy.port}`, timeoutMs: 60_000 };

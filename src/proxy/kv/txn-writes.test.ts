@@ -13,7 +13,7 @@ test("writes are found in order, without being copied at each nesting level", ()
     operation = RequestOp.create({ requestTxn: TxnRequest.create({ failure: [operation] }) });
   const begunMs = cpuMs();
   const writes = writesOf([operation, put]);
-  // Copying them at each level took ten seconds.
+  // Copying the writes at each nesting level would take ten seconds.
   assert.ok(cpuMs() - begunMs < 1000);
   assert.equal(writes.length, 100_002);
   assert.deepEqual(writes.slice(-3), [put, deletion, put]);

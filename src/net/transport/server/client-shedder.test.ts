@@ -84,7 +84,8 @@ test("a call is refused before it begins, and served when it comes back, also on
 test("a client whose calls come back loses six round trips, and no more", async (t) => {
   const { shedder, port, call } = await shedding(t);
   const raw = await RawHttp2.connect(port);
-  // Without acknowledgements, no pause of this test can make a call count as gone.
+  // The client acknowledges no PING, so a pause in this test cannot make the server conclude that a refused call was
+  // not retried.
   raw.acknowledges = false;
   for (let n = 0; n < 20; n++)
     if ((await call(raw, put(`k${n}`))) === "refused") assert.equal(await call(raw, put(`k${n}`)), "served");

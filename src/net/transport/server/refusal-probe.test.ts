@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { RefusalProbe, type Verdict } from "./refusal-probe.ts";
 
 /**
- * One letter per event. A refused call that comes back: r; that does not: g; that the client had cancelled: c.
- * A PING round trip: a dot, or a question mark if it is inconclusive.
+ * One letter per event: r is a refused call that the client retries here, g one that it does not, and c one that it had
+ * cancelled. A dot is a PING round trip, and a question mark an inconclusive one.
  */
 const CASES: [name: string, events: string, verdict: Verdict][] = [
   ["a pinned client is served once six calls have come back", "rrrrrr", "stays"],

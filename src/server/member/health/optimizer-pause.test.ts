@@ -4,7 +4,7 @@ import { NO_VITALS } from "../../../core/health/health-report.ts";
 import type { ClusterHealth, MemberHealth } from "../../../core/health/sickness.ts";
 import { optimizerPauseJob } from "./optimizer-pause.ts";
 
-/** The phases are in seconds, and alternate between starved and well. The job stops after the last one. */
+/** The phases are in seconds, and alternate between CPU-starved and healthy. The job stops after the last one. */
 function changes(...phases: number[]): string[] {
   let nowMs = 0;
   const health = { onSample: new Set<() => void>(), own: {} as MemberHealth, cluster: {} as ClusterHealth };
