@@ -1,8 +1,8 @@
 // Runs real bbolt on a file, for tests that exchange database files with it.
 //
-// 	bolt make  FILE PAGESIZE FREELIST NESTED   creates a file with some entries (FREELIST and NESTED: 0 or 1)
-// 	bolt write FILE SEED COUNT                 COUNT transactions of random changes in StrictMode, options as etcd's
-// 	bolt dump  FILE                            one line per entry: bucket, key and FNV-1a of the value
+//	bolt make  FILE PAGESIZE FREELIST NESTED   creates a file with some entries (FREELIST and NESTED: 0 or 1)
+//	bolt write FILE SEED COUNT                 COUNT transactions of random changes in StrictMode, options as etcd's
+//	bolt dump  FILE                            one line per entry: bucket, key and FNV-1a of the value
 package main
 
 import (

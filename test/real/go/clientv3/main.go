@@ -1,9 +1,9 @@
 // Exercises the higher-level features of etcd's Go client: locks, elections, STM, queues, watches and naming.
 // usage: clientv3 situations ENDPOINT     on an empty member; prints each step's result, for comparing servers
 //
-// 	clientv3 restarts ENDPOINT...    works on while members restart, until its input ends (restarts.go)
-// 	clientv3 moves ENDPOINT...       works on while the first member sends its clients away, until its input ends (moves.go)
-// 	clientv3 auth ENDPOINT           changes authentication under open calls, on an empty member (auth.go)
+//	clientv3 restarts ENDPOINT...    keeps working while members restart, until stdin closes (restarts.go)
+//	clientv3 moves ENDPOINT...       keeps working while the first member sheds clients, until stdin closes (moves.go)
+//	clientv3 auth ENDPOINT           changes authentication under open calls, on an empty member (auth.go)
 package main
 
 import (
