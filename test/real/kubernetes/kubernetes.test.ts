@@ -97,6 +97,19 @@ async function openShop(plane: ControlPlane): Promise<void> {
   await hasPods(plane, 3);
 }
 
+/**
+ * Adds a Deployment beside the five pods of `web`, and waits for its three. The name must be new: after a restore, the
+ * controllers' caches reload one by one, and a discarded ReplicaSet of that name would cause a second rollout.
+ */
+async function addDeployment(plane: ControlPlane, name: string): Promise<void> {
+  plane.must(["create", "-f", "-"], JSON.stringify(DEPLOYMENT).replaceAll('"web"', `"${name}"`));
+  const isListed = (text: string): boolean => text === `deployment.apps/${name}\ndeployment.apps/web\n`;
+  await plane.until(`${name} is listed`, ["get", "deployments", "-n", "shop", "-o", "name"], isListed);
+  const isScaled = (pods: string[]): boolean =>
+    pods.length === 8 && pods.filter((pod) => pod.startsWith(`pod/${name}-`)).length === 3;
+  await plane.until(`${name} has its pods`, PODS, (text) => isScaled(lines(text)));
+}
+
 async function completedRangeStreams(member: Member): Promise<number> {
   const metrics = await (await fetch(`http://${member.endpoint}/metrics`)).text();
   const count = /^grpc_server_handled_total\{grpc_code="OK",grpc_method="RangeStream",.*\} (\d+)$/m.exec(metrics)?.[1];
@@ -148,9 +161,10 @@ testEachKubernetes(
         promisify(execFile)(process.execPath, [join(OUR_ETCD[1]!, "../etcdctl.js"), ...words], { cwd: folder.path });
       await etcdctl(`--endpoints=${member.endpoint}`, "snapshot", "save", "backup.db");
       const saved = plane.must(PODS);
-      plane.must(["delete", "namespace", "shop", "--wait=false"]);
-      await plane.until("no shop left", ["get", "namespaces", "-o", "name"], (text) => !text.includes("shop"));
-      assert.equal(keysOf(member).filter((key) => key.includes("/shop/")).length, 0);
+      // No owner is deleted: a running garbage collector remembers that, and may delete its restored dependents.
+      plane.must(["delete", "--raw", "/api/v1/namespaces/shop/configmaps"]);
+      assert.equal(keysOf(member).filter((key) => key.includes("/shop/settings-")).length, 0);
+      await addDeployment(plane, "discarded");
 
       // As tutorials have it. The second restore finds no trace of the revisions after the first.
       for (const [old, restored, flags] of [
@@ -164,10 +178,7 @@ testEachKubernetes(
         await plane.until("exactly the snapshot's pods are listed", PODS, (text) => text === saved);
         await plane.until("the cache has exactly those", CACHED_PODS, (text) => JSON.parse(text).items.length === 5);
         await plane.until("the settings are back", SETTINGS, (text) => text.match(/settings-/g)?.length === 400);
-        const later = { ...DEPLOYMENT, metadata: { name: "later", namespace: "shop" } };
-        plane.must(["create", "-f", "-"], JSON.stringify(later).replaceAll('"app":"web"', '"app":"later"'));
-        await plane.until("it is listed", ["get", "deployments", "-n", "shop"], (text) => text.includes("later"));
-        await hasPods(plane, 8);
+        await addDeployment(plane, `after-${restored.replace(".", "-")}`);
       }
       assert.equal(readSettings(plane).length, 400);
       assert.equal(JSON.parse(plane.must(["get", "--raw", "/version"])).minor, version.slice(2));
