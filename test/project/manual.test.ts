@@ -75,16 +75,20 @@ test("every alert links to the section of the runbook that names it, and the run
   assert.deepEqual(links.sort(), entries.sort());
 });
 
-test("the commands in the sentences of the runbook and the migration guide have a test that runs them", () => {
+test("the commands in the sentences of the emergency and migration guides have a test that runs them", () => {
   const tests = ["procedures", "production"]
     .map((name) => readRepositoryFile(`test/real/manual/${name}.test.ts`))
     .join("");
-  const untested = ["runbook", "migration"].flatMap((name) =>
+  const untested = ["runbook", "restore", "members", "migration"].flatMap((name) =>
     inlineCommands(`docs/guide/${name}.md`).filter((command) => !tests.includes(`inline("${name}", "${command}")`)),
   );
-  assert.deepEqual(untested, [
-    "etcdutl recover", // A link to recover.md, whose steps are run.
-    "etcdutl migrate", // The guide advises against it.
-    "etcdctl downgrade enable 3.7", // Needs a cluster of etcd 3.8.
-  ]);
+  assert.deepEqual(
+    [...new Set(untested)],
+    [
+      "etcdutl recover", // A link to recover.md, whose steps are run.
+      "etcdctl doctor", // production.test.ts runs it after each procedure.
+      "etcdutl migrate", // The guide advises against it.
+      "etcdctl downgrade enable 3.7", // Needs a cluster of etcd 3.8.
+    ],
+  );
 });
