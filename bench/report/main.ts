@@ -4,7 +4,7 @@
  *     npm run bench -- report [SECTION...] [--write] [--minutes 27] [--saved] [--smoke]
  *
  * Run it as root on an idle machine with control groups of version 1, which the rented machines and the sick member
- * need. It prints the page. --write updates the page, the README and its chart instead.
+ * need. It prints the page. --write updates the page, its chart and the README instead.
  *
  * Each section saves its result and its log in .tmp/report/ when it ends. One that fails is marked so on the page, the
  * others still run, and the exit code is 1. A section is stopped after three times its expected duration, or when the
@@ -13,7 +13,7 @@
  * the sections at tiny sizes, and cannot be combined with --write.
  *
  * Figures without a result are removed from the pages. On the same machine and versions, sick-member is an exception:
- * measuring only that section keeps all other figures, and measuring only others keeps its figures.
+ * measuring only that section keeps all other figures, and measuring only others keeps its figures on the page.
  *
  * Sections: kubernetes, rented-iops, rented-cpu, rented-distance, one-member, three-members, restart, large-operations,
  * backup, index, etcdctl, follower, sick-member.
@@ -24,7 +24,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import { cache, otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { readRepositoryFile, repository } from "../../test/support/repository.ts";
@@ -110,7 +110,8 @@ function writePages(results: readonly Result[]): void {
     writeFileSync(join(repository, path), renderPage(readRepositoryFile(path), results));
   const chart = renderChart(results);
   if (chart !== undefined) writeFileSync(join(repository, CHART_PATH), chart);
-  else if (!readRepositoryFile("README.md").includes(CHART_PATH)) rmSync(join(repository, CHART_PATH), { force: true });
+  else if (!readRepositoryFile(PAGE).includes(basename(CHART_PATH)))
+    rmSync(join(repository, CHART_PATH), { force: true });
 }
 
 const known = SECTIONS.map(({ name }) => name);

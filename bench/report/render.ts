@@ -58,8 +58,8 @@ export function missingFigures(section: string, samples: readonly Sample[]): str
 }
 
 /**
- * A page has two parts that share no table: the sick member, and the rest. A part without any result stays as it is,
- * if the page names the machine and the versions of the results. Throws on a block with an unknown name.
+ * The page has two parts: the sick member, and the rest, which includes the README's table. A part without any result
+ * stays as it is, if the page names the machine and the versions of the results. Throws on an unknown block.
  */
 export function renderPage(page: string, results: readonly Result[]): string {
   const isSameMachine = results.some(({ run }) => page.includes(machineText(run.setup)));
@@ -85,7 +85,7 @@ function renderBlock(name: string, results: readonly Result[]): string {
   if (name === "Commands") return ["```", ...SECTIONS.map((s) => `# ${s.name}\n${commandOf(s)}`), "```"].join("\n");
   if (name === "Machine") return results.length === 0 ? "Not measured yet." : machineText(results[0]!.run.setup);
   if (name === "Chart") {
-    const image = `![The benchmark's figures as bars relative to etcd](${CHART_PATH})`;
+    const image = `![The benchmark's figures as bars relative to etcd](${CHART_PATH.replace("docs", "..")})`;
     return renderChart(results) === undefined ? "The chart is not measured yet." : image;
   }
   if (name in SICK_TABLES) return sickTable(name, results);
@@ -174,10 +174,12 @@ function roundsText({ etcd, ours }: Measured): string {
 
 function table(rows: readonly Measured[], { withRounds }: { withRounds: boolean }): string {
   if (rows.length === 0) return "";
+  const medianText = ({ section }: Row, values: readonly number[]): string =>
+    section === SICK_SECTION ? medianOf(values).toLocaleString("en-US") : valueText(medianOf(values));
   const all: Record<string, (row: Measured) => string> = {
     figure: ({ label }) => label,
-    etcd: ({ etcd }) => (etcd.length === 0 ? "" : valueText(medianOf(etcd))),
-    "etcd-ts": ({ ours }) => valueText(medianOf(ours)),
+    etcd: (row) => (row.etcd.length === 0 ? "" : medianText(row, row.etcd)),
+    "etcd-ts": (row) => medianText(row, row.ours),
     ratio: (row) => ratioText(ratioOf(row)),
     "single rounds": (row) => (withRounds ? roundsText(row) : ""),
   };

@@ -1,4 +1,5 @@
 /** The tables of the performance page and the README, by the name in their marker. */
+import { ROWS } from "../sick-member/rows.ts";
 import { SICK_FIGURES } from "../sick-member/tables.ts";
 
 export interface Row {
@@ -73,15 +74,6 @@ const KUBERNETES = rows("kubernetes", {
   "end: peak resident MiB per member": "peak resident memory per member, MiB",
 });
 
-const HEADLINE = [
-  "flat out: updates per s",
-  "steady: CPU us per update",
-  "steady: p50 ms",
-  "steady: p99 ms",
-  "end: anonymous MiB per member",
-  "end: peak resident MiB per member",
-];
-
 export const PAGE_TABLES: Readonly<Record<string, readonly Row[]>> = {
   "Kubernetes traffic": KUBERNETES,
   "One member": throughput("one-member", {
@@ -132,13 +124,27 @@ export const PAGE_TABLES: Readonly<Record<string, readonly Row[]>> = {
   "Command line": rows("etcdctl", { "get: ms": "`etcdctl get` with the start of its process, ms" }),
 };
 
-export const README_TABLES: Readonly<Record<string, readonly Row[]>> = {
-  "Kubernetes headline": HEADLINE.map((name) => KUBERNETES.find(({ figure }) => figure === name)!),
-  "Rented headline": rented(RENTED_PUTS),
-};
-
-/** This section's tables have different columns, and are in sick-member/tables.ts. */
+/** This section's tables on the page have different columns, and are in sick-member/tables.ts. */
 export const SICK_SECTION = "sick-member";
+
+export const README_TABLES: Readonly<Record<string, readonly Row[]>> = {
+  Headline: [
+    ...rows("kubernetes", {
+      "flat out: updates per s": "Kubernetes, flat out: updates per second",
+      "flat out: CPU us per update": "Kubernetes, flat out: CPU per update, µs",
+      "steady: CPU us per update": "Kubernetes, 200 updates/s: CPU per update, µs",
+      "steady: p99 ms": "Kubernetes, 200 updates/s: update p99, ms",
+      "end: anonymous MiB per member": "Kubernetes: anonymous memory per member, MiB",
+      "end: peak resident MiB per member": "Kubernetes: peak resident memory per member, MiB",
+    }),
+    ...rows("rented-iops", {
+      "during a compaction and a defragmentation: p99, ms": "maintenance with 500 IOPS: put p99, ms",
+    }),
+    ...["kill", "vanish", "disk", "cpu", "loss", "link"].flatMap((fault) =>
+      rows(SICK_SECTION, { [`${fault}: pinned slow`]: `slow requests if ${ROWS[fault]!.title}` }),
+    ),
+  ],
+};
 
 /** The figures that the tables need from a section. */
 export function sectionFigures(section: string): readonly string[] {

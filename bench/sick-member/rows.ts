@@ -12,8 +12,6 @@ export interface Row extends Pick<SickClusterOptions, "sharesDisk" | "roundTripM
   readonly title: string;
   /** With "nobody" the row is a control: the leader must stay, and no call may be refused. */
   readonly sick: "leader" | "follower" | "nobody";
-  /** The README leaves it out. */
-  readonly isVariant?: boolean;
   /** Default: 3. */
   readonly members?: number;
   /** The pinned client uses the sick member instead of the others. */
@@ -76,34 +74,29 @@ export const ROWS: Readonly<Record<string, Row>> = {
   frozen: {
     title: "the leader is frozen",
     sick: "leader",
-    isVariant: true,
     begin: (cluster, { sick }) => cluster.freeze(sick),
   },
   flapping: {
     title: "the leader has 2% of a core in 3 s of every 6",
     sick: "leader",
-    isVariant: true,
     alternatesMs: 3000,
     begin: cpu(0.02),
   },
   five: {
     title: "the leader of five has 2% of a core, seconds after its start",
     sick: "leader",
-    isVariant: true,
     members: 5,
     begin: cpu(0.02),
   },
   "own-disk": {
     title: "the pinned client's own member, a follower, has 20 IOPS",
     sick: "follower",
-    isVariant: true,
     pinsSick: true,
     begin: disk(20),
   },
   "own-stall": {
     title: "the disk of the pinned client's own member, the leader, stalls",
     sick: "leader",
-    isVariant: true,
     pinsSick: true,
     begin: (cluster, { sick }) => cluster.stallDisk(sick),
   },

@@ -78,15 +78,13 @@ function table(rows: readonly string[], columns: readonly Column[]): string {
 const ALL = Object.keys(ROWS);
 const FAULTS = ALL.filter((row) => ROWS[row]!.sick !== "nobody");
 const CONTROLS = ALL.filter((row) => !FAULTS.includes(row));
-const HEADLINE = FAULTS.filter((row) => !ROWS[row]!.isVariant);
 const NO_OUTCOME = outcomeOf({ calls: [], refused: 0 });
 
 export const SICK_FIGURES: readonly string[] = ALL.flatMap((row) => Object.keys(figuresOf(row, NO_OUTCOME)));
 
-/** The blocks of the performance page and the README, by the name in their marker. */
+/** The blocks of the performance page, by the name in their marker. */
 export const SICK_TABLES: Readonly<Record<string, (subjects: readonly Subject[]) => string>> = {
   "Sick member": (subjects) => slowTable(FAULTS, subjects),
   "Sick member: events": (subjects) => eventTable(FAULTS, subjects),
   "Sick member: controls": (subjects) => `${slowTable(CONTROLS, subjects)}\n\n${eventTable(CONTROLS, subjects)}`,
-  "Sick member headline": (subjects) => slowTable(HEADLINE, subjects),
 };
