@@ -7,11 +7,10 @@ import { DerTag, readDer } from "../codec/der.ts";
 
 /**
  * Matches a PEM block. As in Go, a block must start a line, so a leading `#` comments it out. Unlike Go, we tolerate
- * accidental prefixes: spaces, a byte order mark (read as Latin-1 or UTF-8), and the END line of a concatenated file
- * that had no final newline.
+ * accidental prefixes: spaces, a byte order mark (which `\s` matches), and the END line of a concatenated file that had
+ * no final newline.
  */
-const BLOCK =
-  /-----BEGIN(?<=(?:^|-----)(?:\xef\xbb\xbf)?\s*-----BEGIN) ([A-Z0-9 ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/gm;
+const BLOCK = /-----BEGIN(?<=(?:^|-----)\s*-----BEGIN) ([A-Z0-9 ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/gm;
 
 /** Matches a `Name: value` header line, which old programs write above a block's data. */
 const FIELD = /^[^:\n]+:.*$/gm;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
-import { SAVED_PEM_FORMS } from "../../test/support/saved-forms.ts";
+import { derOf, SAVED_PEM_FORMS, SAVED_TEXT_FORMS } from "../../test/support/saved-forms.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../codec/der.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
@@ -112,15 +112,19 @@ for (const [name, save] of Object.entries(SAVED_PEM_FORMS))
 test("a bundle concatenated from files in any two formats yields both certificates", () => {
   for (const [first, saveFirst] of Object.entries(SAVED_PEM_FORMS))
     for (const [second, saveSecond] of Object.entries(SAVED_PEM_FORMS)) {
-      // After free text, DER cannot be distinguished from other binary data.
-      if (first === "PEM within other text" && second === "DER") continue;
       const bundle = Buffer.concat([saveFirst(retired.cert), saveSecond(authority.cert), Buffer.from("\n")]);
       assert.equal(pemOf(bundle), retired.cert + authority.cert, `${first}, then ${second}`);
     }
 });
 
-test("the parts of a truncated DER certificate are not read as blocks", () => {
-  assert.equal(pemOf(SAVED_PEM_FORMS["DER"]!(authority.cert).subarray(0, -10)), "");
+test("a bundle with a part in DER or UTF-16 is refused, and not read without that part", () => {
+  for (const [save, cause] of [
+    [derOf, /is (partly )?DER/],
+    [SAVED_TEXT_FORMS["UTF-16 LE"]!, /is (partly )?UTF-16/],
+  ] as const) {
+    const parts = [Buffer.from(retired.cert), save(authority.cert)];
+    for (const ca of [parts, parts.toReversed()]) assert.throws(() => use({ ca: Buffer.concat(ca) }), cause);
+  }
 });
 
 test("the error for an unsupported format names that format", () => {
@@ -128,7 +132,11 @@ test("the error for an unsupported format names that format", () => {
   const data = derObjectId("1.2.840.113549.1.7.1");
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
     [createPrivateKey(key).export({ ...encrypted, format: "pem" }), /is encrypted/],
-    [createPrivateKey(key).export({ ...encrypted, format: "der" }), /is encrypted/],
+    [createPrivateKey(key).export({ ...encrypted, format: "der" }), /is DER/],
+    [derOf(key), /is DER; .*openssl pkey -inform DER/],
+    [derOf(cert), /is DER; .*openssl x509 -inform DER/],
+    [SAVED_TEXT_FORMS["UTF-16 BE"]!(key), /is UTF-16; .*iconv/],
+    [Buffer.from(key, "utf16le"), /is UTF-16/],
     [derSequence(derInteger(Uint8Array.of(3)), derSequence(data, der(0xa0, new Uint8Array(900)))), /PKCS #12/],
     [derSequence(data, der(0xa0, new Uint8Array(900))), /PKCS #7/],
     [Buffer.from("feedfeed00000002", "hex"), /Java keystore/],

@@ -26,6 +26,14 @@ test("all CRLs in a PEM file apply, and one broken CRL makes the file unusable",
   assert.equal(revokedSerials(utf8(pem.slice(0, pem.indexOf("-----END")))), undefined);
 });
 
+test("a file with a CRL in another form beside a PEM one is unusable", () => {
+  const [pem, list] = [utf8(pemText("X509 CRL", listOf(integer("01")))), listOf(integer("02"))];
+  for (const other of [list, Buffer.from(pemText("X509 CRL", list), "utf16le")]) {
+    assert.equal(revokedSerials(Buffer.concat([pem, other])), undefined);
+    assert.equal(revokedSerials(Buffer.concat([other, pem])), undefined);
+  }
+});
+
 test("a revoked serial number is found whether it is positive or negative", () => {
   for (const hex of ["00", "0a", "00ff", "ff", "ff01", "8000"]) {
     const { serialNumber } = new X509Certificate(new OddCertificate("a", { encoded: { serial: integer(hex) } }).raw);

@@ -8,13 +8,12 @@
  * ```
  *
  * As in etcd (client/pkg/transport, checkCRL), a listed serial number is rejected regardless of its issuer. Neither the
- * CRL's signature nor its dates are checked, because the operator's file is trusted. etcd accepts only DER; we also
- * accept PEM with any number of CRLs.
+ * CRL's signature nor its dates are checked, because the operator's file is trusted. etcd accepts DER, and 3.5 also
+ * PEM. We accept both, and any number of CRLs in PEM.
  */
 
-import { DerTag, readDer } from "../codec/der.ts";
+import { DerTag, derElementAt, readDer } from "../codec/der.ts";
 import { pemBlocks } from "./pem-blocks.ts";
-import { pemSource } from "./pem-file.ts";
 
 const EXTENSIONS_TAG = 0xa0;
 
@@ -23,10 +22,13 @@ const EXTENSIONS_TAG = 0xa0;
  * valid CRL.
  */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
-  if (bytes[0] === DerTag.Sequence && readDer(bytes) !== undefined) return serialsIn(bytes);
-  const text = pemSource(bytes);
-  // Anything but padding after a DER list may be another list that was cut off, whose certificates would be accepted.
-  if (bytes[0] === DerTag.Sequence && !text.trimEnd().endsWith("-----")) return undefined;
+  const first = derElementAt(bytes, 0);
+  const serials = first && serialsIn(bytes.subarray(0, first.end));
+  const text = Buffer.from(bytes.subarray(serials === undefined ? 0 : first!.end)).toString();
+  // Anything but padding after a DER list, or binary data beside PEM, may be another list. Skipping it would accept its
+  // certificates.
+  if (serials !== undefined) return /[^\s\0]/.test(text) ? undefined : serials;
+  if (/[^\P{Cc}\s][^\s\0]/u.test(text)) return undefined;
   const lists = pemBlocks(text, "X509 CRL").map(serialsIn);
   if (lists.length === 0 || !lists.every((list) => list !== undefined)) return undefined;
   return new Set(lists.flatMap((list) => [...list]));

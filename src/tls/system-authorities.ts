@@ -7,7 +7,6 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { normalizePem } from "./pem-blocks.ts";
-import { pemSource } from "./pem-file.ts";
 
 /** The CA bundle files. The first one that exists is used. */
 const BUNDLES = [
@@ -28,8 +27,8 @@ const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   let bundle = "";
-  for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path, pemSource);
-  const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map((path) => textOf(path));
+  for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path);
+  const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map(textOf);
   // Most of these files are also in the bundle. Drop the duplicates, since a text search is cheaper than parsing.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));
@@ -44,13 +43,10 @@ function pathsIn(folder: string): string[] {
   }
 }
 
-/**
- * Returns a file's text, or "" if the path is unreadable or not a file. By default DER is not converted, because Go
- * trusts only PEM files in the CA directories.
- */
-function textOf(path: string, decode = (bytes: Buffer): string => bytes.toString("latin1")): string {
+/** Returns a file's text, or "" if the path is unreadable or not a file. */
+function textOf(path: string): string {
   try {
-    return statSync(path).isFile() ? decode(readFileSync(path)) : "";
+    return statSync(path).isFile() ? readFileSync(path, "utf8") : "";
   } catch {
     return "";
   }

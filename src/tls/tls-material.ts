@@ -234,7 +234,7 @@ export class RevokedCertificates {
 
   #load(): ReadonlySet<string> | string {
     try {
-      return revokedSerials(readTlsFile(this.#path)) ?? `${this.#path} is no certificate revocation list`;
+      return revokedSerials(readTlsFile(this.#path)) ?? `${this.#path} is no certificate revocation list in DER or PEM`;
     } catch (error) {
       if (error instanceof TlsFileError) return error.message;
       throw error;

@@ -96,7 +96,7 @@ test("the client takes certificates and keys in every saved form", async (t) => 
   const { cert, key } = authority.issue({ hosts: ["127.0.0.1"] });
   const folder = scratchFolder(t);
   for (const [name, pem] of Object.entries({ cert, key, ca: authority.cert }))
-    writeFileSync(`${folder}/${name}`, SAVED_PEM_FORMS["DER"]!(pem));
+    writeFileSync(`${folder}/${name}`, SAVED_PEM_FORMS["PEM within other text"]!(pem));
   const files = { certFile: `${folder}/cert`, keyFile: `${folder}/key`, trustedCaFile: `${folder}/ca` };
   const clientTls = { ...DEFAULT_SERVER_CONFIG.clientTls, ...files, clientCertAuth: true };
   const listenClientUrls = [hostUrl("https", `127.0.0.1:${await freePort()}`)];

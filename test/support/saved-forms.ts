@@ -9,12 +9,13 @@ export const SAVED_TEXT_FORMS: Readonly<Record<string, Save>> = {
   "UTF-8 with a byte order mark and CRLF": (text) => Buffer.from(`\ufeff${withCrlf(text)}`),
   "UTF-16 LE": (text) => Buffer.from(`\ufeff${withCrlf(text)}`, "utf16le"),
   "UTF-16 BE": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
-  "UTF-16 without a byte order mark": (text) => Buffer.from(text, "utf16le"),
 };
 
 /** Each form converts one PEM block. */
 export const SAVED_PEM_FORMS: Readonly<Record<string, Save>> = {
-  ...SAVED_TEXT_FORMS,
+  ...Object.fromEntries(Object.entries(SAVED_TEXT_FORMS).filter(([name]) => !name.startsWith("UTF-16"))),
   "PEM within other text": (pem) => Buffer.from(`0 Bag Attributes: é\n${pem.replace(/^(?=.)/gm, "  ")}the end\n`),
-  DER: (pem) => Buffer.from(pem.replace(/-----.*/g, ""), "base64"),
+  "PEM after Latin-1": (pem) => Buffer.from(`subject=é\n${pem}`, "latin1"),
 };
+
+export const derOf: Save = (pem) => Buffer.from(pem.replace(/-----.*/g, ""), "base64");
