@@ -21,7 +21,7 @@ const PROGRAM = join(repository, "dist/cli/etcdctl.js");
 async function etcdctl(
   endpoints: string,
   line: string,
-  stdin = "",
+  stdin: string | Uint8Array = "",
 ): Promise<{ stdout: string; stderr: string; code: unknown }> {
   const env = { PATH: process.env.PATH, ETCDCTL_API: "3" };
   const child = spawn(process.execPath, [PROGRAM, `--endpoints=${endpoints}`, ...line.split(" ")], {
@@ -71,6 +71,10 @@ test("txn needs no blank lines after its last request, but refuses input that en
     ['\ufeffmod("a") = "0"\r\n\r\nput a 2\r\n\r\nget a', "FAILURE\n\na\n1\n"],
   ])
     assert.deepEqual(await etcdctl(etcd.clientUrl, "txn", input), { stdout: expected, stderr: "", code: 0 });
+  const utf16 = Buffer.from("\ufeff\r\nput a Ċ\r\nget a\r\n", "utf16le");
+  assert.equal((await etcdctl(etcd.clientUrl, "txn", utf16)).stdout, "SUCCESS\n\nOK\n\na\nĊ\n");
+  for (const input of ['mod("a") = "0"\n\nput a 3\n', "\nput a 3\n"])
+    assert.match((await etcdctl(etcd.clientUrl, "txn", input.replace(/./gs, "$&\0"))).stderr, /as in UTF-16/);
   const { stderr, code } = await etcdctl(etcd.clientUrl, "txn", 'mod("a") = "0"\n\n');
   assert.equal(code, 3);
   assert.match(stderr, /^Error: EOF\nHint: .*nothing was sent.*\n$/);

@@ -71,6 +71,7 @@ test("an empty password is not stored, nor one that is not text", { skip }, asyn
     ["\r\nsecond line\n", "passwd root --interactive=false", "empty password"],
     ["", "add unset:", "empty password"],
     [Buffer.from("s\xe9cret\n", "latin1"), "add unset --interactive=false", "the password is not text in UTF-8"],
+    [Buffer.from("secret\n", "utf16le"), "add unset --interactive=false", "the password is not .* byte order mark"],
   ] as const)
     assert.match(await etcdctl(input, "--user=root:r", "user", ...words.split(" ")), RegExp(`^128 Error: ${reason}`));
   await using root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "r" } });

@@ -7,7 +7,7 @@ import type { Decrypter, Encrypter } from "age-encryption";
 import { concatBytes } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { detectEncoding } from "../../base/text/byte-order-mark.ts";
+import { type DecodedText, decodeSavedText } from "../../io/node/saved-text.ts";
 import { sha256 } from "./envelope.ts";
 
 const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
@@ -43,7 +43,8 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
     throw new ToolError("give the path of an identity file, not the key itself");
   const decrypter = new (await import("age-encryption")).Decrypter();
   for (const path of paths) {
-    const text = await readText(path);
+    // As in age, a comment may be in any encoding. A key has a checksum, so it cannot be misread.
+    const { text, fault } = await readText(path);
     const format = FOREIGN_IDENTITIES.find(([pattern]) => pattern.test(text))?.[1];
     if (format !== undefined) throw new ToolError(`identity file ${path} ${format}`);
     const lines = text.split(/\r\n?|\n/).map((line) => line.trim());
@@ -53,7 +54,8 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
       try {
         decrypter.addIdentity(key);
       } catch {
-        throw new ToolError(`${path}:${lines.indexOf(key) + 1}: not an age private key (AGE-SECRET-KEY-1...)`);
+        const cause = fault === undefined ? "" : `; ${fault.reason}`;
+        throw new ToolError(`${path}:${lines.indexOf(key) + 1}: not an age private key (AGE-SECRET-KEY-1...)${cause}`);
       }
     }
   }
@@ -68,21 +70,14 @@ export async function throughStream(
   bytes: Uint8Array,
   transform: (input: ReadableStream<Uint8Array>) => Promise<ReadableStream<Uint8Array>>,
 ): Promise<Uint8Array> {
-  const input = new ReadableStream<Uint8Array>({
-    start(controller) {
-      controller.enqueue(bytes);
-      controller.close();
-    },
-  });
   const chunks: Uint8Array[] = [];
-  for await (const chunk of await transform(input)) chunks.push(chunk);
+  for await (const chunk of await transform(ReadableStream.from([bytes]))) chunks.push(chunk);
   return concatBytes(chunks);
 }
 
-async function readText(path: string): Promise<string> {
+async function readText(path: string): Promise<DecodedText> {
   try {
-    const bytes = await readFile(path);
-    return new TextDecoder(detectEncoding(bytes)).decode(bytes);
+    return decodeSavedText(await readFile(path));
   } catch (error) {
     throw new ToolError(`cannot read identity file ${path}: ${reasonOf(error)}`);
   }

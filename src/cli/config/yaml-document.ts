@@ -1,7 +1,8 @@
 /** Parses YAML as Go's sigs.k8s.io/yaml does, with its error messages. */
 
 import type { Document, ScalarTag, YAMLParseError } from "yaml";
-import { detectEncoding } from "../../base/text/byte-order-mark.ts";
+import { lineFeeds } from "../../base/text/line-feeds.ts";
+import { decodeSavedText } from "../../io/node/saved-text.ts";
 import { packageRequire } from "../../io/package-files.ts";
 
 interface RefusedYaml {
@@ -37,21 +38,12 @@ function refused(reason: string): RefusedYaml {
   return { ok: false, reason: `error converting YAML to JSON: yaml: ${reason}` };
 }
 
-/**
- * Decodes a file as UTF-8, or as UTF-16 if it has that byte order mark. Other encodings are rejected, because they
- * would be misread.
- */
 export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text: string } | RefusedYaml {
   if (bytes.length > YAML_BYTES_MAX)
     return { ok: false, reason: `the configuration file has ${bytes.length} bytes, over the limit of 256 KiB` };
-  const encoding = detectEncoding(bytes);
-  try {
-    return { ok: true, text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
-  } catch {
-    const lines = new TextDecoder(encoding).decode(bytes).split("\n");
-    const line = lines.findIndex((text) => text.includes("\ufffd")) + 1;
-    return refused(`line ${line}: the text is not ${encoding.toUpperCase()}`);
-  }
+  const { text, fault } = decodeSavedText(bytes);
+  if (fault === undefined) return { ok: true, text };
+  return refused(`line ${lineFeeds(text.slice(0, fault.offset)) + 1}: ${fault.reason}`);
 }
 
 /**
@@ -76,8 +68,7 @@ const LARGE_EXPONENT: ScalarTag = {
 export function readYaml(text: string): YamlResult {
   // A lone CR is a line break in YAML 1.1 and in Go's library.
   const source = text.replace(/\r(?!\n)/g, "\n");
-  // Reject control characters, which the `yaml` package would accept as text. A crash can leave NUL bytes at the end of
-  // a file.
+  // Reject control characters, which the `yaml` package would accept as text.
   const control = source.search(/[^\P{Cc}\t\n\r\x85]/u);
   if (control >= 0) {
     const line = source.slice(0, control).split("\n").length;

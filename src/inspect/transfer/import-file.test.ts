@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
 import { repository } from "../../../test/support/repository.ts";
 import { collect } from "../../../test/support/source-contract.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -39,7 +40,8 @@ test("an import file is read in any supported encoding and line ending, wherever
     `# note\n---\n${YAML.replace(/^-/gm, "\n-")}`,
   ];
   for (const text of layouts.flatMap((each) => [each, `\ufeff${each.replaceAll("\n", "\r\n")}`])) {
-    for (const bytes of [utf8(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+    const utf16 = Buffer.from(text.replace(/^\ufeff?/, "\ufeff"), "utf16le");
+    for (const bytes of [utf8(text), utf16, Buffer.from(utf16).swap16()]) {
       assert.deepEqual(await read([bytes]), KEYS);
       assert.deepEqual(await read(Array.from(bytes, (byte) => Uint8Array.of(byte))), KEYS);
     }
@@ -83,6 +85,11 @@ test("an error in an import file names its line", async () => {
     [`${A}{"key":"b","value":""\n${A}`, /line 2: .*not closed/],
     [`${A}{"key":"b","value":""}\n${A}`, /line 3: a is a duplicate of line 1/],
     [[Buffer.from(JSONL, "latin1")], /line 2: the text is not UTF-8/],
+    [[Buffer.from(JSONL, "utf16le")], /line 1: .*UTF-16 without a byte order mark/],
+    [[Buffer.from(YAML, "utf16le").swap16()], /line 1: .*UTF-16 without a byte order mark/],
+    [[Buffer.from(`\ufeff${A}{`, "utf16le").subarray(0, -1)], /line 2: the text is not UTF-16LE/],
+    [[gzipSync(JSONL)], /the file is compressed/],
+    [[new Uint8Array(4096)], /the file is not text/],
     [JSONL.replace(/.*icon.*\n/, ""), /line 5: .*counts 4 key\(s\), but the file has 3/],
     [JSONL + A, /line 7: .*follows the end/],
     [JSONL.replace('"version":1', '"version":2'), /line 1: .*version "2"/],

@@ -1,6 +1,5 @@
 /** Reads a password from a file. */
 import { readFileSync } from "node:fs";
-import { detectEncoding } from "../../base/text/byte-order-mark.ts";
 import { readErrorText } from "./file-error.ts";
 import { passwordLine } from "./password-line.ts";
 
@@ -12,7 +11,7 @@ export function readPasswordFile(path: string, refusal: (reason: string) => Erro
   } catch (error) {
     throw refusal(readErrorText(path, error));
   }
-  const password = passwordLine(bytes, detectEncoding(bytes), refusal);
+  const password = passwordLine(bytes.values(), refusal);
   if (password === "") throw refusal(`the first line of ${path} is empty`);
   return password;
 }

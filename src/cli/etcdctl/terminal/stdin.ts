@@ -2,9 +2,9 @@
 
 import { readSync } from "node:fs";
 import { deferred } from "../../../base/deferred.ts";
-import { detectEncoding } from "../../../base/text/byte-order-mark.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { passwordLine } from "../../../io/node/password-line.ts";
+import { decodeSavedText, markedEncoding, SavedTextDecoder } from "../../../io/node/saved-text.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 
@@ -38,17 +38,12 @@ const BUFFER_BYTES = 4096;
 /** How long to wait for the end of a pipe whose writer keeps it open until the command has responded. */
 const END_WAIT_MS = 1000;
 
-/** Reads stdin line by line. */
+/** Reads stdin line by line. Its bytes stay as they are, unless a byte order mark says that they are UTF-16. */
 export class StdinLines {
-  readonly #buffer: Uint8Array;
-  #start: number;
-  #end: number;
-
-  constructor() {
-    this.#buffer = new Uint8Array(BUFFER_BYTES);
-    this.#start = 0;
-    this.#end = 0;
-  }
+  #buffer: Uint8Array = new Uint8Array(BUFFER_BYTES);
+  #start = 0;
+  #end = 0;
+  #hasRead = false;
 
   /** The next line without its newline; undefined at the end of stdin. */
   next(): string | undefined {
@@ -61,10 +56,21 @@ export class StdinLines {
         this.#start += newline + 1;
         return rawText(Buffer.concat(parts));
       }
-      this.#start = 0;
-      this.#end = readSome(this.#buffer);
+      this.#fill();
       if (this.#end === 0) return rawText(Buffer.concat(parts)) || undefined;
     }
+  }
+
+  #fill(): void {
+    this.#start = 0;
+    this.#end = readSome(this.#buffer);
+    if (!this.#hasRead && markedEncoding(this.#buffer) !== "utf-8") {
+      const { text, fault } = decodeSavedText(Buffer.concat([this.#buffer.subarray(0, this.#end), readAllStdin()]));
+      if (fault !== undefined) throw new CommandExit(ExitCode.InvalidInput, fault.reason, "save the input as UTF-8.");
+      this.#buffer = new TextEncoder().encode(text);
+      this.#end = this.#buffer.length;
+    }
+    this.#hasRead = true;
   }
 
   /** True if a file or a pipe has more than white space left. Consumes the rest of stdin. */
@@ -100,24 +106,18 @@ export async function* streamLines(): AsyncGenerator<string> {
 
 const refusal = (reason: string): Error => new CommandExit(ExitCode.BadArgs, reason);
 
-/** The encoding of piped stdin, detected from the byte order mark of the first line that has two bytes. */
-let pipedEncoding: ReturnType<typeof detectEncoding> | undefined;
+/** Remembers the encoding of piped stdin from one password to the next. */
+const pipedDecoder = new SavedTextDecoder();
+
+function* stdinBytes(): Generator<number, undefined> {
+  const byte = new Uint8Array(1);
+  while (readSome(byte) > 0) yield byte[0]!;
+}
 
 /** Reads a password, byte by byte so that nothing after its line is consumed. */
 export function readPipedPassword(): string {
-  const bytes: number[] = [];
-  const byte = new Uint8Array(1);
-  while (readSome(byte) > 0) {
-    bytes.push(byte[0]!);
-    if (bytes.length === 2) pipedEncoding ??= detectEncoding(Uint8Array.from(bytes));
-    const newline = NEWLINES[pipedEncoding ?? "utf-8"];
-    const isWholeUnit = bytes.length % newline.length === 0;
-    if (isWholeUnit && newline.every((each, at) => bytes.at(at - newline.length) === each)) break;
-  }
-  return passwordLine(Uint8Array.from(bytes), pipedEncoding ?? "utf-8", refusal);
+  return passwordLine(stdinBytes(), refusal, pipedDecoder);
 }
-
-const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as const;
 
 /**
  * Reads one line from a terminal. Unlike the blocking reads in this file, it lets signal handlers run while it waits.
@@ -130,7 +130,7 @@ async function readTerminalLine(): Promise<string> {
     chunks.push(chunk);
     if (chunk.includes(10)) break;
   }
-  return passwordLine(Buffer.concat(chunks), "utf-8", refusal);
+  return passwordLine(Buffer.concat(chunks).values(), refusal);
 }
 
 const TERMINATING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;

@@ -72,7 +72,9 @@ function* block(lines: StdinLines, linesMin: number): Generator<string> {
     const line = lines.next();
     if (line === undefined && count >= linesMin && !isatty(0)) return;
     if (line === undefined) throw invalid("EOF", EOF_HINT);
-    if (/^(\udcff\udcfe|\udcfe\udcff)/.test(line)) throw invalid("the input is UTF-16", "save it as UTF-8.");
+    // A key or a value may have zero bytes, but the word before it may not.
+    if (/^[^ "]*\0/.test(line))
+      throw invalid("the input has zero bytes, as in UTF-16 without a byte order mark", "save it as UTF-8.");
     const trimmed = line.trim();
     if (trimmed === "") return;
     yield trimmed;
