@@ -237,7 +237,9 @@ export class Archive {
     if (!this.canDecode(base)) throw needsIdentity(key);
     const stored = Readable.from(this.#storedChunks(base, onBytes), { objectMode: false });
     try {
-      const compressed = base.isEncrypted ? await this.#decrypt(key, (age) => age.decrypt(webStream(stored))) : stored;
+      const compressed = base.isEncrypted
+        ? await this.#decrypt(key, (age) => age.decrypt(ReadableStream.from(stored)))
+        : stored;
       // The callback can ignore errors, because `pipeline` also passes them to the reader of the last stream.
       yield* withoutChecksum(pipeline(compressed, createGunzip({ chunkSize: 1 << 20 }), () => undefined));
     } catch (error) {
@@ -296,16 +298,4 @@ export async function orObjectError<T>(reading: Promise<T>): Promise<T | ObjectE
 
 function needsIdentity(key: string): KeyError {
   return new KeyError(key, "encrypted: give the file with the private key (--identity)");
-}
-
-/** Replaces Readable.toWeb(), which in Node 20 counts its high-water mark in chunks and would buffer gigabytes. */
-function webStream(chunks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
-  const iterator = chunks[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const next = await iterator.next();
-      if (next.done === true) controller.close();
-      else controller.enqueue(next.value);
-    },
-  });
 }
