@@ -52,7 +52,3 @@ export function lenientBase64Bytes(text: string): Uint8Array | undefined {
   const bytes = platform.Buffer?.from(text, "base64");
   return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
-
-export function isWindows(): boolean {
-  return platform.process?.platform === "win32";
-}

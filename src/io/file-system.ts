@@ -14,11 +14,6 @@ import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 /** The block size for aligned I/O: the write unit of disks and file systems, or a multiple of it. */
 export const BLOCK_BYTES = 4096;
 
-/**
- * On Windows, renaming over an open file first moves that file to a name with this suffix. A crash can leave it there.
- */
-export const DISPLACED_SUFFIX = ".displaced";
-
 export interface FileSystem {
   open(path: string, mode: OpenMode): Promise<File>;
   /** Returns the sorted names in a directory. Rejects if the directory does not exist. */
@@ -27,8 +22,8 @@ export interface FileSystem {
   /** Creates the directory and its parents with mode 0700. */
   makeDirectory(path: string): Promise<void>;
   /**
-   * Atomically replaces `to` within one file system (for Windows, see {@link DISPLACED_SUFFIX}). The rename is durable
-   * after `syncDirectory` of both the source and the target directory.
+   * Atomically replaces `to` within one file system. The rename is durable after `syncDirectory` of both the source and
+   * the target directory.
    */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Succeeds if the file does not exist. */

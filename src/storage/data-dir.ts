@@ -11,11 +11,10 @@
  * The other files that only this server uses are listed in `markers.ts`.
  */
 import { goQuote } from "../base/go/go-quote.ts";
-import { isWindows } from "../base/platform.ts";
 import { parentOf } from "../base/text/parent-path.ts";
 import { withClosing } from "../io/closing.ts";
 import { removeFilesNamed } from "../io/discard.ts";
-import { DISPLACED_SUFFIX, FileError, type FileSystem, isOutOfSpace } from "../io/file-system.ts";
+import { FileError, type FileSystem, isOutOfSpace } from "../io/file-system.ts";
 import { joinPath } from "../io/join-path.ts";
 import type { Logger } from "../io/logger.ts";
 import { BoltLockedError } from "./bolt/errors.ts";
@@ -74,7 +73,6 @@ export async function prepareDataDir(
   await makeDurableDirectory(fileSystem, parentOf(dirs.wal), !haveWal);
   // Check now that the WAL directory is writable. Otherwise the error would appear hours later, at segment rotation.
   if (haveWal) await touch(fileSystem, dirs.wal);
-  if (isWindows()) await recoverDisplaced(fileSystem, dirs.db);
 }
 
 /** Rejects with BoltLockedError if a running member has locked the directory's database. */
@@ -82,13 +80,6 @@ export async function requireUnlocked({ fileSystem, dirs }: { fileSystem: FileSy
   if ((await fileSystem.stat(dirs.db)) === undefined) return;
   const file = await fileSystem.open(dirs.db, "write");
   if (!(await withClosing(file, () => file.lock({ flockOnly: true })))) throw new BoltLockedError(dirs.db);
-}
-
-/** Undoes a replacement of the database that a crash interrupted. */
-async function recoverDisplaced(fileSystem: FileSystem, path: string): Promise<void> {
-  const displaced = path + DISPLACED_SUFFIX;
-  if ((await fileSystem.stat(path)) === undefined && (await fileSystem.stat(displaced)) !== undefined)
-    await fileSystem.rename(displaced, path);
 }
 
 /**

@@ -1,25 +1,12 @@
-/** Splits file paths for the layers without `node:path`. A backslash is a separator only on Windows. */
-import { isWindows } from "../platform.ts";
+/** Splits file paths for the layers without `node:path`. */
 
-/**
- * Matches the root of a Windows path whose backslashes were replaced by slashes: `\\?\UNC\host\share\`,
- * `\\host\share\`, `\\?\C:\`, `C:\`, `C:` or `\`.
- */
-const WINDOWS_ROOT = /^(?:\/\/(?:\?\/UNC\/)?[^/]+\/[^/]+|[a-z]:)?\/?/i;
-
-function split(path: string): { parent: string; name: string } {
-  const slashed = isWindows() ? path.replaceAll("\\", "/") : path;
-  const rootEnd = (isWindows() ? WINDOWS_ROOT : /^\/?/).exec(slashed)![0].length;
-  const slash = slashed.lastIndexOf("/");
-  return { parent: path.slice(0, Math.max(rootEnd, slash)) || ".", name: path.slice(Math.max(rootEnd, slash + 1)) };
-}
-
-/** The path before its last separator; "." for a bare name. A root is its own parent. */
+/** The path before its last slash; "." for a bare name. The root is its own parent. */
 export function parentOf(path: string): string {
-  return split(path).parent;
+  const slash = path.lastIndexOf("/");
+  return slash < 0 ? "." : path.slice(0, slash) || "/";
 }
 
-/** The path after its last separator. */
+/** The path after its last slash. */
 export function baseNameOf(path: string): string {
-  return split(path).name;
+  return path.slice(path.lastIndexOf("/") + 1);
 }

@@ -3,20 +3,12 @@
 import * as fs from "node:fs";
 import { constants } from "node:fs";
 import { dirname } from "node:path";
-import { isWindows } from "../../base/platform.ts";
-import {
-  DISPLACED_SUFFIX,
-  type File,
-  FileError,
-  type FileStat,
-  type FileSystem,
-  type OpenMode,
-} from "../file-system.ts";
+import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
 import { SILENT_LOGGER } from "../logger.ts";
 import { AlignedMemory } from "./aligned-memory.ts";
 import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
-import { codeOf, fileError, isAbsent } from "./file-error.ts";
+import { fileError, isAbsent } from "./file-error.ts";
 import { freeBytes } from "./free-space.ts";
 import { PinnedDirectories } from "./pinned-directories.ts";
 import { mkdirForService, openForService } from "./service-owner.ts";
@@ -89,8 +81,7 @@ export class NodeFileSystem implements FileSystem {
     const error = await this.#pins.via("rename", from, (source) =>
       this.#pins.via("rename", to, (target) => rename(source, target)),
     );
-    if (error?.code === "EPERM" && isWindows()) replaceOpenFile(from, to);
-    else if (error) throw fileError("rename", from, error);
+    if (error) throw fileError("rename", from, error);
   }
 
   remove(path: string): Promise<void> {
@@ -132,7 +123,7 @@ export class NodeFileSystem implements FileSystem {
             size: stat.size,
             isDirectory: stat.isDirectory(),
             identity: `${stat.ino}@${Math.floor(stat.birthtimeMs)}`,
-            ...(isWindows() ? {} : { permissions: stat.mode & 0o777 }),
+            permissions: stat.mode & 0o777,
           });
         else if (isAbsent(error)) resolve(undefined);
         else reject(fileError("stat", path, error));
@@ -190,35 +181,4 @@ export class NodeFileSystem implements FileSystem {
 function unlessGone(error: unknown): undefined {
   if (error instanceof FileError && error.code === "ENOENT") return undefined;
   throw error;
-}
-
-/**
- * Renames `from` over the open file `to` on Windows. Windows does not allow that directly, and the database is open
- * during a defragmentation or a snapshot installation. It does let Node rename and delete an open file, so `to` is
- * moved aside first. A crash in between leaves the old file with the suffix {@link DISPLACED_SUFFIX}. Throws FileError,
- * with EIO if the old file could not be moved back.
- */
-function replaceOpenFile(from: string, to: string): void {
-  const displaced = to + DISPLACED_SUFFIX;
-  if (fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true) throw new FileError("rename", from, "EPERM");
-  move(to, displaced);
-  try {
-    move(from, to);
-  } catch (error) {
-    move(displaced, to, "EIO");
-    throw error;
-  }
-  try {
-    fs.unlinkSync(displaced);
-  } catch {
-    // The rename has succeeded. The next replacement overwrites the leftover file.
-  }
-}
-
-function move(from: string, to: string, code?: string): void {
-  try {
-    fs.renameSync(from, to);
-  } catch (error) {
-    throw new FileError("rename", from, code ?? codeOf(error), error);
-  }
 }

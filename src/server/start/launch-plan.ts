@@ -17,7 +17,6 @@ import { type FollowRecord, type NewcomerRecord, NO_SOURCE } from "../../core/st
 import { proofCause } from "../../core/start/start-doubt.ts";
 import type { Launch } from "../../core/start/start-table.ts";
 import { ignoreFileError } from "../../io/discard.ts";
-import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
@@ -136,11 +135,10 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   const cause = proofCause(survey, found);
   const settle = (): Promise<void> => removeMarker(environment, "unproven").catch(ignoreFileError);
   if (cause !== undefined) await writeMarker(environment, "unproven", cause).catch(ignoreFileError);
-  const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
   return {
     log: { start: readLog.start, tail: readLog.tail, contents: readLog.contents },
     applied: { index: database.index, term: database.term },
-    receivedPath: isReceived ? database.path : undefined,
+    receivedPath: database.path === dirs.db ? undefined : database.path,
     requiredIndex: Math.min(database.index, log.lastIndex),
     mark,
     proof: cause && { cause, settle },

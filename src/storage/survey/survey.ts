@@ -7,7 +7,7 @@ import { databaseFileName, parseSnapshotFileName } from "../../codec/snap/snapsh
 import { type DatabaseFacts, type Facts, type FileState, isFaulty, type Markers } from "../../core/start/facts.ts";
 import { RECORD_FIELDS, type RecordValues } from "../../core/start/markers.ts";
 import type { Clock } from "../../io/clock.ts";
-import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
+import type { FileSystem } from "../../io/file-system.ts";
 import { type DataDir, dataDir, RESTORE_MARK } from "../data-dir.ts";
 import { markerPath, readMarker } from "../marker-file.ts";
 import { markerOf, readRecord } from "../member-record.ts";
@@ -35,8 +35,7 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const { read: readLog, ...log } = await rereadIfFaulty(() => surveyLog(location, { ...options, expected }));
   const databaseAt = (path: string): Promise<DatabaseFacts> =>
     rereadIfFaulty(() => surveyDatabase(location, path, options));
-  const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
-  let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
+  let database = await databaseAt(dirs.db);
   // If the database that was received for the WAL's newest snapshot still exists under its own name, its installation
   // was interrupted. The index in `db` is unreliable then: etcd writes the new index into its old database, and a power
   // loss can undo the rename. In either case the WAL continues from the received database, so use that one unless `db`
