@@ -33,8 +33,9 @@ function parseJson(bytes: Uint8Array, budget: Budget): unknown {
   const text = utf8TextStrict(bytes);
   if (text === undefined) throw new DecodeError("invalid JSON: not UTF-8");
   const result = parseBigJson(text, (depth) => budget.spend(depth));
-  if (!result.ok) throw new DecodeError(`invalid JSON at offset ${result.offset}: ${result.reason}`);
-  return result.value;
+  if (result.ok) return result.value;
+  const place = result.offset === undefined ? "" : ` at offset ${result.offset}`;
+  throw new DecodeError(`invalid JSON${place}: ${result.reason}`);
 }
 
 function parseCbor(bytes: Uint8Array, budget: Budget): unknown {

@@ -136,3 +136,32 @@ test("nesting is bounded", () => {
   assert.equal(parseBigJson(nested(JSON_DEPTH_MAX + 1)).ok, false);
   assert.equal(parseBigJson(nested(1_000_000)).ok, false);
 });
+
+test("digits in a string stay a string, and a repeated key keeps its last value", () => {
+  const big = "18446744073709551615";
+  assert.deepEqual(parsed(`{"a":${big},"a":"${big}","\\"${big}\\\\":[${big},"${big}",${big}.0]}`), {
+    a: big,
+    [`"${big}\\`]: [BigInt(big), big, Number(big)],
+  });
+  assert.equal(parseBigJson(`{${big}:1}`).ok, false);
+});
+
+test("each value is reported with its depth", () => {
+  const depths: number[] = [];
+  parseBigJson('{"a" : [1, "]:", {"b": null}], "c": true}', (depth) => void depths.push(depth));
+  assert.deepEqual(depths, [0, 1, 2, 2, 2, 3, 1]);
+});
+
+test("an error gives its offset, and does not quote the text", () => {
+  for (const [text, offset] of [
+    ['{"a":secret}', 5],
+    ['{"a":"secret" "b":1}', 14],
+    ['{"a":"secret"} 1', 15],
+    ['["secret at position 1",]', undefined],
+  ] as const) {
+    const result = parseBigJson(text);
+    assert.ok(!result.ok);
+    assert.equal(result.offset, offset, text);
+    assert.doesNotMatch(result.reason, /secret/);
+  }
+});

@@ -46,9 +46,10 @@ export interface ParsedJsonObject {
 
 export type JsonResult =
   | { readonly ok: true; readonly value: ParsedJson }
-  | { readonly ok: false; readonly reason: string; readonly offset: number };
+  /** `reason` never quotes the text, which may be a secret. JSON.parse gives no offset for some errors. */
+  | { readonly ok: false; readonly reason: string; readonly offset?: number };
 
-/** The maximum nesting depth that the parser accepts. */
+/** The maximum nesting depth that is accepted. */
 export const JSON_DEPTH_MAX = 500;
 
 /**
@@ -56,13 +57,64 @@ export const JSON_DEPTH_MAX = 500;
  * `onValue` is called with the depth of each value before it is built, and may throw to enforce a limit.
  */
 export function parseBigJson(text: string, onValue?: (depth: number) => void): JsonResult {
-  const reader = new JsonReader(text, onValue);
-  try {
-    return { ok: true, value: reader.document() };
-  } catch (error) {
-    if (error instanceof JsonSyntaxError) return { ok: false, reason: error.message, offset: error.offset };
-    throw error;
+  // JSON.parse has no limits and rounds integers, so first count the values, and put the large integers in quotes.
+  let [depth, copied, quoted] = [0, 0, ""];
+  for (let offset = 0, end = 1; offset < text.length; offset = end++) {
+    const first = text[offset]!;
+    if (first === "]" || first === "}") depth--;
+    else if (first === "[" || first === "{") {
+      onValue?.(depth);
+      if (++depth > JSON_DEPTH_MAX) return { ok: false, reason: "nested too deeply", offset };
+    } else if (first === '"') {
+      end = stringEnd(text, offset);
+      if (onValue !== undefined && matchEnd(COLON, text, end) === 0) onValue(depth);
+    } else if (!",: \t\r\n".includes(first)) {
+      onValue?.(depth);
+      end = matchEnd(LITERAL, text, offset);
+      if (end === 0) return { ok: false, reason: "unexpected character", offset };
+      const literal = text.slice(offset, end);
+      if (Math.abs(Number(literal)) === Infinity) return { ok: false, reason: "number out of range", offset };
+      if (Math.abs(Number(literal)) > Number.MAX_SAFE_INTEGER && /^-?\d+$/.test(literal)) {
+        quoted += `${text.slice(copied, offset)}"${literal}"`;
+        copied = end;
+      }
+    }
   }
+  try {
+    const rounded: unknown = JSON.parse(text);
+    return { ok: true, value: exact(rounded, copied === 0 ? rounded : JSON.parse(quoted + text.slice(copied))) };
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    const [, reason, offset] = /^([^"]*?)(?: in JSON)? at position (\d+)/.exec(error.message) ?? [];
+    if (reason === undefined) return { ok: false, reason: "a value is missing" };
+    return { ok: false, reason: reason[0]!.toLowerCase() + reason.slice(1), offset: Number(offset) };
+  }
+}
+
+const LITERAL = /true|false|null|-?\d[\d.eE+-]*/y;
+const COLON = /[ \t\r\n]*:/y;
+
+/** The offset after the pattern's match at `offset`, or 0 if there is none. */
+function matchEnd(pattern: RegExp, text: string, offset: number): number {
+  pattern.lastIndex = offset;
+  return pattern.test(text) ? pattern.lastIndex : 0;
+}
+
+/** The offset after the string that opens at `start`. */
+function stringEnd(text: string, start: number): number {
+  let at = start + 1;
+  while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;
+  return at + 1;
+}
+
+/** Removes the prototypes in `rounded`, and makes a bigint of each number that is a string in `quoted`. */
+function exact(rounded: unknown, quoted: unknown): ParsedJson {
+  if (typeof rounded === "number" && typeof quoted === "string") return BigInt(quoted);
+  if (typeof rounded !== "object" || rounded === null) return rounded as ParsedJson;
+  const keys = Array.isArray(rounded) ? rounded.keys() : Object.keys(Object.setPrototypeOf(rounded, null));
+  const [items, others] = [rounded as Record<string, ParsedJson>, quoted as Record<string, unknown>];
+  for (const key of keys) items[key] = exact(items[key], others[key]);
+  return items;
 }
 
 /** Serializes a value without whitespace. Throws RangeError for a number that is not finite. */
@@ -170,168 +222,4 @@ function escapeCharacter(character: string): string {
   const code = character.charCodeAt(0);
   if (code >= 0xd800 && code <= 0xdfff) return "\\ufffd";
   return `\\u${code.toString(16).padStart(4, "0")}`;
-}
-
-class JsonSyntaxError extends Error {
-  readonly offset: number;
-
-  constructor(reason: string, offset: number) {
-    super(reason);
-    this.offset = offset;
-  }
-}
-
-const NUMBER = /-?(?:0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?/y;
-// Matches a run of string characters other than quotation marks, backslashes and control characters.
-const PLAIN = /[ !#-[\]-\uffff]*/y;
-
-class JsonReader {
-  readonly #text: string;
-  readonly #onValue: ((depth: number) => void) | undefined;
-  #at: number;
-  #depth: number;
-
-  constructor(text: string, onValue: ((depth: number) => void) | undefined) {
-    this.#text = text;
-    this.#onValue = onValue;
-    this.#at = 0;
-    this.#depth = 0;
-  }
-
-  document(): ParsedJson {
-    this.#space();
-    const value = this.#value();
-    this.#space();
-    if (this.#at < this.#text.length) this.#fail("characters after the value");
-    return value;
-  }
-
-  #value(): ParsedJson {
-    this.#onValue?.(this.#depth);
-    switch (this.#text[this.#at]) {
-      case "{":
-        return this.#object();
-      case "[":
-        return this.#array();
-      case '"':
-        return this.#string();
-      case "t":
-        return this.#word("true", true);
-      case "f":
-        return this.#word("false", false);
-      case "n":
-        return this.#word("null", null);
-      case undefined:
-        return this.#fail("unexpected end");
-      default:
-        return this.#number();
-    }
-  }
-
-  #object(): ParsedJsonObject {
-    this.#descend();
-    const object = Object.create(null) as Record<string, ParsedJson>;
-    this.#at++;
-    this.#space();
-    if (this.#text[this.#at] === "}") this.#at++;
-    else {
-      for (;;) {
-        if (this.#text[this.#at] !== '"') this.#fail("expected a key");
-        const key = this.#string();
-        this.#space();
-        if (this.#text[this.#at] !== ":") this.#fail("expected ':'");
-        this.#at++;
-        this.#space();
-        object[key] = this.#value();
-        if (this.#closes("}")) break;
-      }
-    }
-    this.#depth--;
-    return object;
-  }
-
-  #array(): readonly ParsedJson[] {
-    this.#descend();
-    const items: ParsedJson[] = [];
-    this.#at++;
-    this.#space();
-    if (this.#text[this.#at] === "]") this.#at++;
-    else {
-      for (;;) {
-        items.push(this.#value());
-        if (this.#closes("]")) break;
-      }
-    }
-    this.#depth--;
-    return items;
-  }
-
-  /** Consumes the delimiter after an item. Returns true for the closing bracket, and false for a comma. */
-  #closes(bracket: "}" | "]"): boolean {
-    this.#space();
-    const next = this.#text[this.#at];
-    if (next !== "," && next !== bracket) this.#fail(`expected ',' or '${bracket}'`);
-    this.#at++;
-    if (next === bracket) return true;
-    this.#space();
-    return false;
-  }
-
-  /** Validates a string, and lets JSON.parse build it. Appending each escape would cost 30 to 60 bytes for each. */
-  #string(): string {
-    const start = this.#at++;
-    for (let hasEscapes = false; ; hasEscapes = true) {
-      PLAIN.lastIndex = this.#at;
-      PLAIN.test(this.#text);
-      this.#at = PLAIN.lastIndex;
-      const stop = this.#text[this.#at];
-      if (stop === '"') {
-        const literal = this.#text.slice(start, ++this.#at);
-        return hasEscapes ? (JSON.parse(literal) as string) : literal.slice(1, -1);
-      }
-      if (stop !== "\\") this.#fail(stop === undefined ? "unterminated string" : "control character in a string");
-      this.#skipEscape();
-    }
-  }
-
-  #skipEscape(): void {
-    const letter = this.#text[this.#at + 1];
-    if (letter === "u") {
-      if (!/^[0-9a-fA-F]{4}$/.test(this.#text.slice(this.#at + 2, this.#at + 6))) this.#fail("malformed \\u escape");
-    } else if (letter === undefined || !'"\\/bfnrt'.includes(letter)) this.#fail("unknown escape");
-    this.#at += letter === "u" ? 6 : 2;
-  }
-
-  #number(): number | bigint {
-    NUMBER.lastIndex = this.#at;
-    const match = NUMBER.exec(this.#text);
-    if (match === null) return this.#fail("unexpected character");
-    const value = Number(match[0]);
-    const isInteger = match[1] === undefined && match[2] === undefined;
-    if (!Number.isFinite(value)) this.#fail("number out of range");
-    this.#at = NUMBER.lastIndex;
-    return isInteger && !Number.isSafeInteger(value) ? BigInt(match[0]) : value;
-  }
-
-  #word<T>(word: string, value: T): T {
-    if (!this.#text.startsWith(word, this.#at)) this.#fail("unexpected character");
-    this.#at += word.length;
-    return value;
-  }
-
-  #space(): void {
-    for (;;) {
-      const code = this.#text.charCodeAt(this.#at);
-      if (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09) return;
-      this.#at++;
-    }
-  }
-
-  #descend(): void {
-    if (++this.#depth > JSON_DEPTH_MAX) this.#fail("nested too deeply");
-  }
-
-  #fail(reason: string): never {
-    throw new JsonSyntaxError(reason, this.#at);
-  }
 }
