@@ -3,8 +3,6 @@
 #
 #   docker build --file contrib/Dockerfile --tag etcd-ts .
 #   docker build --file contrib/Dockerfile --target kubeadm --tag localhost/etcd-ts/etcd:3.7.5-0 .
-#
-# The base image must have flock and fallocate (util-linux).
 ARG NODE=docker.io/library/node:26-bookworm-slim
 
 FROM ${NODE} AS build

@@ -73,7 +73,7 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   const platform = {
     clock: new NodeClock(),
     random: new NodeRandom(),
-    fileSystem: new NodeFileSystem({ log: logger }),
+    fileSystem: new NodeFileSystem(),
     logger,
     pauseOptimizer,
   };

@@ -7,7 +7,6 @@ import { memoryLimit } from "../io/node/memory-usage.ts";
 import { allowEarlyCollections } from "../io/node/node-process-memory.ts";
 import { exitOnUncaughtException } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";
-import { prepareNotification } from "./systemd.ts";
 import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
 
 const HEAP_CHECK_INTERVAL_MS = 1000;
@@ -23,7 +22,6 @@ export function prepareProcess(): void {
   optimizeSooner();
   nameProcess();
   ignoreUserSignals();
-  prepareNotification(process.env);
   exitOnUncaughtException();
 }
 

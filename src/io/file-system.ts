@@ -68,9 +68,6 @@ export interface FileStat {
 export interface LockOptions {
   /** Takes a shared lock (LOCK_SH), for a file that is only read. NFS rejects LOCK_EX on a file opened read-only. */
   readonly shared?: boolean;
-  readonly flockOnly?: boolean;
-  readonly mayHoldLoop?: boolean;
-  readonly reserveBytes?: number;
 }
 
 export type FileReader = Readonly<Pick<File, "path">> & Pick<File, "read" | "readSync" | "size" | "close">;
@@ -111,12 +108,9 @@ export interface File {
    */
   preallocate(size: number): Promise<void>;
   /**
-   * Takes an exclusive flock(2) lock without waiting. etcd likewise locks its WAL segments, and bbolt locks `db`.
-   * Resolves to false if another process (or another descriptor of this process) holds an flock or fcntl lock on the
-   * file. Closing the file releases the lock. Options:
-   * - `flockOnly`: no program takes fcntl locks on this file, so skip the check for them (10 ms).
-   * - `mayHoldLoop`: no clients are served yet, so use the fastest method even if it blocks the event loop.
-   * - `reserveBytes`: also allocate this many bytes if that is cheap. Only a later {@link preallocate} guarantees it.
+   * Takes an exclusive lock without waiting. etcd likewise locks its WAL segments, and bbolt locks `db`. Resolves to
+   * false if another process (or another descriptor of this process) holds an flock or fcntl lock on the file. Closing
+   * the file releases the lock.
    */
   lock(options?: LockOptions): Promise<boolean>;
   /** Closes the file. A second call does nothing. */

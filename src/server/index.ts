@@ -104,7 +104,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     const server = await startEtcdServer(config, {
       clock: new NodeClock(),
       random: new NodeRandom(),
-      fileSystem: new NodeFileSystem({ log: logger, isPrivate: isTemporary }),
+      fileSystem: new NodeFileSystem({ isPrivate: isTemporary }),
       logger,
     });
     const port = server.clientPorts[0] ?? 0;

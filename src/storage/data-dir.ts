@@ -79,7 +79,7 @@ export async function prepareDataDir(
 export async function requireUnlocked({ fileSystem, dirs }: { fileSystem: FileSystem; dirs: DataDir }): Promise<void> {
   if ((await fileSystem.stat(dirs.db)) === undefined) return;
   const file = await fileSystem.open(dirs.db, "write");
-  if (!(await withClosing(file, () => file.lock({ flockOnly: true })))) throw new BoltLockedError(dirs.db);
+  if (!(await withClosing(file, () => file.lock()))) throw new BoltLockedError(dirs.db);
 }
 
 /**

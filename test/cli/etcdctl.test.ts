@@ -16,7 +16,7 @@ import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient, op } from "../../src/client/index.ts";
-import { runOnDescriptor } from "../../src/io/node/descriptor-program.ts";
+import { takeLock } from "../../src/io/node/file-lock.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
 import { etcdPart } from "../support/etcd-part.ts";
 import { repository } from "../support/repository.ts";
@@ -217,7 +217,7 @@ test("snapshot save does not write into the file of a running save, but overwrit
   const path = join(etcd.dataDir, "saved.db");
   await writeFile(`${path}.part`, Buffer.alloc(1e6, "x"));
   const other = await open(`${path}.part`);
-  await runOnDescriptor("flock", ["-xn", "3"], other.fd);
+  assert.ok(await takeLock({ fd: other.fd, path }));
   const stderr = `Error: could not open ${path}.part: another snapshot is being saved to it\n`;
   assert.deepEqual(await etcdctl(["snapshot", "save", path]), { stdout: "", stderr, code: 5 });
   assert.equal((await readFile(`${path}.part`)).length, 1e6);

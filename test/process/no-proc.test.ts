@@ -28,12 +28,11 @@ test("a member starts without /proc, and its metrics report 0 for unknown values
   assert.deepEqual([run.stdout, run.stderr], ["process_resident_memory_bytes 0\n", ""]);
 });
 
-test("without /proc and flock(1), a member starts after a crash even if its process ID was reused", {
+test("without /proc, a member starts after a crash even if its process ID was reused", {
   skip,
 }, (t) => {
   const dataDir = scratchFolder(t);
   const script = `
-    process.env.PATH = "/nowhere";
     const { startEtcd } = await import(${JSON.stringify(library)});
     const start = () => startEtcd({ dataDir: ${JSON.stringify(dataDir)} }).then(() => "serves", () => "refused");
     console.log(process.pid, await start(), await start());

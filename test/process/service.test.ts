@@ -72,8 +72,7 @@ test("a member, a gateway and a gRPC proxy send READY=1 from their main process"
   ];
   const ready = async (args: readonly string[], address: string): Promise<AsyncDisposable> => {
     using socket = await notifySocket(address);
-    // The empty PATH rules out the fallback to systemd-notify.
-    const program = start(dir, args, { NOTIFY_SOCKET: address, PATH: "/nowhere" });
+    const program = start(dir, args, { NOTIFY_SOCKET: address });
     t.after(() => program[Symbol.asyncDispose]());
     assert.equal(await socket.heard, `${program.pid} READY=1`);
     return program;

@@ -17,7 +17,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";
 import { etcdPart } from "../support/etcd-part.ts";
@@ -29,7 +28,7 @@ import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, t
 const skip = missing("etcd", "etcdctl", "etcdutl", "bbolt");
 const folder = temporaryFolder("etcdutl");
 const at = (...names: string[]): string => join(folder.path, ...names);
-const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
+const fileSystem = new NodeFileSystem();
 
 interface Ran {
   readonly code: number;

@@ -61,7 +61,7 @@ test("a member takes writes again when its directory is moved back", async (t) =
   await client.maintenance.defragment();
 });
 
-// As etcd's `etcdutl defrag` does, which does not see our lock where `flock` is missing.
+// Programs such as `mv` ignore locks.
 test("a member refuses writes once a copy has replaced its database, and restarts with all it acknowledged", async (t) => {
   const { dataDir, client, stop, untilHealth } = await memberIn(t);
   const database = join(dataDir, "member/snap/db");

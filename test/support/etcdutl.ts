@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 
-const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
+const fileSystem = new NodeFileSystem();
 
 export async function etcdutl(...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   let stdout = "";

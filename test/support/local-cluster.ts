@@ -73,7 +73,7 @@ export class LocalCluster {
     const platform = {
       clock: new NodeClock(),
       random: new NodeRandom(),
-      fileSystem: new NodeFileSystem({ log: this.#logger }),
+      fileSystem: new NodeFileSystem(),
       logger: this.#logger,
     };
     this.members[at]!.server = await startEtcdServer({ ...this.#configs[at]!, ...config }, platform);

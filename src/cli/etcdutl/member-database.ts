@@ -27,7 +27,7 @@ export async function withDatabase(
     const file = await fileSystem.open(options.path, "write");
     // DIVERGES: etcdutl creates a database without keys in such a file, which hides the loss (ADR 0071). A locked one
     // belongs to a member that has not committed yet.
-    if (await withClosing(file, async () => (await wasNeverCreated(file)) && (await file.lock({ flockOnly: true }))))
+    if (await withClosing(file, async () => (await wasNeverCreated(file)) && (await file.lock())))
       throw new ToolError(`${options.path} holds no data`);
     return await BoltBackend.open(options);
   };

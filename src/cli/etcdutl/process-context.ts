@@ -12,7 +12,7 @@ import { ConsoleLogger } from "./console-logger.ts";
 export function processContext(): CommandContext {
   const clock = new NodeClock();
   const logger = new ConsoleLogger(writeError, () => clock.wallNow());
-  const fileSystem = new NodeFileSystem({ log: logger });
+  const fileSystem = new NodeFileSystem();
   const resolve = async (host: string): Promise<string | undefined> => {
     try {
       return await MACHINE_RESOLVER.address(host);

@@ -19,8 +19,7 @@ import { EtcdClient } from "../../client/index.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { loadStorageVersion } from "../../core/version/storage-version.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
-import { runOnDescriptor } from "../../io/node/descriptor-program.ts";
+import { takeLock } from "../../io/node/file-lock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { DowngradeVersionTestRequest } from "../../proto/generated/rpc.ts";
@@ -32,7 +31,7 @@ let revision: number;
 let hash: number;
 const at = (name: string): string => join(folder, name);
 const PEER = "http://127.0.0.1:0";
-const fileSystem = new NodeFileSystem({ log: SILENT_LOGGER });
+const fileSystem = new NodeFileSystem();
 
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), "etcd-ts-etcdutl-"));
@@ -55,7 +54,7 @@ test("a command fails after --timeout if the database stays locked", async () =>
   await mkdir(at("member/snap"), { recursive: true });
   await copyFile(at("snapshot.db"), path);
   const other = await open(path, "r+");
-  await runOnDescriptor("flock", ["-xn", "3"], other.fd);
+  assert.ok(await takeLock({ fd: other.fd, path }));
   const stderr = `Error: failed to open database: timeout: ${path} is locked by another process\nHint: stop the member first, or use etcdctl while it runs.\n`;
   for (const command of [
     ["hashkv", path],

@@ -213,16 +213,7 @@ function limitAdvice(error: FileError, { flag, path }: Record<"flag" | "path", s
       cause: "a file has reached the limit on its size",
       step: `lift the limit of the process with \`ulimit -f unlimited\`, or with LimitFSIZE in the systemd unit. If it has none, the limit is the file system's: ${move}`,
     };
-  if (
-    operation === "lock" &&
-    (error.cause as NodeJS.ErrnoException | undefined)?.syscall === "link" &&
-    /^(EPERM|ENOTSUP|ENOSYS)$/.test(code)
-  )
-    return {
-      cause: "the program flock is missing, and the file system has no hard links for a lock file",
-      step: `install flock, which is in the package util-linux. Or ${move}`,
-    };
-  if (operation === "lock" && /^flock ended with status (65|71)\b/.test(code))
+  if (operation === "lock" && /^(ENOLCK|ENOSYS|ENOTSUP|EOPNOTSUPP)$/.test(code))
     return {
       cause: "the file system does not grant file locks",
       step: `${move}. On NFS, check the lock service and the mount's options`,

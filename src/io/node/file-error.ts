@@ -19,9 +19,12 @@ const EUCLEAN = 117;
 export function codeOf(error: unknown): string {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const unnamed = UNNAMED.exec(code);
-  if (unnamed === null) return code;
-  const errno = Number(unnamed[1]);
-  return Object.entries({ ...constants.errno, EUCLEAN }).find(([, number]) => number === errno)?.[0] ?? code;
+  return unnamed === null ? code : errnoName(Number(unnamed[1]));
+}
+
+export function errnoName(errno: number): string {
+  const names = Object.entries({ ...constants.errno, EUCLEAN });
+  return names.find(([, number]) => number === errno)?.[0] ?? `Unknown system error -${errno}`;
 }
 
 /** Returns the errno's message, without the operation and the path. */

@@ -1,51 +1,64 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import fs, { mkdirSync, writeFileSync } from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
-import { tmpdir } from "node:os";
+import { closeSync, openSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
-import { test } from "node:test";
-import { smallFileSystem } from "../../../test/support/small-file-system.ts";
-import { NodeFileSystem } from "./file-system.ts";
+import { type TestContext, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
+import { callCSync } from "./c-library.ts";
+import { takeLock } from "./file-lock.ts";
 
-test("without flock(1), files whose inode numbers differ only in the last of 64 bits have separate locks", async (t) => {
-  const [below, above] = [smallFileSystem(1), smallFileSystem(1)];
-  t.after(() => {
-    for (const disk of [above, below]) if (typeof disk !== "string") disk.remove();
-  });
-  if (typeof below === "string" || typeof above === "string") return t.skip("no tmpfs can be mounted here");
-  const names = ["0.wal", "1.wal"];
-  for (const name of names) writeFileSync(join(below.path, name), "");
-  for (const name of ["upper", "work", "both"]) mkdirSync(join(above.path, name));
-  // With xino, overlayfs encodes the layer in the highest bits of an inode number.
-  const options = `xino=on,lowerdir=${below.path},upperdir=upper,workdir=work`;
-  const { status } = spawnSync("mount", ["-t", "overlay", "-o", options, "overlay", "both"], { cwd: above.path });
-  if (status !== 0) return t.skip("no overlay can be mounted here");
-  const fileSystem = new NodeFileSystem({ flockProgram: null });
-  const files = await Promise.all(names.map((name) => fileSystem.open(join(above.path, "both", name), "write")));
-  const locks = await Promise.all(files.map((file) => file.lock()));
-  for (const file of files) await file.close();
-  assert.deepEqual(locks, [true, true]);
+const skip = process.platform !== "linux" && "OFD locks are Linux's";
+
+/** The exclusive locks of etcd's programs. Each returns whether it was granted. */
+const FOREIGN_LOCKS = {
+  "bbolt's flock": (fd: number) => callCSync("flock", fd, 6).value === 0,
+  "etcd's OFD lock": (fd: number) => callCSync("fcntl", fd, 37, Buffer.alloc(32).fill(1, 0, 1)).value === 0,
+};
+
+/** Returns a function that opens one file again and again. */
+function opener(t: TestContext): () => { fd: number; path: string } {
+  const path = join(scratchFolder(t), "file");
+  return () => ({ fd: openSync(path, "a+"), path });
+}
+
+for (const [kind, lock] of Object.entries(FOREIGN_LOCKS))
+  for (const shared of [false, true])
+    test(`${kind} and our ${shared ? "shared" : "exclusive"} lock exclude each other`, { skip }, async (t) => {
+      const open = opener(t);
+      const [ours, before, after] = [open(), open(), open()];
+      assert.ok(lock(before.fd));
+      assert.equal(await takeLock(ours, shared), false);
+      closeSync(before.fd);
+      const probe = open();
+      assert.ok(await takeLock(probe), "the refused attempt left a lock");
+      closeSync(probe.fd);
+      assert.equal(await takeLock(ours, shared), true);
+      assert.equal(lock(after.fd), false);
+      closeSync(ours.fd);
+      assert.ok(lock(after.fd));
+      closeSync(after.fd);
+    });
+
+test("a failure other than a conflict rejects with its errno", async () => {
+  await assert.rejects(takeLock({ fd: 2 ** 31 - 1, path: "db" }), { operation: "lock", code: "EBADF" });
 });
 
-test("without flock(1), a file and its lock socket are closed even if the lock file cannot be removed", async (t) => {
-  const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-lock-"));
-  t.after(() => fs.rmSync(folder, { recursive: true }));
-  const fileSystem = new NodeFileSystem({ flockProgram: null });
-  const file = await fileSystem.open(join(folder, "db"), "write");
-  assert.ok(await file.lock());
-  const closes = t.mock.method(fs, "close");
-  t.mock.method(fs.promises, "unlink", () => Promise.reject(Object.assign(new Error("EROFS"), { code: "EROFS" })));
-  syncBuiltinESMExports();
-  try {
-    await assert.rejects(file.close(), { code: "EROFS" });
-  } finally {
-    t.mock.restoreAll();
-    syncBuiltinESMExports();
-  }
-  assert.equal(closes.mock.callCount(), 1);
-  assert.deepEqual(
-    fs.readdirSync(folder).filter((name) => name.endsWith(".s")),
-    [],
-  );
+test("on SMB, where a descriptor's own OFD lock conflicts with its flock, flock is held", { skip }, async (t) => {
+  const open = opener(t);
+  const [file, other] = [open(), open()];
+  assert.ok(FOREIGN_LOCKS["etcd's OFD lock"](other.fd));
+  closeSync(other.fd);
+  const { cache } = createRequire(import.meta.url);
+  const addOn = Object.values(cache).find((each) => /ffi-rs.*\.node$/.test(each!.filename))!.exports;
+  const { load } = addOn;
+  let hasOfdLock = false;
+  t.mock.method(addOn, "load", (call: { funcName: string; paramsValue: [number, number, Buffer] }) => {
+    if (call.funcName === "fcntl") hasOfdLock = call.paramsValue[2][0] !== 2;
+    return call.funcName === "flock" && hasOfdLock ? { value: -1, errnoCode: 13 } : load(call);
+  });
+  assert.equal(await takeLock(file), true);
+  assert.equal(hasOfdLock, false);
+  const second = open();
+  assert.equal(await takeLock(second), false);
+  for (const { fd } of [file, second]) closeSync(fd);
 });

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -16,7 +15,6 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { fill, smallFileSystem } from "../../../test/support/small-file-system.ts";
 import { FileError } from "../file-system.ts";
-import { SILENT_LOGGER } from "../logger.ts";
 import { NodeFileSystem } from "./file-system.ts";
 import { partsAfter } from "./write-all.ts";
 
@@ -28,22 +26,20 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const fileSystem = new NodeFileSystem();
 const path = (name: string): string => join(folder, name);
-const hasFlock = spawnSync("flock", ["--version"]).error === undefined;
 const failsWith = (code: string) => (error: unknown) => error instanceof FileError && error.code === code;
 
 describe("NodeFileSystem", () => {
-  it("accepts non-UTF-8 bytes in paths, including that of a lock file", {
+  it("accepts non-UTF-8 bytes in paths", {
     skip: process.platform !== "linux" && "refused",
   }, async () => {
-    const withoutFlock = new NodeFileSystem({ flockProgram: null });
-    await withoutFlock.makeDirectory(path("raw\udcff"));
+    await fileSystem.makeDirectory(path("raw\udcff"));
     assert.ok(existsSync(Buffer.concat([Buffer.from(path("raw")), Uint8Array.of(0xff)])));
-    const file = await withoutFlock.open(path("raw\udcff/db"), "create");
-    const again = await withoutFlock.open(path("raw\udcff/db"), "write");
+    const file = await fileSystem.open(path("raw\udcff/db"), "create");
+    const again = await fileSystem.open(path("raw\udcff/db"), "write");
     assert.deepEqual([await file.lock(), await again.lock()], [true, false]);
     await again.close();
     await file.close();
-    assert.deepEqual(await withoutFlock.list(path("raw\udcff")), ["db"]);
+    assert.deepEqual(await fileSystem.list(path("raw\udcff")), ["db"]);
   });
 
   it("honours the open mode: read needs a file, create needs none, write keeps the content, truncate empties it", async () => {
@@ -165,12 +161,17 @@ describe("NodeFileSystem", () => {
     await file.close();
   });
 
-  for (const fallocateProgram of ["fallocate", null, "no-such-program-anywhere"])
-    it(`preallocates real blocks and keeps the existing content (fallocate: ${fallocateProgram})`, async () => {
-      const name = path(`preallocated-${fallocateProgram}`);
-      const file = await new NodeFileSystem({ fallocateProgram }).open(name, "create");
+  for (const type of [undefined, "ramfs"] as const)
+    it(`preallocates real blocks and keeps the existing content, ${type ? "without" : "with"} fallocate(2)`, async (t) => {
+      const disk = type && smallFileSystem(10, type);
+      if (typeof disk === "string") return t.skip(disk);
+      if (disk !== undefined) t.after(disk.remove);
+      const name = join(disk?.path ?? folder, "preallocated");
+      const file = await fileSystem.open(name, "create");
+      const zeroWrites = t.mock.method(file, "writevDurable");
       await file.writevDurable([Buffer.from("head")], 0);
       await file.preallocate(3_000_001);
+      assert.equal(zeroWrites.mock.callCount() > 1, type !== undefined || process.platform !== "linux");
       const stat = statSync(name);
       assert.equal(stat.size, 3_000_001);
       assert.ok(stat.blocks * 512 >= 3_000_000, `blocks: ${stat.blocks}`);
@@ -182,166 +183,49 @@ describe("NodeFileSystem", () => {
       await file.close();
     });
 
-  it("fails with ENOSPC when asked to preallocate more than is free, without allocating any block", async () => {
-    // The real fallocate would take all free space before failing, which would break concurrent tests.
-    const fallocateProgram = path("noting-fallocate");
-    writeFileSync(fallocateProgram, '#!/bin/sh\necho "$2" >> "$0.calls"\nexit 1\n', { mode: 0o755 });
-    const file = await new NodeFileSystem({ fallocateProgram }).open(path("too-large"), "create");
-    await file.writev([new Uint8Array(3)], 0);
-    const { blocks, bsize } = statfsSync(folder);
-    assert.equal(await file.lock({ reserveBytes: 2 * blocks * bsize }), true);
-    await assert.rejects(file.preallocate(2 * blocks * bsize), failsWith("ENOSPC"));
-    assert.equal(await file.size(), 3);
-    await file.preallocate(100_000);
-    if (process.platform === "linux") assert.equal(readFileSync(`${fallocateProgram}.calls`, "utf8"), "100000\n");
-    await file.close();
-  });
-
-  it("preallocates on a file system that neither supports fallocate nor reports its size", async (t) => {
-    const disk = smallFileSystem(10, "ramfs");
+  it("fails with ENOSPC when asked to preallocate more than is free, without allocating any block", async (t) => {
+    const disk = smallFileSystem(1);
     if (typeof disk === "string") return t.skip(disk);
     t.after(disk.remove);
-    const file = await fileSystem.open(join(disk.path, "segment"), "create");
-    await file.preallocate(3_000_000);
-    assert.equal(await file.size(), 3_000_000);
+    const file = await fileSystem.open(join(disk.path, "too-large"), "create");
+    await file.writev([new Uint8Array(3)], 0);
+    const { blocks, bsize, bfree } = statfsSync(disk.path);
+    await assert.rejects(file.preallocate(2 * blocks * bsize), failsWith("ENOSPC"));
+    assert.deepEqual([await file.size(), statfsSync(disk.path).bfree], [3, bfree]);
+    await file.preallocate(100_000);
+    assert.equal(await file.size(), 100_000);
     await file.close();
   });
 
   it("grants locks on private files without taking a system lock", async () => {
-    const warnings: string[] = [];
-    const log = { ...SILENT_LOGGER, warn: (text: string) => void warnings.push(text) };
-    const options = { isPrivate: true, flockProgram: "no-such-program-anywhere", log };
-    const file = await new NodeFileSystem(options).open(path("private"), "write");
-    assert.equal(await file.lock(), true);
-    assert.deepEqual(warnings, []);
+    const file = await new NodeFileSystem({ isPrivate: true }).open(path("private"), "write");
+    const other = await fileSystem.open(path("private"), "write");
+    assert.deepEqual([await file.lock(), await other.lock()], [true, true]);
     await file.close();
-  });
-
-  for (const flockProgram of ["flock", null, "no-such-program-anywhere"])
-    it(`denies a second lock until the first file is closed (flock: ${flockProgram})`, {
-      skip: flockProgram === "flock" && !hasFlock ? "flock(1) is not installed" : false,
-    }, async () => {
-      const warnings: string[] = [];
-      const log = {
-        debug() {},
-        info() {},
-        warn: (message: string) => void warnings.push(message),
-        error() {},
-        with: () => log,
-      };
-      const locking = new NodeFileSystem({ flockProgram, log });
-      const name = path(`locked-${flockProgram}`);
-      const first = await locking.open(name, "write");
-      const second = await locking.open(name, "write");
-      assert.equal(await first.lock(), true);
-      assert.equal(await first.lock(), true);
-      assert.equal(await second.lock(), false);
-      await first.writevDurable([new Uint8Array(1)], 0);
-      assert.equal(await second.lock(), false);
-      await first.close();
-      assert.equal(await second.lock({ reserveBytes: 1000 }), true);
-      await second.close();
-      assert.equal(warnings.length > 0, flockProgram !== "flock");
-      assert.deepEqual(
-        (await fileSystem.list(folder)).filter((each) => each.includes(".lock")),
-        [],
-      );
-    });
-
-  it("reports why the flock program did not start, or how it exited", async () => {
-    writeFileSync(path("failing"), "#!/bin/sh\nexit 65\n", { mode: 0o755 });
-    for (const [flockProgram, reason] of [
-      [path("failing"), /^lock .*unlocked: flock ended with status 65; the file system may not support locks$/],
-      [path("x".repeat(300)), /^start flock for .*unlocked: file name too long$/],
-    ] as const) {
-      const file = await new NodeFileSystem({ flockProgram }).open(path("unlocked"), "write");
-      await assert.rejects(file.lock(), { name: "FileError", message: reason });
-      await file.close();
-    }
-  });
-
-  it("locks and preallocates with one child process, and still locks without fallocate(1)", {
-    skip: hasFlock && process.platform === "linux" ? false : "needs flock(1), and fallocate(1) on Linux",
-  }, async () => {
-    for (const fallocateProgram of ["fallocate", "no-such-program-anywhere"]) {
-      const name = path(`both-${fallocateProgram}`);
-      const locking = new NodeFileSystem({ fallocateProgram });
-      const file = await locking.open(name, "create");
-      assert.equal(await file.lock({ reserveBytes: 3_000_000 }), true);
-      assert.equal(statSync(name).blocks * 512 >= 3_000_000, fallocateProgram === "fallocate");
-      const other = await locking.open(name, "write");
-      assert.equal(await other.lock({ reserveBytes: 3_000_000 }), false);
-      await file.close();
-      await other.close();
-    }
-  });
-
-  it("without flock(1), takes over the lock file of a dead process but not of a live one", async () => {
-    const locking = new NodeFileSystem({ flockProgram: null });
-    const gone = spawnSync(process.execPath, ["-e", "process.stdout.write(String(process.pid))"]);
-    const file = await locking.open(path("stale"), "write");
-    const lockFile = path(`.lock-${statSync(path("stale")).ino}`);
-    writeFileSync(lockFile, `${gone.stdout.toString()} 12345\n`);
-    assert.equal(await file.lock(), true);
-    await file.close();
-    // This process's PID with a different start time simulates a reused PID.
-    writeFileSync(lockFile, `${process.pid} 1\n`);
-    const again = await locking.open(path("stale"), "write");
-    assert.equal(await again.lock(), process.platform === "linux");
-    await again.close();
-  });
-
-  it("without flock(1), takes over a dead process's lock file if the path is too long for a socket", async () => {
-    const long = path("long".repeat(30));
-    mkdirSync(long);
-    const file = await new NodeFileSystem({ flockProgram: null }).open(join(long, "stale"), "write");
-    // This process's PID with a different start time simulates a reused PID.
-    writeFileSync(join(long, `.lock-${statSync(join(long, "stale")).ino}`), `${process.pid} 1 .lock-1.s`);
-    assert.equal(await file.lock(), process.platform === "linux");
-    await file.close();
-  });
-
-  it("without flock(1), detects a live owner in another container, whose PID is unknown here", async () => {
-    const locking = new NodeFileSystem({ flockProgram: null });
-    const held = await locking.open(path("contained"), "write");
-    assert.equal(await held.lock(), true);
-    const lockFile = path(`.lock-${statSync(path("contained")).ino}`);
-    const [, , socket] = readFileSync(lockFile, "latin1").split(" ");
-    writeFileSync(lockFile, `${process.pid} 1 ${socket}`);
-    const other = await locking.open(path("contained"), "write");
-    assert.equal(await other.lock(), false);
-    await held.close();
-    assert.equal(await other.lock(), true);
     await other.close();
-    assert.deepEqual(
-      (await fileSystem.list(folder)).filter((each) => each.includes(".lock")),
-      [],
-    );
   });
 
-  it("without flock(1), locking on a full disk fails like any write, and leaves no files", async (t) => {
+  it("denies a second lock until the first file is closed", async () => {
+    const first = await fileSystem.open(path("locked"), "write");
+    const second = await fileSystem.open(path("locked"), "write");
+    assert.equal(await first.lock(), true);
+    assert.equal(await first.lock(), true);
+    assert.equal(await second.lock(), false);
+    await first.writevDurable([new Uint8Array(1)], 0);
+    assert.equal(await second.lock(), false);
+    await first.close();
+    assert.equal(await second.lock(), true);
+    await second.close();
+  });
+
+  it("locks a file on a full disk", async (t) => {
     const disk = smallFileSystem(1);
     if (typeof disk === "string") return t.skip(disk);
     t.after(disk.remove);
-    const file = await new NodeFileSystem({ flockProgram: null }).open(join(disk.path, "segment"), "create");
+    const file = await fileSystem.open(join(disk.path, "segment"), "create");
     fill(join(disk.path, "ballast"));
-    await assert.rejects(file.lock(), failsWith("ENOSPC"));
-    assert.deepEqual(await fileSystem.list(disk.path), ["ballast", "segment"]);
-    await fileSystem.remove(join(disk.path, "ballast"));
     assert.equal(await file.lock(), true);
     await file.close();
-  });
-
-  it("without flock(1), detects a flock held by another program", {
-    skip: hasFlock && process.platform === "linux" ? false : "needs flock(1) and /proc/locks",
-  }, async () => {
-    const held = await fileSystem.open(path("foreign"), "write");
-    assert.equal(await held.lock(), true);
-    const other = await new NodeFileSystem({ flockProgram: null }).open(path("foreign"), "write");
-    assert.equal(await other.lock(), false);
-    await held.close();
-    assert.equal(await other.lock(), true);
-    await other.close();
   });
 });
 

@@ -4,9 +4,7 @@ import * as fs from "node:fs";
 import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../file-system.ts";
-import { SILENT_LOGGER } from "../logger.ts";
 import { AlignedMemory } from "./aligned-memory.ts";
-import { ProgramThread } from "./descriptor-program.ts";
 import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError, isAbsent } from "./file-error.ts";
 import { freeBytes } from "./free-space.ts";
@@ -29,13 +27,6 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
 
-const ENVIRONMENT: Omit<FileEnvironment, "programThread" | "alignedMemory"> = {
-  log: SILENT_LOGGER,
-  flockProgram: "flock",
-  fallocateProgram: "fallocate",
-  isPrivate: false,
-};
-
 /** A path as the caller gave it, for errors, and as the system gets it. */
 interface Place {
   readonly path: string;
@@ -47,12 +38,7 @@ export class NodeFileSystem implements FileSystem {
   readonly #pins: PinnedDirectories = new PinnedDirectories();
 
   constructor(environment: Partial<FileEnvironment> = {}) {
-    this.#environment = {
-      ...ENVIRONMENT,
-      programThread: new ProgramThread(),
-      alignedMemory: new AlignedMemory(),
-      ...environment,
-    };
+    this.#environment = { alignedMemory: new AlignedMemory(), isPrivate: false, ...environment };
   }
 
   pin(directories: readonly string[]): () => void {

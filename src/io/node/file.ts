@@ -14,12 +14,11 @@ import * as fs from "node:fs";
 import { assert } from "../../base/assert.ts";
 import { allAfterSettled } from "../all-after-settled.ts";
 import { type File, FileError, type FileReader, type LockOptions } from "../file-system.ts";
-import type { Logger } from "../logger.ts";
 import type { AlignedMemory } from "./aligned-memory.ts";
-import { type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
+import { callC } from "./c-library.ts";
 import { DurableWrites } from "./durable-writes.ts";
 import { codeOf, fileError, isAbsent } from "./file-error.ts";
-import { type HeldLock, type LockTarget, releaseLock, takeLock } from "./file-lock.ts";
+import { takeLock } from "./file-lock.ts";
 import { freeBytes, mayFit } from "./free-space.ts";
 import { systemPath } from "./system-path.ts";
 import { UncachedReader } from "./uncached-reader.ts";
@@ -27,17 +26,10 @@ import { writeAll } from "./write-all.ts";
 
 /** The settings and resources that all files of one file system share. */
 export interface FileEnvironment {
-  readonly log: Logger;
-  /** The name or path of flock(1). Null selects the lock file fallback. */
-  readonly flockProgram: string | null;
-  /** The name or path of fallocate(1). Null means that space is preallocated by writing zeros. */
-  readonly fallocateProgram: string | null;
-  /** The worker thread that spawns flock and fallocate when this process uses much memory. */
-  readonly programThread: ProgramThread;
   readonly alignedMemory: AlignedMemory;
   /**
    * True if no other process uses the files. Locks then succeed without a system call, and space is not preallocated
-   * while enough is free. Each would cost a child process and 10 ms.
+   * while enough is free. So the native add-on is not needed.
    */
   readonly isPrivate: boolean;
 }
@@ -47,6 +39,8 @@ export interface FileEnvironment {
  * concurrent durable WAL write waits 1 ms instead of 20.
  */
 const ZERO_CHUNK_BYTES = 1 << 20;
+/** With glibc on a 32-bit system, `fallocate` takes 32-bit offsets. */
+const FALLOCATE = process.arch === "arm" ? "fallocate64" : "fallocate";
 /** The unit of st_blocks. */
 const STAT_BLOCK_BYTES = 512;
 /**
@@ -71,7 +65,7 @@ export class NodeFile implements File {
   #writes: number;
   /** The value of `#writes` at the start of the last datasync that succeeded. */
   #syncedWrites: number;
-  #lock: HeldLock | undefined;
+  #isLocked: boolean;
   /** Settles when the reads for other files have ended. The descriptor stays open until then. */
   #lentReads: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -84,7 +78,7 @@ export class NodeFile implements File {
     this.#durableOpening = process.platform === "linux" ? undefined : Promise.resolve(undefined);
     this.#writes = 0;
     this.#syncedWrites = 0;
-    this.#lock = undefined;
+    this.#isLocked = false;
     this.#lentReads = undefined;
     this.#closing = undefined;
   }
@@ -128,7 +122,7 @@ export class NodeFile implements File {
 
   #lockHolder(): NodeFile | undefined {
     if (this.#fd === CLOSED_FD) return undefined;
-    const identity = identityOf(this.#lockTarget());
+    const identity = this.#identity();
     return [...lockHolders].find(([file, locked]) => locked === identity && file !== this)?.[0];
   }
 
@@ -226,30 +220,25 @@ export class NodeFile implements File {
   }
 
   /**
-   * Preallocates with a `fallocate` child process: 64 MB take 3 ms, and concurrent durable writes stay below 2 ms.
+   * Preallocates with fallocate(2), during which concurrent durable writes stay below 2 ms.
    *
-   * If the program is missing or the file system does not support it, zeros are written in durable chunks, which takes
+   * If the system or the file system does not support it, zeros are written in durable chunks, which for 64 MB takes
    * 57-161 ms. Concurrent durable writes then stay below 13 ms, against 29 ms with one fdatasync at the end. Zeros are
    * only appended, so existing holes remain. On ext4, the first write to a block from fallocate costs a journal entry,
    * and takes twice as long as one to a zero-filled block (ADR 0036).
    *
-   * A private file (`isPrivate`) is only extended while there is enough free space, so that startup need not wait for a
-   * child process.
+   * A private file (`isPrivate`) is only extended while there is enough free space.
    */
   async preallocate(size: number): Promise<void> {
     const { size: before, blocks } = await this.#stat();
-    // The whole file is already allocated, so no child process is needed.
     if (before >= size && blocks * STAT_BLOCK_BYTES >= before) return;
     if (this.#environment.isPrivate && (await freeBytes(this.path)) >= size - before)
       return before < size ? this.truncate(size) : undefined;
-    const program = await this.#usableFallocate(size - blocks * STAT_BLOCK_BYTES);
-    if (program !== undefined) {
-      const end = await runOnDescriptor(program, fallocateArgs(size), this.#fd, this.#environment.programThread);
-      if (end.kind === "exit" && end.status === 0) return;
-    }
+    const mayAllocate = process.platform === "linux" && (await mayFit(this.path, size - blocks * STAT_BLOCK_BYTES));
+    if (mayAllocate && (await callC(FALLOCATE, this.#fd, 0, 0n, BigInt(size))).code === undefined) return;
     if (before >= size) return;
     try {
-      // The child does not report why it failed. Check the free space first, instead of filling the disk to find out.
+      // Check the free space first, instead of filling the disk to find out.
       const free = await freeBytes(this.path);
       if (free < size - before) throw new FileError("preallocate", this.path, "ENOSPC");
       const zeros = new Uint8Array(Math.min(ZERO_CHUNK_BYTES, size - before));
@@ -261,37 +250,23 @@ export class NodeFile implements File {
     }
   }
 
-  /** Returns the fallocate program, or undefined if it is not available or `bytes` more bytes would not fit. */
-  async #usableFallocate(bytes: number): Promise<string | undefined> {
-    const { fallocateProgram } = this.#environment;
-    if (fallocateProgram === null || process.platform !== "linux") return undefined;
-    return (await mayFit(this.path, bytes)) ? fallocateProgram : undefined;
-  }
-
-  async lock(options: LockOptions = {}): Promise<boolean> {
-    const { shared = false, flockOnly = false, mayHoldLoop = false, reserveBytes = 0 } = options;
+  async lock({ shared }: LockOptions = {}): Promise<boolean> {
     assert(this.#fd !== CLOSED_FD, "a closed file is not locked");
-    if (this.#lock !== undefined || this.#environment.isPrivate) return true;
-    const { flockProgram, programThread, log } = this.#environment;
-    const thread = mayHoldLoop ? undefined : programThread;
-    const program = reserveBytes > 0 ? await this.#usableFallocate(reserveBytes) : undefined;
-    const next = program === undefined ? undefined : [program, ...fallocateArgs(reserveBytes)];
-    const target = { ...this.#lockTarget(), shared, flockOnly, thread, next };
-    // The lock is in force before the child that takes it has exited.
-    lockHolders.set(this, identityOf(target));
+    if (this.#isLocked || this.#environment.isPrivate) return true;
+    // The lock is in force before the call that takes it has returned.
+    lockHolders.set(this, this.#identity());
     try {
-      this.#lock = await takeLock(target, flockProgram, log);
+      this.#isLocked = await takeLock({ fd: this.#fd, path: this.path }, shared);
     } finally {
-      if (this.#lock === undefined) lockHolders.delete(this);
+      if (!this.#isLocked) lockHolders.delete(this);
     }
-    return this.#lock !== undefined;
+    return this.#isLocked;
   }
 
-  #lockTarget(): Omit<LockTarget, "shared" | "flockOnly" | "thread" | "next"> {
+  #identity(): string {
     try {
       const { dev, ino } = fs.fstatSync(this.#fd, { bigint: true });
-      // Node reports the inode number as signed, and /proc/locks as unsigned.
-      return { fd: this.#fd, path: this.path, device: Number(dev), inode: BigInt.asUintN(64, ino) };
+      return `${dev}:${ino}`;
     } catch (error) {
       throw fileError("lock", this.path, error as NodeJS.ErrnoException);
     }
@@ -305,19 +280,13 @@ export class NodeFile implements File {
 
   async #close(): Promise<void> {
     const fd = this.#fd;
-    const released = typeof this.#lock === "object" ? releaseLock(this.#lockTarget(), this.#lock) : undefined;
     this.#fd = CLOSED_FD;
     this.#durable = undefined;
-    // Releasing the lock file needs the descriptor, so wait before closing. A failure is reported below.
-    await Promise.allSettled([released, this.#lentReads]);
+    await this.#lentReads;
     const descriptors = [...((await this.#durableOpening)?.descriptors ?? []), fd];
     // Close every descriptor even if one close fails, because one of them holds the lock.
-    await allAfterSettled([released, ...descriptors.map((each) => closeDescriptor(each, this.path))]);
+    await allAfterSettled(descriptors.map((each) => closeDescriptor(each, this.path)));
   }
-}
-
-function identityOf({ device, inode }: Pick<LockTarget, "device" | "inode">): string {
-  return `${device}:${inode}`;
 }
 
 /**
@@ -326,11 +295,6 @@ function identityOf({ device, inode }: Pick<LockTarget, "device" | "inode">): st
  */
 function isInterruption(error: unknown): boolean {
   return codeOf(error) === "EINTR";
-}
-
-/** Returns the arguments that make fallocate(1) allocate `bytes` in the file that it inherits as descriptor 3. */
-function fallocateArgs(bytes: number): string[] {
-  return ["-l", String(bytes), "/proc/self/fd/3"];
 }
 
 function closeDescriptor(fd: number, path: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Queries the free space on a path's file system (statfs(2)). */
 import { type StatsFs, statfs, statfsSync } from "node:fs";
-import { type CallC, loadCLibrary } from "./c-library.ts";
+import { callCSync } from "./c-library.ts";
 import { fileError } from "./file-error.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -42,18 +42,16 @@ export function spaceOfSync(path: string): Space {
  */
 function inBytes(path: string, stat: StatsFs & { readonly frsize?: number }): Space {
   const { type, bsize } = stat;
-  const isOrdinary = type !== FUSE && bsize <= USUAL_BLOCK_BYTES;
+  const isOrdinary = process.platform !== "linux" || (type !== FUSE && bsize <= USUAL_BLOCK_BYTES);
   const unit = (stat.frsize ?? (isOrdinary ? bsize : fragmentBytes(path))) || bsize;
   return { type, totalBytes: stat.blocks * unit, availableBytes: stat.bavail * unit, unusedBytes: stat.bfree * unit };
 }
 
-let library: { readonly call: CallC | undefined } | undefined;
-
 /** Returns `f_frsize`, the second `long` of `struct statvfs`, or 0 if it is unknown. */
 function fragmentBytes(path: string): number {
-  library ??= { call: process.arch.endsWith("64") ? loadCLibrary() : undefined };
+  if (!process.arch.endsWith("64")) return 0;
   const fields = new BigUint64Array(32);
-  library.call?.("statvfs", Buffer.from(systemPath(`${path}\0`)), Buffer.from(fields.buffer));
+  callCSync("statvfs", Buffer.from(systemPath(`${path}\0`)), Buffer.from(fields.buffer));
   return Number(fields[1]);
 }
 

@@ -2,7 +2,7 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { ProcessMemory } from "../process-memory.ts";
-import { GLIBC_ADD_ON, loadCLibrary } from "./c-library.ts";
+import { callCSync } from "./c-library.ts";
 import { memoryLimits, memoryUsage } from "./memory-usage.ts";
 import { systemText } from "./system-text.ts";
 
@@ -10,7 +10,6 @@ type Collect = (options?: { type: "minor" }) => void;
 
 let mayCollect = false;
 let collect: Collect | undefined;
-let trim: (() => void) | undefined;
 
 /**
  * Enables forced collections. Only our own executables call this: we must not tune the process of an embedding program.
@@ -56,8 +55,12 @@ function reclaim(): void {
     // Another thread frees the dead buffers. The next collection waits for it.
     collect({ type: "minor" });
   }
-  trim ??= trimmer();
-  trim();
+  try {
+    // By itself, glibc's `malloc` returns only the end of its heap to the system, and V8's heap cannot use the rest.
+    callCSync("malloc_trim", 0n);
+  } catch {
+    // Other C libraries have no malloc_trim(3).
+  }
 }
 
 function collector(): Collect {
@@ -66,13 +69,4 @@ function collector(): Collect {
   // Restore the flag, because V8 accepts the build's code cache only under the same flags (ADR 0041).
   setFlagsFromString("--no-expose-gc");
   return gc;
-}
-
-/**
- * By itself, glibc's `malloc` returns only the end of its heap to the system, and V8's heap cannot use the rest. Other
- * C libraries have no malloc_trim(3).
- */
-function trimmer(): () => void {
-  const call = loadCLibrary(GLIBC_ADD_ON);
-  return () => void call?.("malloc_trim", 0n);
 }

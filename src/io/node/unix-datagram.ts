@@ -1,13 +1,6 @@
 /** Sends to a Unix datagram socket, which Node cannot do. It calls the C library through `ffi-rs`. Linux only. */
-import { getSystemErrorName } from "node:util";
 import { FileError } from "../file-system.ts";
-import { type CArgument, type CallC, loadCLibrary } from "./c-library.ts";
-
-/**
- * Sends one datagram. `address` is a path, or `@` followed by an abstract socket name. Throws FileError, with EAGAIN if
- * the receiver's queue is full.
- */
-export type SendDatagram = (address: string, message: Uint8Array) => void;
+import { type CArgument, callCSync } from "./c-library.ts";
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
@@ -16,16 +9,14 @@ const SOCK_CLOEXEC = 0o2000000;
 /** The maximum length of a socket address: the size of `sun_path` in `sockaddr_un`. */
 const ADDRESS_BYTES_MAX = 108;
 
-/** Returns the send function, or undefined if the native add-on cannot be loaded. */
-export function loadDatagramSender(): SendDatagram | undefined {
-  const callC = loadCLibrary();
-  return callC && ((address, message) => send(callC, address, message));
-}
-
-function send(callC: CallC, address: string, message: Uint8Array): void {
+/**
+ * Sends one datagram. `address` is a path, or `@` followed by an abstract socket name. Throws FileError, with EAGAIN if
+ * the receiver's queue is full.
+ */
+export function sendDatagram(address: string, message: Uint8Array): void {
   const call = (funcName: string, ...args: CArgument[]): number => {
-    const { value, errnoCode } = callC(funcName, ...args);
-    if (value < 0) throw new FileError(funcName, address, getSystemErrorName(-errnoCode));
+    const { value, code } = callCSync(funcName, ...args);
+    if (code !== undefined) throw new FileError(funcName, address, code);
     return value;
   };
   const target = socketAddress(address);

@@ -19,7 +19,6 @@ import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
-import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { misplacement, requireCorrectDirectoryLevel } from "./restore-place.ts";
 
@@ -41,9 +40,7 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
   const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
   if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
   const names = await listContents(fileSystem, dataDir);
-  const other = names.find(
-    (name) => ![RESTORE_MARK, DATABASE, LOCK].includes(name) && !name.startsWith(LOCK_FILE_PREFIX),
-  );
+  const other = names.find((name) => ![RESTORE_MARK, DATABASE, LOCK].includes(name));
   if (other === undefined) return await requireCorrectDirectoryLevel(fileSystem, dataDir);
   // If the user picked the wrong directory level, do not advise emptying the directory.
   const misplaced = await misplacement(fileSystem, dataDir);
@@ -129,8 +126,7 @@ export async function withStaging<T>(
 async function withLock<T>(fileSystem: FileSystem, path: string, use: (file: File) => Promise<T>): Promise<T> {
   const file = await fileSystem.open(path, "write");
   return await withClosing(file, async () => {
-    if (!(await file.lock({ flockOnly: true, mayHoldLoop: true })) || !(await file.isAtPath()))
-      throw busy(parentOf(path));
+    if (!(await file.lock()) || !(await file.isAtPath())) throw busy(parentOf(path));
     return await use(file);
   });
 }

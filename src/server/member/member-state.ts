@@ -91,7 +91,6 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
     clock,
     logger,
     path,
-    isStart,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchIntervalMaxMs: config.backendBatchIntervalMaxMs,
     batchLimit: config.backendBatchLimit,

@@ -58,8 +58,6 @@ export interface BackendOptions {
    * (`frame-memory.ts`).
    */
   readonly cacheBytes?: number;
-  /** True during startup, when no client is served yet, so that opening may block the event loop. */
-  readonly isStart?: boolean;
   /** Page size of a new file; default 4096. Existing files keep theirs. */
   readonly pageSize?: number;
   /** Called when the disk has failed. The backend writes nothing after that. */

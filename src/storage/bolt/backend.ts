@@ -91,8 +91,7 @@ export class BoltBackend implements Backend {
     const file = await fileSystem.open(path, "write");
     let bolt: BoltFile | undefined;
     try {
-      if (!(await file.lock({ flockOnly: true, mayHoldLoop: options.isStart === true })))
-        throw new BoltLockedError(path);
+      if (!(await file.lock())) throw new BoltLockedError(path);
       await removeLeftovers(fileSystem, path);
       const sync = options.unsafeNoFsync !== true;
       if (await wasNeverCreated(file, options.pageSize)) {

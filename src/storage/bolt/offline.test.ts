@@ -22,7 +22,6 @@ async function emptyDatabase(fileSystem: FileSystem, path: string): Promise<File
 }
 
 test("offline readers take a shared lock, the only kind that NFS grants on a read-only file, and exclude a writer", async (t) => {
-  if (spawnSync("flock", ["--version"]).error !== undefined) return t.skip("no flock here");
   const folder = scratchFolder(t);
   const options = { fileSystem: new NodeFileSystem(), clock, path: join(folder, "db") };
   const writer = await emptyDatabase(options.fileSystem, options.path);
@@ -34,14 +33,14 @@ test("offline readers take a shared lock, the only kind that NFS grants on a rea
   await writer.close();
 });
 
-test("without flock(1), a file on a read-only mount can be read unless a writer has locked it", async (t) => {
+test("a file on a read-only mount can be read unless a writer has locked it", async (t) => {
   const disk = smallFileSystem(1);
   if (typeof disk === "string") return t.skip(disk);
   t.after(disk.remove);
   for (const name of ["data", "view"]) mkdirSync(join(disk.path, name));
   const { status } = spawnSync("mount", ["-o", "bind,ro", "data", "view"], { cwd: disk.path });
   assert.equal(status, 0);
-  const options = { fileSystem: new NodeFileSystem({ flockProgram: null }), clock, path: join(disk.path, "view/db") };
+  const options = { fileSystem: new NodeFileSystem(), clock, path: join(disk.path, "view/db") };
   const writer = await emptyDatabase(options.fileSystem, join(disk.path, "data/db"));
   await (await OfflineBolt.open(options)).close();
   assert.equal(await writer.lock(), true);

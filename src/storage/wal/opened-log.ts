@@ -84,7 +84,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
   const head = encoder.take(undefined);
   const file = await fileSystem.open(temporary, "create");
   try {
-    if (!(await file.lock({ flockOnly: true }))) throw new FileError("lock", file.path, "EWOULDBLOCK");
+    if (!(await file.lock())) throw new FileError("lock", file.path, "EWOULDBLOCK");
     await file.preallocate(reservedBytes);
     await file.writevDurable(head.parts, 0);
     await fileSystem.rename(temporary, path);
@@ -123,7 +123,7 @@ export async function openLog(
   let isOpen = false;
   try {
     for (const path of selected.paths) files.push({ file: await fileSystem.open(path, "write"), path });
-    const locks = await allAfterSettled(files.map(({ file }) => file.lock({ mayHoldLoop: true })));
+    const locks = await allAfterSettled(files.map(({ file }) => file.lock()));
     const path = selected.paths[locks.indexOf(false)];
     if (path !== undefined)
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };

@@ -137,7 +137,7 @@ export class SegmentPipeline {
     // Truncate, because a crash may have left an old file with records in it.
     const file = await fileSystem.open(path, "truncate");
     try {
-      if (!(await file.lock({ reserveBytes: segmentBytes }))) throw new FileError("lock", path, "EWOULDBLOCK");
+      if (!(await file.lock())) throw new FileError("lock", path, "EWOULDBLOCK");
       await file.preallocate(segmentBytes);
       await file.datasync();
     } catch (error) {

@@ -427,35 +427,34 @@ describe("Wal", () => {
 });
 
 describe("Wal on the real file system", () => {
-  for (const programs of [{}, { flockProgram: null, fallocateProgram: null }])
-    it(`rotates, purges and rejects a second open (${JSON.stringify(programs)})`, async () => {
-      const folder = mkdtempSync(join(tmpdir(), "etcd-ts-wal-"));
-      try {
-        const fileSystem = new NodeFileSystem(programs);
-        const directory = join(folder, "wal");
-        const options = { fileSystem, clock: new NodeClock(), log: SILENT_LOGGER, directory, segmentBytes: 8192 };
-        const wal = await Wal.create(options, METADATA);
-        for (let i = 1; i <= 60; i++) {
-          await wal.save({ term: 1, vote: VOTE, commit: i - 1 }, [entry(i, 1, 1000)]);
-          // Allow time for the next segment to be prepared.
-          if (i % 5 === 0) await sleep(options.clock, 20);
-        }
-        const segments = (await fileSystem.list(directory)).filter((name) => name.endsWith(".wal"));
-        assert.ok(segments.length >= 3, segments.join());
-        const second = await Wal.open(options, ALL);
-        assert.equal(second.ok ? undefined : second.problem.kind, "locked");
-        await wal.close();
-        assert.deepEqual(await fileSystem.list(directory), segments);
-        const again = await Wal.open(options, ALL);
-        assert.ok(again.ok);
-        assert.deepEqual(plain(await readEntries(fileSystem, again.contents.log)), plain(entries(1, 60, 1, 1000)));
-        await again.wal.releaseTo(1000);
-        assert.equal((await again.wal.purge(2)).length, segments.length - 2);
-        await again.wal.close();
-      } finally {
-        rmSync(folder, { recursive: true });
+  it("rotates, purges and rejects a second open", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "etcd-ts-wal-"));
+    try {
+      const fileSystem = new NodeFileSystem();
+      const directory = join(folder, "wal");
+      const options = { fileSystem, clock: new NodeClock(), log: SILENT_LOGGER, directory, segmentBytes: 8192 };
+      const wal = await Wal.create(options, METADATA);
+      for (let i = 1; i <= 60; i++) {
+        await wal.save({ term: 1, vote: VOTE, commit: i - 1 }, [entry(i, 1, 1000)]);
+        // Allow time for the next segment to be prepared.
+        if (i % 5 === 0) await sleep(options.clock, 20);
       }
-    });
+      const segments = (await fileSystem.list(directory)).filter((name) => name.endsWith(".wal"));
+      assert.ok(segments.length >= 3, segments.join());
+      const second = await Wal.open(options, ALL);
+      assert.equal(second.ok ? undefined : second.problem.kind, "locked");
+      await wal.close();
+      assert.deepEqual(await fileSystem.list(directory), segments);
+      const again = await Wal.open(options, ALL);
+      assert.ok(again.ok);
+      assert.deepEqual(plain(await readEntries(fileSystem, again.contents.log)), plain(entries(1, 60, 1, 1000)));
+      await again.wal.releaseTo(1000);
+      assert.equal((await again.wal.purge(2)).length, segments.length - 2);
+      await again.wal.close();
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
 });
 
 describe("a WAL of five segments that etcd's own WAL package wrote (test/golden/wal/segments)", () => {

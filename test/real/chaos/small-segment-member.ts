@@ -26,7 +26,7 @@ if (command.kind === "exit") process.exit(command.status);
 const { config, logger } = command;
 const server = await startEtcdServer(
   { ...config, walSegmentBytes: 2 ** 20 },
-  { clock: new NodeClock(), random: new NodeRandom(), fileSystem: new NodeFileSystem({ log: logger }), logger },
+  { clock: new NodeClock(), random: new NodeRandom(), fileSystem: new NodeFileSystem(), logger },
 );
 process.on("SIGTERM", () => void server.close().then(() => process.exit(0)));
 const reason = await server.ended;

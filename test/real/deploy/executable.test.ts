@@ -9,14 +9,7 @@ import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";
 import { missing, mustRun, repository, run, temporaryFolder } from "../reference.ts";
 import { FEDERATED_TOKEN, startTokenService } from "../token-service.ts";
-import {
-  Container,
-  type ContainerOptions,
-  copyNodeLibraries,
-  copyPrograms,
-  type Mount,
-  writeFiles,
-} from "./container.ts";
+import { Container, type ContainerOptions, copyNodeLibraries, type Mount, writeFiles } from "./container.ts";
 import { enterSandbox, must } from "./sandbox.ts";
 
 const skip = missing("etcd") || enterSandbox("minio", "azurite-blob", "age-keygen", "systemd-analyze");
@@ -67,7 +60,6 @@ describe("the release", { skip }, () => {
     must(["tar", "-xzf", tarball, "-C", unpacked, "--strip-components=1"]);
     for (const name of ["etcd", "etcdctl", "etcdutl"]) renameSync(join(unpacked, name), join(etcd, "..", name));
     libraries = copyNodeLibraries(etcd, root);
-    copyPrograms(["flock", "fallocate"], root);
     writeFiles(join(root, "etc"), { hosts: "127.0.0.1 localhost\n" });
   });
 

@@ -55,7 +55,7 @@ function fillBase(root: string): void {
   // The vfs driver copies the base for every step, so Node's 150 MB are mounted for the build and added afterwards.
   symlinkSync("/node/node", join(root, "usr/local/bin/node"));
   copyNodeLibraries(releaseNode()!, root);
-  copyPrograms(["sh", "env", "cp", "ln", "mkdir", "install", "flock", "fallocate"], root);
+  copyPrograms(["sh", "env", "cp", "ln", "mkdir", "install", "flock"], root);
   symlinkSync("usr/bin", join(root, "bin"));
   symlinkSync("/npm/bin/npm-cli.js", join(root, "usr/local/bin/npm"));
   mkdirSync(join(root, "tmp"));

@@ -21,7 +21,7 @@ function save(wal: Wal, { term, commit }: { term: number; commit: number }, inde
 /** Writes entries 1 to 4 of term 1, two of them committed, and then `more`. Returns `index@term` from index 2 on. */
 function committedAfter(more: (wal: Wal) => Promise<void>): Promise<string> {
   return withTemporaryDirectory(async (parent) => {
-    const fileSystem = new NodeFileSystem({ log });
+    const fileSystem = new NodeFileSystem();
     const directory = `${parent}/wal`;
     const wal = await Wal.create(
       { fileSystem, clock: new NodeClock(), log, directory, segmentBytes: 1 << 16 },

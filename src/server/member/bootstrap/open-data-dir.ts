@@ -62,7 +62,7 @@ async function adoptReceivedDatabase(
   await withClosing(present, async () => {
     // If the database is locked, another process runs a member in this directory, and is about to install the snapshot
     // itself.
-    if (!(await present.lock({ flockOnly: true }))) throw new BoltLockedError(dirs.db);
+    if (!(await present.lock())) throw new BoltLockedError(dirs.db);
     // A killed member may not have fsynced the snapshot's WAL record. If that record were lost, there would be a gap
     // between the WAL and the newer database.
     await syncLog(environment, log);

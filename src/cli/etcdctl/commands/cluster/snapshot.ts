@@ -13,8 +13,8 @@ import { isatty } from "node:tty";
 import { CURRENCY_TIMEOUT_MS, checkCurrency, type MemberCalls } from "../../../../client/admin/member-currency.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-sync.ts";
-import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
 import { fileErrorText, isAbsent } from "../../../../io/node/file-error.ts";
+import { takeLock } from "../../../../io/node/file-lock.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
 import { mayFitCompressed } from "../../../../io/node/free-space.ts";
 import { systemPath } from "../../../../io/node/system-path.ts";
@@ -287,8 +287,8 @@ async function openPart(path: string): Promise<FileHandle> {
   };
   for (;;) {
     const file = await open(systemPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600).catch(throwOpenError);
-    const end = await runOnDescriptor("flock", ["-xn", "3"], file.fd);
-    if (end.kind === "exit" && end.status === 1) {
+    // Like etcdctl, save also where files cannot be locked.
+    if (!(await takeLock({ fd: file.fd, path }).catch(() => true))) {
       await file.close();
       throw snapshotError(`could not open ${path}: another snapshot is being saved to it`);
     }
