@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { CloseCode, closeFrame } from "../../src/api/http/websocket-frames.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { json, post, text64 } from "../support/gateway-client.ts";
 import { LineStream, metric } from "../support/http-client.ts";
@@ -147,7 +146,7 @@ test("shutdown does not wait for a WebSocket that has sent nothing, nor treat it
   await once(socket, "data");
   const last = once(socket, "data");
   await withoutLongTimers(() => etcd.close());
-  assert.deepEqual([...(await last)[0]], [...closeFrame(CloseCode.GoingAway)]);
+  assert.deepEqual([...(await last)[0]], [0x88, 2, 1001 >> 8, 1001 & 255]);
   socket.destroy();
   const again = await startEtcd({ dataDir });
   const { leases } = await json(again, "/v3/lease/leases", {});

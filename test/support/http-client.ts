@@ -4,7 +4,6 @@ import { randomBytes } from "node:crypto";
 import { type IncomingMessage, request } from "node:http";
 import { connect as connectH2 } from "node:http2";
 import type { Duplex } from "node:stream";
-import { FrameReader } from "../../src/api/http/websocket-frames.ts";
 
 export interface Answer {
   readonly status: number;
@@ -196,21 +195,16 @@ export class LineStream {
   }
 }
 
-/** Masks the unmasked frames that a server sends, so that the server's own frame reader can parse them. */
+/** Parses the frames that a server sends. */
 class ServerFrames {
   #buffer = Buffer.alloc(0);
-  readonly #reader: FrameReader;
+  readonly #fragments: Buffer[] = [];
+  readonly #onText: (text: string) => void;
+  readonly #onClose: () => void;
 
   constructor(onText: (text: string) => void, onClose: () => void) {
-    this.#reader = new FrameReader(
-      {
-        message: (payload) => onText(Buffer.from(payload).toString()),
-        ping: () => undefined,
-        closed: onClose,
-        failed: onClose,
-      },
-      1 << 30,
-    );
+    this.#onText = onText;
+    this.#onClose = onClose;
   }
 
   push(piece: Uint8Array): void {
@@ -223,9 +217,14 @@ class ServerFrames {
       if (bytes.length < at) return;
       const length = short === 126 ? bytes.readUInt16BE(2) : short === 127 ? Number(bytes.readBigUInt64BE(2)) : short;
       if (bytes.length < at + length) return;
-      const head = Buffer.from(bytes.subarray(0, at));
-      head[1] = head[1]! | 128;
-      this.#reader.push(Buffer.concat([head, Buffer.alloc(4), bytes.subarray(at, at + length)]));
+      const [isFinal, opcode] = [bytes[0]! >= 128, bytes[0]! & 127];
+      // A message is a text frame and its continuations. Anything else ends the stream, as a close frame does.
+      if (opcode !== (this.#fragments.length === 0 ? 1 : 0)) {
+        this.#onClose();
+        return;
+      }
+      this.#fragments.push(bytes.subarray(at, at + length));
+      if (isFinal) this.#onText(Buffer.concat(this.#fragments.splice(0)).toString());
       this.#buffer = bytes.subarray(at + length);
     }
   }

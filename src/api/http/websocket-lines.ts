@@ -1,6 +1,5 @@
 /** Sends each line of a gateway response as one WebSocket text message. Empty lines are skipped. */
 import { contiguous } from "../../base/bytes.ts";
-import { frame, Opcode } from "./websocket-frames.ts";
 
 const LINE_FEED = 10;
 /**
@@ -11,13 +10,11 @@ const LINE_FEED = 10;
 const WAITING_BYTES_MAX = 1024 * 1024;
 
 export class LineFramer {
-  readonly #send: (frame: Uint8Array) => void;
+  readonly #send: (fragment: Uint8Array, isFinal: boolean) => void;
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** True if a fragment of the current line has already been sent. */
-  #isFragmented = false;
 
-  constructor(send: (frame: Uint8Array) => void) {
+  constructor(send: (fragment: Uint8Array, isFinal: boolean) => void) {
     this.#send = send;
   }
 
@@ -45,9 +42,7 @@ export class LineFramer {
   }
 
   #flush(isFinal: boolean): void {
-    const payload = contiguous(this.#waiting.splice(0));
-    this.#send(frame(this.#isFragmented ? Opcode.Continuation : Opcode.Text, payload, isFinal));
+    this.#send(contiguous(this.#waiting.splice(0)), isFinal);
     this.#waitingBytes = 0;
-    this.#isFragmented = !isFinal;
   }
 }

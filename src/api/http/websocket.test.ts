@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
-import { test } from "node:test";
+import { afterEach, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { cpuMs } from "../../../test/support/cpu-time.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
@@ -11,7 +11,6 @@ import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { Charge } from "../../net/transport/socket/charge.ts";
 import { AccessControl } from "./access-control.ts";
 import { webSocketGateway } from "./websocket.ts";
-import { frame, Opcode } from "./websocket-frames.ts";
 
 /** A socket whose writes block until the test unblocks it. */
 class StuckSocket extends Duplex {
@@ -19,8 +18,8 @@ class StuckSocket extends Duplex {
   isStuck = true;
   #next: (() => void) | undefined;
   override _read(): void {}
-  override _write(piece: Buffer, _encoding: string, callback: () => void): void {
-    this.taken.push(piece);
+  override _writev(pieces: { chunk: Buffer }[], callback: () => void): void {
+    this.taken.push(Buffer.concat(pieces.map(({ chunk }) => chunk)));
     if (this.isStuck) this.#next = callback;
     else callback();
   }
@@ -29,6 +28,15 @@ class StuckSocket extends Duplex {
     this.#next?.();
   }
 }
+
+const sockets: StuckSocket[] = [];
+afterEach(() => {
+  for (const socket of sockets.splice(0)) socket.destroy();
+});
+
+/** A short frame from a client, with a mask of zeros. `first` holds the FIN bit and the opcode. */
+const masked = (first: number, text = ""): Buffer =>
+  Buffer.concat([Uint8Array.of(first, 128 | text.length, 0, 0, 0, 0), utf8(text)]);
 
 /** Its timers do not keep the process alive for the 30 s that a client gets to close. */
 const clockWithRealTurns = (): Clock => Object.assign(new HandClock(), { nextTurn: setImmediate });
@@ -46,6 +54,7 @@ function opened(
     isAuthEnabled: () => false,
   };
   const socket = new StuckSocket();
+  sockets.push(socket);
   const headers: Record<string, string> = {
     connection: "Upgrade",
     upgrade: "websocket",
@@ -79,11 +88,7 @@ function opened(
 
 test("pongs do not pile up for a client that does not read, and only its latest ping gets one", async () => {
   const { socket } = opened();
-  for (let i = 0; i < 2000; i++) {
-    const ping = frame(Opcode.Ping, utf8(`${i}`.padEnd(100, ".")));
-    ping[1] = ping[1]! | 128;
-    socket.push(Buffer.concat([ping.subarray(0, 2), Buffer.alloc(4), ping.subarray(2)]));
-  }
+  for (let i = 0; i < 2000; i++) socket.push(masked(0x89, `${i}`.padEnd(100, ".")));
   await nextTurn();
   assert.ok(socket.writableLength < 100_000, `${socket.writableLength} bytes wait`);
   socket.goOn();
@@ -137,6 +142,47 @@ test("reading from the socket pauses while the method does not consume messages"
   }
   assert.notEqual(socket.readableLength, 0);
   socket.destroy();
+});
+
+test("fragments are reassembled even with a ping between them, and a close frame cancels the request", async () => {
+  const { socket, exchange } = opened();
+  socket.push(
+    Buffer.concat([masked(0x01, "he"), masked(0x89, "!"), masked(0x80, "llo"), masked(0x88), masked(0x81, "x")]),
+  );
+  let body = "";
+  for await (const chunk of exchange.bodyStream()) body += Buffer.from(chunk);
+  assert.deepEqual([body, exchange.cancelled], ["hello\n", true]);
+});
+
+for (const [fault, bytes, code] of [
+  ["a frame without a mask", Uint8Array.of(0x81, 1, 0x31), 1002],
+  ["the header of a message that is too large", Uint8Array.of(0x81, 128 | 126, 1001 >> 8, 1001 & 255), 1009],
+] as const)
+  test(`${fault} cancels the request and closes with ${code}`, async () => {
+    const { socket, exchange } = opened();
+    socket.goOn();
+    socket.push(bytes);
+    await nextTurn();
+    assert.deepEqual([...socket.taken.at(-1)!], [0x88, 2, code >> 8, code & 255]);
+    assert.deepEqual([exchange.cancelled, socket.writableEnded], [true, true]);
+  });
+
+test("incomplete frames and messages are charged to the client until they are consumed", async (t) => {
+  const { socket, exchange } = opened();
+  const set = t.mock.method(exchange.charge, "set");
+  const chargeAfter = async (bytes: Uint8Array): Promise<number> => {
+    socket.push(new Uint8Array(bytes));
+    await nextTurn();
+    return set.mock.calls.at(-1)!.arguments[1];
+  };
+  const [first, last] = [masked(0x01, "x".repeat(100)), masked(0x80, "y".repeat(100))];
+  assert.equal(await chargeAfter(first), 100 + 256);
+  assert.equal(await chargeAfter(last.subarray(0, 6)), 100 + 256 + 6);
+  assert.equal(await chargeAfter(last.subarray(6, 56)), 100 + 256 + 6 + 50 + 256);
+  assert.equal(await chargeAfter(last.subarray(56)), 201 + 2 * 128);
+  const body = exchange.bodyStream()[Symbol.asyncIterator]();
+  for (let i = 0; i < 2; i++) await body.next();
+  assert.equal(await chargeAfter(masked(0x8a)), 0);
 });
 
 test("after a rejected handshake the connection closes when the client does, even with unread bytes", async () => {

@@ -4,12 +4,15 @@
  * message. Browsers cannot set headers on a WebSocket, so the token comes in `Sec-WebSocket-Protocol: Bearer, <token>`
  * or in the cookie `token`.
  */
-import { createHash } from "node:crypto";
+import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
+import type { ServerOptions, WebSocket, WebSocketServer } from "ws";
 import { utf8 } from "../../base/bytes.ts";
 import { Fifo } from "../../base/collections/fifo.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { packageRequire } from "../../io/package-files.ts";
 import { Drained } from "../../net/transport/http/drained.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { UpgradeHandler, UpgradeRequest } from "../../net/transport/http/upgrade.ts";
@@ -17,16 +20,20 @@ import type { Charge } from "../../net/transport/socket/charge.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 import { closeWithin } from "../../net/transport/socket/lingering-close.ts";
 import { type AccessControl, rewritten } from "./access-control.ts";
-import { CloseCode, closeFrame, FrameReader, frame, Opcode } from "./websocket-frames.ts";
 import { LineFramer } from "./websocket-lines.ts";
 
-/** The constant that is hashed into Sec-WebSocket-Accept (RFC 6455 section 1.3). */
-const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+/** Status codes of a close frame (RFC 6455 section 7.4.1). */
+const CloseCode = { Normal: 1000, GoingAway: 1001 } as const;
+const BAD_REQUEST =
+  "HTTP/1.1 400 Bad Request\r\nSec-Websocket-Version: 13\r\nContent-Type: text/plain; charset=utf-8\r\n" +
+  "Content-Length: 12\r\nConnection: close\r\n\r\nBad Request\n";
 const NEWLINE = Uint8Array.of(10);
 /** Reading from the socket pauses when the queue of received input is longer than this. */
 const QUEUE_MAX = 64;
 /** The memory overhead of each entry in the input queue. One socket read can hold ten thousand empty messages. */
 const QUEUED_OVERHEAD_BYTES = 128;
+/** The memory overhead of each socket read or fragment that is kept for an incomplete message. */
+const PART_OVERHEAD_BYTES = 256;
 /** A socket read of this size can hold thousands of frames, so the next read waits for the next turn. */
 const FULL_READ_BYTES = 16_384;
 /** How long the client has to close the connection after the server has sent everything. */
@@ -43,6 +50,7 @@ export interface WebSocketOptions {
 
 /** Returns a handler that accepts WebSocket handshakes under /v3/. Other requests continue as plain HTTP. */
 export function webSocketGateway(options: WebSocketOptions): UpgradeHandler {
+  let server: WebSocketServer | undefined;
   return (upgrade) => {
     const request = { ...upgrade, path: rewritten(upgrade.path) };
     if (!request.path.startsWith("/v3/") || request.method !== "GET") return false;
@@ -50,18 +58,18 @@ export function webSocketGateway(options: WebSocketOptions): UpgradeHandler {
       return false;
     // Decline the upgrade. The plain HTTP handler then rejects the request with the usual error.
     if (options.access.refusal(request) !== undefined) return false;
+    try {
+      server ??= webSocketServer(options.messageBytesMax);
+    } catch (error) {
+      // A bundled server may have no node_modules. A client's request must not stop it.
+      options.logger.warn("failed to load the package ws", { error: reasonOf(error) });
+      return false;
+    }
     // Resume reading, because a paused socket does not notice that the client has closed.
     request.socket.once("finish", () => closeWithin(request.socket.resume(), CLOSE_TIMEOUT_MS, options.clock));
-    const key = request.header("sec-websocket-key") ?? "";
-    if (request.header("sec-websocket-version") !== "13" || !/^[A-Za-z0-9+/]{22}==$/.test(key)) {
-      request.socket.end(
-        "HTTP/1.1 400 Bad Request\r\nSec-Websocket-Version: 13\r\nContent-Type: text/plain; charset=utf-8\r\n" +
-          "Content-Length: 12\r\nConnection: close\r\n\r\nBad Request\n",
-      );
-      return true;
-    }
-    request.socket.write(handshake(key, request.header("sec-websocket-protocol") ?? ""));
-    options.gateway(new WebSocketExchange(request, options));
+    server.handleUpgrade(handshakeOf(request), request.socket, Buffer.alloc(0), (webSocket) =>
+      options.gateway(new WebSocketExchange(request, webSocket, options)),
+    );
     return true;
   };
 }
@@ -70,12 +78,51 @@ function hasToken(value: string | undefined, token: string): boolean {
   return (value ?? "").split(",").some((each) => each.trim().toLowerCase() === token);
 }
 
-function handshake(key: string, protocol: string): string {
-  const accept = createHash("sha1")
-    .update(key + ACCEPT_GUID)
-    .digest("base64");
-  const chosen = protocol.startsWith("Bearer") ? "Sec-WebSocket-Protocol: Bearer\r\n" : "";
-  return `HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n${chosen}\r\n`;
+function webSocketServer(maxPayload: number): WebSocketServer {
+  const ws = packageRequire(import.meta.url)("ws") as typeof import("ws");
+  const options: ServerOptions & { closeTimeout: number } = {
+    noServer: true,
+    clientTracking: false,
+    maxPayload,
+    autoPong: false,
+    // Like etcd, leave invalid text to the JSON parser.
+    skipUTF8Validation: true,
+    // This timer would also run while a slow client reads the last response. CLOSE_TIMEOUT_MS starts after that.
+    closeTimeout: 2 ** 31 - 1,
+  };
+  return new ws.WebSocketServer(options).on("wsClientError", (_error, socket) => socket.end(BAD_REQUEST));
+}
+
+/** The request as `ws` gets it. Unlike etcd, `ws` would accept version 8, and refuse some characters in a token. */
+function handshakeOf(request: UpgradeRequest): IncomingMessage {
+  const headers = {
+    upgrade: "websocket",
+    "sec-websocket-key": request.header("sec-websocket-key"),
+    "sec-websocket-version": request.header("sec-websocket-version") === "13" ? "13" : undefined,
+    "sec-websocket-protocol": request.header("sec-websocket-protocol")?.startsWith("Bearer") ? "Bearer" : undefined,
+  };
+  return { method: "GET", headers } as IncomingMessage;
+}
+
+/** The private fields in which `ws` keeps an incomplete message. The tests fail if a new version changes them. */
+interface Receiver {
+  /** The socket reads that were not parsed yet, of which the first may be a part. */
+  readonly _buffers: readonly Buffer[];
+  readonly _bufferedBytes: number;
+  readonly _fragments: readonly Buffer[];
+  readonly _messageLength: number;
+  /** The current frame's masking key, which keeps its whole socket read in memory. */
+  readonly _mask: Buffer | undefined;
+}
+
+/** The memory that is held for an incomplete message. */
+function receivedBytes(webSocket: WebSocket): number {
+  const { _buffers, _bufferedBytes, _fragments, _messageLength, _mask } = (
+    webSocket as unknown as { _receiver: Receiver }
+  )._receiver;
+  const parsedBytes =
+    (_buffers[0]?.byteOffset ?? 0) + (_mask?.buffer === _buffers[0]?.buffer ? 0 : (_mask?.buffer.byteLength ?? 0));
+  return parsedBytes + _bufferedBytes + _messageLength + PART_OVERHEAD_BYTES * (_buffers.length + _fragments.length);
 }
 
 /** Returns the handshake's token as the value of an Authorization header. */
@@ -105,7 +152,7 @@ class WebSocketExchange implements HttpExchange {
   readonly #drained: Drained;
   /** The payload of the latest ping whose pong has not been sent yet. */
   #ping: Uint8Array | undefined;
-  readonly #reader: FrameReader;
+  readonly #webSocket: WebSocket;
   readonly #queue: Fifo<Uint8Array>;
   #queuedBytes: number;
   /**
@@ -118,7 +165,7 @@ class WebSocketExchange implements HttpExchange {
   readonly #lines: LineFramer;
   #ended: boolean;
 
-  constructor(request: UpgradeRequest, options: WebSocketOptions) {
+  constructor(request: UpgradeRequest, webSocket: WebSocket, options: WebSocketOptions) {
     this.path = request.path;
     this.query = request.query;
     this.connection = request.connection;
@@ -130,39 +177,32 @@ class WebSocketExchange implements HttpExchange {
     this.#socket = request.socket;
     this.#drained = new Drained(request.socket);
     this.#ping = undefined;
+    this.#webSocket = webSocket;
     this.#queue = new Fifo();
     this.#queuedBytes = 0;
     this.#state = "idle";
     this.#inputEnded = false;
     this.#wake = undefined;
-    this.#lines = new LineFramer((bytes) => void this.#socket.write(bytes));
+    this.#lines = new LineFramer((fragment, fin) => webSocket.send(fragment, { binary: false, fin }));
     this.#ended = false;
-    this.#reader = new FrameReader(
-      {
-        message: (payload) => this.#onMessage(payload),
-        ping: (payload) => this.#onPing(payload),
-        closed: () => this.#close(CloseCode.Normal),
-        failed: (code) => {
-          options.logger.warn("error reading websocket message", {
-            "remote-addr": this.connection.remoteAddress,
-            code,
-          });
-          this.#close(code);
-        },
-      },
-      options.messageBytesMax,
-    );
+    // Copy each payload, because it is a view that would keep a whole socket read in memory.
+    webSocket.on("message", (payload: Buffer) => this.#onMessage(new Uint8Array(payload)));
+    webSocket.on("ping", (payload) => this.#onPing(new Uint8Array(payload)));
+    webSocket.on("error", (error) => {
+      const fields = { "remote-addr": this.connection.remoteAddress, error: error.message };
+      options.logger.warn("error reading websocket message", fields);
+      this.#onDisconnect();
+    });
+    // `ws` parses a chunk between these two listeners. The pongs for all its pings then go out in one write.
+    this.#socket.prependListener("data", () => this.#socket.cork());
     this.#socket.on("data", (chunk: Uint8Array) => {
-      // Cork the socket, so that the pongs for all pings in this chunk go out in one write.
-      this.#socket.cork();
-      this.#reader.push(chunk);
       this.#socket.uncork();
+      if (webSocket.readyState !== webSocket.OPEN) this.#onDisconnect();
       this.#countFrames();
       if (chunk.length >= FULL_READ_BYTES) this.#pauseForTurn(options.clock);
     });
     this.#socket.on("error", () => this.#onDisconnect());
     this.#socket.on("close", () => this.#onDisconnect());
-    this.#socket.on("end", () => this.#socket.end());
     request.whenDraining(() => this.#dismissIfIdle());
   }
 
@@ -172,16 +212,19 @@ class WebSocketExchange implements HttpExchange {
     // Do not wait for the client to close: there is no response that a TCP reset could discard.
     this.#socket.once("finish", () => this.#socket.destroy());
     this.#close(CloseCode.GoingAway);
+    this.#onDisconnect();
   }
 
   #countFrames(): void {
-    this.charge.set("frames", this.#reader.heldBytes + this.#queuedBytes + QUEUED_OVERHEAD_BYTES * this.#queue.length);
+    const queuedBytes = this.#queuedBytes + QUEUED_OVERHEAD_BYTES * this.#queue.length;
+    this.charge.set("frames", receivedBytes(this.#webSocket) + queuedBytes);
   }
 
   #pauseForTurn(clock: Clock): void {
-    this.#socket.pause();
+    this.#webSocket.pause();
     clock.nextTurn(() => {
-      if (this.#ended || this.#queue.length <= QUEUE_MAX) this.#socket.resume();
+      if (this.#ended) this.#socket.resume();
+      else if (this.#queue.length <= QUEUE_MAX) this.#webSocket.resume();
     });
   }
 
@@ -191,7 +234,7 @@ class WebSocketExchange implements HttpExchange {
     this.#queue.push(payload);
     this.#queue.push(NEWLINE);
     this.#queuedBytes += payload.length + NEWLINE.length;
-    if (this.#queue.length > QUEUE_MAX) this.#socket.pause();
+    if (this.#queue.length > QUEUE_MAX) this.#webSocket.pause();
     this.#wakeUp();
   }
 
@@ -204,7 +247,7 @@ class WebSocketExchange implements HttpExchange {
     this.#ping = payload;
     if (isWaiting) return;
     const sendPong = (): void => {
-      if (!this.#ended) this.#socket.write(frame(Opcode.Pong, this.#ping!));
+      if (!this.#ended) this.#webSocket.pong(this.#ping);
       this.#ping = undefined;
     };
     if (this.#socket.writableNeedDrain) this.#drained.wait().then(sendPong, () => this.#onDisconnect());
@@ -217,10 +260,10 @@ class WebSocketExchange implements HttpExchange {
     wake?.();
   }
 
-  /** Sends a close frame and cancels the request, after a client's close, a protocol error or a server shutdown. */
-  #close(code: CloseCode): void {
-    if (!this.#ended) this.#socket.end(closeFrame(code));
-    this.#onDisconnect();
+  /** Sends a close frame and ends the output, without waiting for the client's close frame. */
+  #close(code: number): void {
+    this.#webSocket.close(code);
+    this.#socket.end();
   }
 
   #onDisconnect(): void {
@@ -254,7 +297,7 @@ class WebSocketExchange implements HttpExchange {
       if (chunk !== undefined) {
         this.#queuedBytes -= chunk.length;
         this.#countFrames();
-        if (this.#queue.length === 0) this.#socket.resume();
+        if (this.#queue.length === 0) this.#webSocket.resume();
         yield chunk;
       } else if (this.#state === "dismissed") throw new ClientGoneError("the server stops");
       else if (this.#inputEnded) return;
@@ -275,6 +318,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   write(chunk: Uint8Array): Promise<void> {
+    if (this.#webSocket.readyState !== this.#webSocket.OPEN) this.#onDisconnect();
     if (this.#ended) return Promise.reject(new ClientGoneError("the client went away"));
     this.#lines.push(chunk);
     return this.#socket.writableNeedDrain ? this.#drained.wait() : Promise.resolve();
@@ -286,7 +330,7 @@ class WebSocketExchange implements HttpExchange {
     this.#ended = true;
     this.#inputEnded = true;
     this.#wakeUp();
-    this.#socket.end(closeFrame(CloseCode.Normal));
+    this.#close(CloseCode.Normal);
     this.#socket.resume();
   }
 
