@@ -11,11 +11,7 @@ import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
-import {
-  loadNativeBcrypt,
-  loadPortableBcrypt,
-  PasswordHasher,
-} from "../../src/server/services/auth/password-hasher.ts";
+import { BCRYPT, PasswordHasher } from "../../src/server/services/auth/password-hasher.ts";
 import { createTokenProvider } from "../../src/server/services/auth/token-options.ts";
 import type { TokenProvider } from "../../src/server/services/auth/token-provider.ts";
 import { type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
@@ -84,13 +80,11 @@ test("etcd accepts a JWT that we signed, and rejects a foreign one", { skip }, a
 });
 
 test("etcd accepts logins against our bcrypt hashes", { skip }, async () => {
-  for (const bcrypt of [loadNativeBcrypt(), loadPortableBcrypt()]) {
-    const passwords = new PasswordHasher({ bcrypt, random: new NodeRandom(), logger: SILENT_LOGGER, cost: 5 });
-    const hash = Buffer.from(await passwords.hash(`by ${bcrypt.name}`)).toString("base64");
-    const root = (await login("root", "rootpw")) as string;
-    // Without a plain password, etcd stores the given hash unchanged.
-    await post("/v3/auth/user/changepw", { name: "alice", hashedPassword: hash }, root);
-    assert.equal(typeof (await login("alice", `by ${bcrypt.name}`)), "string", bcrypt.name);
-    assert.equal(await login("alice", "first"), undefined);
-  }
+  const passwords = new PasswordHasher({ bcrypt: BCRYPT, random: new NodeRandom(), logger: SILENT_LOGGER, cost: 5 });
+  const hash = Buffer.from(await passwords.hash("second")).toString("base64");
+  const root = (await login("root", "rootpw")) as string;
+  // Without a plain password, etcd stores the given hash unchanged.
+  await post("/v3/auth/user/changepw", { name: "alice", hashedPassword: hash }, root);
+  assert.equal(typeof (await login("alice", "second")), "string");
+  assert.equal(await login("alice", "first"), undefined);
 });

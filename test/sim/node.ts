@@ -28,7 +28,6 @@ import type { SeededRandom } from "./random.ts";
 
 /** Real bcrypt takes real time and a thread pool, so here a hash is a prefix plus the password. */
 const TOY_BCRYPT: Bcrypt = {
-  name: "toy",
   hash: (password) => Promise.resolve(`toy:${password}`),
   hashSync: (password) => `toy:${password}`,
   compare: (password, hash) => Promise.resolve(hash === `toy:${password}`),

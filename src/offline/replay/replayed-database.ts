@@ -318,13 +318,13 @@ export class ReplayedDatabase {
 
 /** Login tokens are not stored in the database, so replay drops them. */
 function offlineTokens(): TokenKeeper {
-  const bcrypt = () => packageRequire(import.meta.url)("bcryptjs") as typeof import("bcryptjs").default;
+  const bcrypt = () => packageRequire(import.meta.url)("@node-rs/bcrypt") as typeof import("@node-rs/bcrypt");
   return {
     enable: () => undefined,
     disable: () => undefined,
     invalidateUser: () => undefined,
     assign: () => "",
-    hashLegacyPassword: (password) => utf8(bcrypt().hashSync(password)),
+    hashLegacyPassword: (password) => utf8(bcrypt().hashSync(password, 10)),
   };
 }
 

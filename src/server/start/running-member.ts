@@ -31,7 +31,7 @@ import { checkV2Keys } from "../member/v2-check.ts";
 import { resourceMetricsMethod } from "../monitoring/resource-families.ts";
 import { AuditLog } from "../services/audit/audit-log.ts";
 import { tokenKeeper } from "../services/auth/authenticator.ts";
-import { type Bcrypt, lazyBcrypt, PasswordHasher } from "../services/auth/password-hasher.ts";
+import { BCRYPT, type Bcrypt, PasswordHasher } from "../services/auth/password-hasher.ts";
 import type { AppliedIndex } from "../services/auth/simple-tokens.ts";
 import { createTokenProvider } from "../services/auth/token-options.ts";
 import {
@@ -73,7 +73,7 @@ export async function runMember(
   },
 ): Promise<RunningMember> {
   const { random, logger } = machine;
-  const { network = NO_NETWORK, onEnd, tracer, bcrypt = lazyBcrypt(logger) } = options;
+  const { network = NO_NETWORK, onEnd, tracer, bcrypt = BCRYPT } = options;
   let member: Member | undefined;
   const clock = failOnDiskErrors(machine.clock, (error) => member?.state.backend.fail(error));
   const platform = { ...machine, clock };

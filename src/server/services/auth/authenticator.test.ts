@@ -14,7 +14,7 @@ import type { ConnectionInfo } from "../../../net/transport/socket/connection-in
 import { base64 } from "../../../proto/base64.ts";
 import { AuthUserAddRequest } from "../../../proto/generated/rpc.ts";
 import { Authenticator, type LoginServer, tokenKeeper } from "./authenticator.ts";
-import { type Bcrypt, loadNativeBcrypt, loadPortableBcrypt, PasswordHasher } from "./password-hasher.ts";
+import { BCRYPT, type Bcrypt, PasswordHasher } from "./password-hasher.ts";
 import type { TokenProvider } from "./token-provider.ts";
 import { VerifiedCredentials } from "./verified-credentials.ts";
 
@@ -257,29 +257,26 @@ test("certificates identify callers only with --client-cert-auth, without a toke
   assert.equal(identify({}, { ...tls, authorized: false }), undefined);
 });
 
-test("the native and JavaScript bcrypt verify each other's hashes, and Go's", async () => {
+test("bcrypt verifies its own hashes, and Go's", async () => {
   // Written by a real etcd for the password "pw".
   const go = "$2a$04$OjFPKpcB7smG017E4qKTb.7Enqyo8/E0zjP6pP0Jzj6Rcbtux0Cy.";
-  const implementations = [loadPortableBcrypt(), loadNativeBcrypt()];
-  for (const one of implementations) {
-    assert.equal(await one.compare("pw", go), true, one.name);
-    assert.equal(await one.compare("pW", go), false, one.name);
-    assert.equal(await one.compare("pw", "no hash"), false, one.name);
-    const hash = await one.hash("sesame", randomBytes(16), 4);
-    assert.match(hash, /^\$2a\$04\$.{53}$/);
-    assert.equal(one.hashSync("sesame", randomBytes(16), 4), hash, "the salt is the caller's");
-    for (const other of implementations) assert.equal(await other.compare("sesame", hash), true);
-  }
+  assert.equal(await BCRYPT.compare("pw", go), true);
+  assert.equal(await BCRYPT.compare("pW", go), false);
+  assert.equal(await BCRYPT.compare("pw", "no hash"), false);
+  const hash = await BCRYPT.hash("sesame", randomBytes(16), 4);
+  assert.match(hash, /^\$2a\$04\$.{53}$/);
+  assert.equal(BCRYPT.hashSync("sesame", randomBytes(16), 4), hash, "the salt is the caller's");
+  assert.equal(await BCRYPT.compare("sesame", hash), true);
 });
 
 test("a hash that was stored with a trailing newline still verifies, as in etcd", async () => {
-  const passwords = new PasswordHasher({ bcrypt: loadNativeBcrypt(), random, logger: silent(), cost: 4 });
+  const passwords = new PasswordHasher({ bcrypt: BCRYPT, random, logger: silent(), cost: 4 });
   const line = utf8(`${utf8Text(await passwords.hash("sesame"))}\n`);
   assert.deepEqual([await passwords.compare("sesame", line), await passwords.compare("sesam", line)], [true, false]);
 });
 
 test("new passwords over 72 bytes are rejected as in Go's bcrypt, and an invalid cost becomes the default", async () => {
-  const passwords = new PasswordHasher({ bcrypt: loadNativeBcrypt(), random, logger: silent(), cost: 3 });
+  const passwords = new PasswordHasher({ bcrypt: BCRYPT, random, logger: silent(), cost: 3 });
   assert.equal(passwords.cost, 10);
   assert.equal(logged.length, 1);
   await assert.rejects(passwords.hash("\u00e9".repeat(37)), /^EtcdError: bcrypt: password length exceeds 72 bytes$/);

@@ -1,9 +1,7 @@
 /**
- * Runs bcrypt without blocking the event loop: with the native addon in the thread pool or, if the addon does not load,
- * with a JavaScript implementation that works in time slices. At most `active` hashes run concurrently, so that logins
- * never starve file writes of pool threads. At most `waiting` are queued. Beyond that, a request from the host with the
- * most queued requests is rejected with etcd's "too many requests". A request whose client disconnects leaves the
- * queue.
+ * Runs bcrypt in the thread pool. At most `active` hashes run concurrently, so that logins never starve file writes of
+ * pool threads. At most `waiting` are queued. Beyond that, a request from the host with the most queued requests is
+ * rejected with etcd's "too many requests". A request whose client disconnects leaves the queue.
  *
  * As in Go, hashes have the prefix $2a$ and passwords are limited to 72 bytes. A longer password cannot be set, and is
  * truncated for comparison.
@@ -12,14 +10,11 @@
 import { utf8, utf8Text } from "../../../base/bytes.ts";
 import type { QueuedCaller } from "../../../base/cancellation.ts";
 import { textError } from "../../../base/errors/etcd-error.ts";
-import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { packageRequire } from "../../../io/package-files.ts";
 import type { Random } from "../../../io/random.ts";
 import { Semaphore } from "../../../io/semaphore.ts";
-
-const require = packageRequire(import.meta.url);
 
 const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;
@@ -30,61 +25,23 @@ const HASH_BYTES = 60;
 
 /** A bcrypt implementation. The caller supplies the salt. */
 export interface Bcrypt {
-  readonly name: string;
   hash(password: string, salt: Uint8Array, cost: number): Promise<string>;
   hashSync(password: string, salt: Uint8Array, cost: number): string;
   compare(password: string, hash: string): Promise<boolean>;
 }
 
-/**
- * Returns the native bcrypt, or the JavaScript one as a fallback. Loading is deferred to the first use, because most
- * members never see a password and it saves 10 ms of CPU at startup.
- */
-export function lazyBcrypt(logger: Logger): Bcrypt {
-  let loaded: Bcrypt | undefined;
-  const load = (): Bcrypt => {
-    if (loaded !== undefined) return loaded;
-    try {
-      loaded = loadNativeBcrypt();
-    } catch (error) {
-      logger.warn("native bcrypt is not available; password checks will be slow", { error: reasonOf(error) });
-      loaded = loadPortableBcrypt();
-    }
-    return loaded;
-  };
-  return {
-    name: "lazy",
-    hash: (...args) => load().hash(...args),
-    hashSync: (...args) => load().hashSync(...args),
-    compare: (...args) => load().compare(...args),
-  };
-}
+/** Loads the add-on at its first use. Most members never see a password, and so save 10 ms of CPU at startup. */
+const addOn = () => packageRequire(import.meta.url)("@node-rs/bcrypt") as typeof import("@node-rs/bcrypt");
 
-export function loadNativeBcrypt(): Bcrypt {
-  const native = require("@node-rs/bcrypt") as typeof import("@node-rs/bcrypt");
-  return {
-    name: "native",
-    hash: async (password, salt, cost) => withGoPrefix(await native.hash(password, cost, salt)),
-    hashSync: (password, salt, cost) => withGoPrefix(native.hashSync(password, cost, salt)),
-    compare: (password, hash) => native.verify(password, hash),
-  };
-}
+export const BCRYPT: Bcrypt = {
+  hash: async (password, salt, cost) => withGoPrefix(await addOn().hash(password, cost, salt)),
+  hashSync: (password, salt, cost) => withGoPrefix(addOn().hashSync(password, cost, salt)),
+  compare: (password, hash) => addOn().verify(password, hash),
+};
 
 /** Replaces the addon's prefix $2b$ with Go's $2a$. The hash itself is the same. */
 function withGoPrefix(hash: string): string {
   return `$2a$${hash.slice(4)}`;
-}
-
-export function loadPortableBcrypt(): Bcrypt {
-  const portable = require("bcryptjs") as typeof import("bcryptjs").default;
-  const saltText = (salt: Uint8Array, cost: number): string =>
-    `$2a$${String(cost).padStart(2, "0")}$${portable.encodeBase64([...salt], SALT_BYTES)}`;
-  return {
-    name: "portable",
-    hash: (password, salt, cost) => portable.hash(password, saltText(salt, cost)),
-    hashSync: (password, salt, cost) => portable.hashSync(password, saltText(salt, cost)),
-    compare: async (password, hash) => hash.length === 60 && (await portable.compare(password, hash)),
-  };
 }
 
 export interface PasswordHasherOptions {
