@@ -2,8 +2,7 @@
  * Base64 (RFC 4648) as Go's protobuf JSON uses it. Encoding uses the standard alphabet with padding; decoding also
  * accepts the URL-safe alphabet.
  */
-import { latin1 } from "../base/bytes.ts";
-import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
+import { base64Slice, lenientBase64Bytes } from "../base/platform.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const DECODE: Int8Array = new Int8Array(128).fill(-1);
@@ -14,7 +13,7 @@ const PAD = 61; // The character "=".
 const NATIVE_LENGTH_MIN = 256;
 
 export function base64(bytes: Uint8Array): string {
-  return base64Slice?.call(bytes, 0, bytes.length) ?? btoa(latin1(bytes));
+  return base64Slice.call(bytes, 0, bytes.length);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { RestoreOrigin } from "../backup/lineage/origin.ts";
 import { idHex, utf8 } from "../base/bytes.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
 import { goQuote } from "../base/go/go-quote.ts";
-import { sha1Id } from "../base/sha1.ts";
+import { sha1Id } from "../base/platform.ts";
 import type { Member } from "../core/membership/member.ts";
 import { EntryType } from "../proto/generated/raft.ts";
 import type { MemberFiles } from "./stopped-member.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { createRequire } from "node:module";
 import { test } from "node:test";
-import { crc32c, IS_NATIVE } from "./crc32c.ts";
+import { crc32c } from "./crc32c.ts";
 
 /** The definition of CRC32C, one bit at a time. It shares no code with either implementation. */
 function bitwise(bytes: Uint8Array, seed = 0): number {
@@ -13,7 +14,11 @@ function bitwise(bytes: Uint8Array, seed = 0): number {
 }
 
 test("the CRC32C addon loads, so that the comparison below covers it", () => {
-  assert.ok(IS_NATIVE, "@node-rs/crc32 did not load");
+  const loaded = Object.keys(createRequire(import.meta.url).cache);
+  assert.ok(
+    loaded.some((path) => /crc32.*\.node$/.test(path)),
+    "@node-rs/crc32 did not load",
+  );
 });
 
 test("crc32c() matches the definition for short and long inputs, with and without a seed", () => {

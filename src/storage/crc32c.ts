@@ -10,16 +10,11 @@ const NATIVE_BYTES_MIN = 128;
 
 const native = loadNative();
 
-/** Whether the addon is loaded. */
-export const IS_NATIVE: boolean = native !== undefined;
-
 function loadNative(): Crc32c | undefined {
   try {
-    const addon = packageRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: Crc32c };
-    // Use the addon only if it computes a known test vector correctly.
-    return addon.crc32c?.(new Uint8Array(32)) === 0x8a9136aa ? addon.crc32c : undefined;
+    return (packageRequire(import.meta.url)("@node-rs/crc32") as { crc32c: Crc32c }).crc32c;
   } catch {
-    return undefined; // No prebuilt addon for this platform: use the TypeScript version.
+    return undefined; // A bundled server may have no node_modules.
   }
 }
 

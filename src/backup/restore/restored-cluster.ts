@@ -5,7 +5,7 @@
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import { sha1Id } from "../../base/sha1.ts";
+import { sha1Id } from "../../base/platform.ts";
 import { createMember, isStarted, type Member, memberId, membersById } from "../../core/membership/member.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { sha256 } from "../archive/envelope.ts";

@@ -3,7 +3,7 @@
  * (docs/internals/self-repair.md). An address alone proves nothing: it may be mistyped, or reused by another cluster.
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
-import { sha1Id } from "../../base/sha1.ts";
+import { sha1Id } from "../../base/platform.ts";
 import { staticMembers } from "./bootstrap-members.ts";
 import { isStarted, type Member, memberId } from "./member.ts";
 

@@ -10,7 +10,7 @@
  */
 
 import { utf8 } from "../../base/bytes.ts";
-import { sha1Id } from "../../base/sha1.ts";
+import { sha1Id } from "../../base/platform.ts";
 import {
   isJsonObject,
   type JsonObject,

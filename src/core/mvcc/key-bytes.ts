@@ -1,5 +1,5 @@
 /** Compares and copies key bytes, four at a time. For typical key lengths this is faster than a native call. */
-import { latin1Between, latin1Bytes } from "../../base/bytes.ts";
+import { latin1Between } from "../../base/bytes.ts";
 import { latin1Write } from "../../base/platform.ts";
 
 /** From this length on, a view and a native copy are faster than a loop. */
@@ -14,7 +14,6 @@ let scratchKey = "";
 /** A view that starts with the bytes of a latin1 key. Valid until the next call of this or {@link joinKey}. */
 export function viewOfKey(key: string): DataView {
   if (key === scratchKey) return scratch;
-  if (latin1Write === undefined) return new DataView(latin1Bytes(key).buffer);
   const bytes = key.length <= SCRATCH_BYTES ? scratchBytes : new Uint8Array(key.length);
   latin1Write.call(bytes, key, 0, key.length);
   if (bytes !== scratchBytes) return new DataView(bytes.buffer);
