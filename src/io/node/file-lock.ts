@@ -17,7 +17,7 @@ const [READ_LOCK, WRITE_LOCK, NO_LOCK] = [wholeFile(0), wholeFile(1), wholeFile(
 /** The errors that mean that another lock is in the way. */
 const CONFLICTS: readonly (string | undefined)[] = ["EAGAIN", "EACCES"];
 
-/** Takes the lock without waiting. Resolves to false if it is held through another descriptor. Rejects with FileError. */
+/** Takes the lock without waiting. Resolves to false if another descriptor holds it. Rejects with FileError. */
 export async function takeLock({ fd, path }: { fd: number; path: string }, shared = false): Promise<boolean> {
   const flock = async (): Promise<boolean> => {
     const { code } = await callC("flock", fd, (shared ? LOCK_SH : LOCK_EX) | LOCK_NB);
