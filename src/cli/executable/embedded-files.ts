@@ -10,6 +10,8 @@ import type { EmbeddedFiles } from "../../io/package-files.ts";
  */
 const ROOT = "file:///dev/null/etcd-ts/";
 const MFD_CLOEXEC = 1;
+/** RTLD_LAZY and RTLD_NODELETE. The add-on of ffi-rs crashes if it is unloaded when a worker thread exits. */
+const DLOPEN_FLAGS = 0x1001;
 
 /** The part of `node:ffi` that is used here. */
 interface Ffi {
@@ -53,6 +55,6 @@ function loadAddon(name: string): unknown {
   if (fd < 0) throw new Error(`cannot load ${name}: memfd_create failed`);
   writeFileSync(fd, asset(`libraries/${name}`));
   const addon = { exports: {} };
-  process.dlopen(addon, `/proc/self/fd/${fd}`);
+  process.dlopen(addon, `/proc/self/fd/${fd}`, DLOPEN_FLAGS);
   return addon.exports;
 }

@@ -76,7 +76,12 @@ function loadAddOn(): Ffi {
   let failure: unknown;
   for (const abi of TARGET.startsWith("linux") ? ["-gnu", "-musl", "-gnueabihf"] : [""]) {
     try {
-      return packageRequire((require as NodeJS.Require).resolve("ffi-rs"))(`@yuuang/ffi-rs-${TARGET}${abi}`) as Ffi;
+      const besideWrapper = packageRequire((require as NodeJS.Require).resolve("ffi-rs")) as NodeJS.Require;
+      const path = besideWrapper.resolve(`@yuuang/ffi-rs-${TARGET}${abi}`);
+      const addOn = require(path) as Ffi;
+      // Keep it loaded. Node unloads an add-on with the last worker thread that uses it, and this one then crashes.
+      addOn.open({ library: `${LIBRARY}-add-on`, path });
+      return addOn;
     } catch (error) {
       failure ??= error;
     }
