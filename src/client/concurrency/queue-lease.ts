@@ -95,7 +95,8 @@ export class QueueLease {
       if (isInDoubt && key?.isShared !== true) place.key = {};
       throw error;
     } finally {
-      if (mayHaveJoined && !this.#isOwn) lease.lookOut(this.#placeName, LATE_MS_MAX, () => this.#removeStray());
+      if (mayHaveJoined && !this.#isOwn)
+        lease.onRenewalsWithin(this.#placeName, LATE_MS_MAX, () => this.#removeStray());
     }
   }
 

@@ -167,7 +167,7 @@ export class ConnectionPool {
   }
 
   /** Makes this channel the next in round-robin order, if it is still in the pool. */
-  turnTo(channel: GrpcChannel): void {
+  setNext(channel: GrpcChannel): void {
     const at = this.#connections.findIndex((connection) => connection.channel === channel);
     if (at >= 0) this.#next = at;
   }

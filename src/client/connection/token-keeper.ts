@@ -117,7 +117,7 @@ export class TokenKeeper {
       this.#pool.setMetadata({ token });
       // Send the next call to this member, which knows the token. With two endpoints, round-robin would otherwise send
       // every login to one member and every call to the other, which has just rejected the token.
-      this.#pool.turnTo(channel);
+      this.#pool.setNext(channel);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
       const { code, details, trailers, unprocessed } = error;

@@ -101,7 +101,7 @@ export class KeyAccess {
     if (!watcher.isEnded) this.#parts.watches.add(watcher);
     // The watch ended before the caller could add listeners, so emit the end again in the next turn. With a microtask,
     // a listener that restarts its watch would loop forever and hang the process.
-    if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.tellEnd());
+    if (watcher.isEnded) this.#parts.caller.clock.nextTurn(() => watcher.notifyEnd());
     return watcher;
   }
 

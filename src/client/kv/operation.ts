@@ -89,9 +89,9 @@ export interface DeleteResult {
 
 /** One operation of a transaction, with the type of its result. Made by {@link op}. */
 export interface Operation<R> {
-  /** @internal */
+  /** @hidden */
   readonly request: (prefix: KeyPrefix) => Init<RequestOp>;
-  /** @internal */
+  /** @hidden */
   readonly result: (prefix: KeyPrefix, response: ResponseOp | undefined) => R;
 }
 

@@ -34,7 +34,7 @@ const RELATIONS: Readonly<Record<Relation, CompareResult>> = {
 
 /** A condition on a key, or on every key of a range. Made by {@link compare}. */
 export interface Condition {
-  /** @internal */
+  /** @hidden */
   readonly request: (prefix: KeyPrefix) => Init<Compare>;
 }
 

@@ -161,7 +161,7 @@ test("renewals move away from an unresponsive endpoint long before a ping would 
     client.setEndpoints([silent, etcd.clientUrl]);
     proxy.freeze();
     const moved = renewal();
-    while (lease.askedAtMs === undefined) await delay(10);
+    while (lease.oldestSentMs === undefined) await delay(10);
     clock.aheadMs += 10_000;
     await moved;
     await renewal();

@@ -161,9 +161,10 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   /** Stops renewing the lease. */
   forget(lease: Lease): void {
     if (this.#leases.get(lease.id) !== lease) return;
-    const { id, asksMs } = lease;
+    const { id, renewalsSentMs } = lease;
     this.#leases.delete(id);
-    if (asksMs.length > 0) this.#staleResponses.set(id, asksMs.length + (this.#staleResponses.get(id) ?? 0));
+    if (renewalsSentMs.length > 0)
+      this.#staleResponses.set(id, renewalsSentMs.length + (this.#staleResponses.get(id) ?? 0));
     if (this.#leases.size === 0) this.#stop();
   }
 
@@ -180,13 +181,14 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     // time. Add a millisecond because timers can fire that much early.
     if (leftMs > 0 && leftMs < TICK_MS) this.#caller.setPause(leftMs + 1, () => lease.checkTime(this.nowMs()));
     if (this.#call === undefined) this.#open();
-    else if (lease.askedAtMs === undefined) this.#renew(lease, now);
-    else if (now - lease.askedAtMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#onOverdue(lease, now);
+    else if (lease.oldestSentMs === undefined) this.#renew(lease, now);
+    else if (now - lease.oldestSentMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#onOverdue(lease, now);
   }
 
   #onOverdue(lease: Lease, now: number): void {
-    const { asksMs, ttlSeconds } = lease;
-    if (asksMs.length < IN_FLIGHT_MAX && now - asksMs.at(-1)! >= (ttlSeconds * 1000) / 2) this.#renew(lease, now);
+    const { renewalsSentMs, ttlSeconds } = lease;
+    if (renewalsSentMs.length < IN_FLIGHT_MAX && now - renewalsSentMs.at(-1)! >= (ttlSeconds * 1000) / 2)
+      this.#renew(lease, now);
     this.#sendProbe(lease);
   }
 
@@ -197,12 +199,12 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     if (other === undefined || other === this.#channel) other = pool.readyAfter(this.#channel);
     if (other === undefined) return;
     this.#probed = other;
-    const { askedAtMs } = lease;
+    const { oldestSentMs } = lease;
     const token = tokens?.token;
     const listener: CallListener = {
       onMessage: () => {
         this.#probe?.cancel();
-        if (lease.askedAtMs === askedAtMs) this.#openOn(other);
+        if (lease.oldestSentMs === oldestSentMs) this.#openOn(other);
       },
       onEnd: (status) => {
         this.#probe = undefined;
@@ -223,7 +225,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #renew(lease: Lease, now: number): void {
     // The renewal stays due until a response arrives.
     lease.renewAtMs = now;
-    lease.asksMs.push(now);
+    lease.renewalsSentMs.push(now);
     this.#call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
   }
 
@@ -264,7 +266,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#staleResponses.clear();
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {
-      lease.asksMs = [];
+      lease.renewalsSentMs = [];
       this.#renew(lease, now);
     }
   }
@@ -274,7 +276,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#responseCount++;
     if (this.#consumeStaleResponse(id)) return;
     const lease = this.#leases.get(id);
-    const sentMs = lease?.asksMs.shift() ?? this.nowMs();
+    const sentMs = lease?.renewalsSentMs.shift() ?? this.nowMs();
     if (ttl <= 0) this.#ended(id);
     else lease?.onRenewed(ttl, sentMs);
   }
@@ -309,7 +311,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #putRefusedLast(): void {
     let refused: Lease | undefined;
     for (const lease of this.#leases.values())
-      if ((lease.askedAtMs ?? Number.POSITIVE_INFINITY) < (refused?.askedAtMs ?? Number.POSITIVE_INFINITY))
+      if ((lease.oldestSentMs ?? Number.POSITIVE_INFINITY) < (refused?.oldestSentMs ?? Number.POSITIVE_INFINITY))
         refused = lease;
     if (refused === undefined) return;
     this.#leases.delete(refused.id);

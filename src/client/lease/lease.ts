@@ -63,7 +63,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** @internal When the next renewal is due, on the keeper's clock. */
   renewAtMs: number;
   /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
-  asksMs: number[];
+  renewalsSentMs: number[];
   /**
    * @internal The lease's keys in lock and election queues. They are indexed with their namespace prefix, because a
    * lease may be used in several namespaces.
@@ -101,7 +101,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.#error = undefined;
     this.#reportedUncertain = startMs === undefined;
     this.renewAtMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + (ttlSeconds * 1000) / 3;
-    this.asksMs = [];
+    this.renewalsSentMs = [];
     this.places = new Map();
     this.leaving = undefined;
     this.holders = new Set();
@@ -110,8 +110,8 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   }
 
   /** @internal The send time of the oldest keep-alive that has no response yet. */
-  get askedAtMs(): number | undefined {
-    return this.asksMs[0];
+  get oldestSentMs(): number | undefined {
+    return this.renewalsSentMs[0];
   }
 
   /** Aborts when the lease ends. Pass it to work that must not continue without the lease. */
@@ -163,7 +163,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    * @internal Runs the callback after each renewal for the next `durationMs`, up to and including the first renewal
    * that is sent after that time.
    */
-  lookOut(placeName: string, durationMs: number, callback: () => void): void {
+  onRenewalsWithin(placeName: string, durationMs: number, callback: () => void): void {
     this.#renewalCallbacks.set(placeName, { callback, untilMs: this.#keeper.nowMs() + durationMs });
   }
 

@@ -314,11 +314,11 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#queue.end(error);
     if (this.#onAbort !== undefined) forgetAborted(this.#options.signal, this.#onAbort);
     this.#error = error;
-    this.tellEnd();
+    this.notifyEnd();
   }
 
   /** @internal */
-  tellEnd(): void {
+  notifyEnd(): void {
     const error = this.#error;
     // Emitting "error" without a listener throws. That is intended if the failure would otherwise go unnoticed.
     if (error !== undefined && (this.listenerCount("error") > 0 || this.#wouldGoUnnoticed(error)))
