@@ -34,11 +34,6 @@ export class RaftState {
   state: StateType;
   lead: bigint;
   isLearner: boolean;
-  /**
-   * True while this node neither votes nor campaigns, because its log may lack entries that it has acknowledged.
-   * DIVERGES (ADR 0061).
-   */
-  abstains: boolean;
   /** Restricts this node's votes while its log may lack entries that it has acknowledged (doubt.ts). */
   doubt: Doubt | undefined;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
@@ -82,7 +77,6 @@ export class RaftState {
     this.state = StateType.StateFollower;
     this.lead = NONE;
     this.isLearner = false;
-    this.abstains = false;
     this.doubt = undefined;
     this.leadTransferee = NONE;
     this.pendingConfIndex = 0;
@@ -152,12 +146,9 @@ export class RaftState {
     return this.mayElect(this.log.lastIndex(), this.log.lastTerm());
   }
 
-  /**
-   * Whether this node may vote for a candidate whose log ends at (index, term). False if the node abstains, or if the
-   * rules of doubt.ts exclude the candidate.
-   */
+  /** Whether the rules of doubt.ts let this node vote for a candidate whose log ends at (index, term). */
   mayElect(index: number, term: number): boolean {
-    return !this.abstains && (this.doubt?.allows({ index, term }) ?? true);
+    return this.doubt?.allows({ index, term }) ?? true;
   }
 
   /**

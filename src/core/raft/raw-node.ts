@@ -109,14 +109,6 @@ export class RawNode {
   }
 
   /**
-   * Sets whether the node abstains, that is, neither votes nor campaigns. Use it if the node's storage may have lost
-   * entries.
-   */
-  abstain(abstains: boolean): void {
-    this.#raft.abstains = abstains;
-  }
-
-  /**
    * Restricts voting and campaigning for a node whose log may lack acknowledged entries (see `doubt.ts`). Pass
    * undefined to lift the restriction.
    */
