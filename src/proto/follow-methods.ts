@@ -5,16 +5,16 @@
 import { SnapshotResponse } from "./generated/rpc.ts";
 import type { MethodInfo } from "./message-codec.ts";
 
-/** The prefix of the error with which a follower rejects a write. The source's URLs come after it. */
-export const READ_ONLY_PREFIX = "etcdserver: this member is a read-only follower of ";
-/** The prefix of the error in the Status response of a follower that has stopped copying. The reason comes after it. */
-export const STOPPED_PREFIX = "etcdserver: this follower has stopped: ";
+/** The prefix of the error with which a standby rejects a write. The source's URLs come after it. */
+export const READ_ONLY_PREFIX = "etcdserver: this member is a read-only standby of ";
+/** The prefix of the error in the Status response of a standby that has stopped copying. The reason comes after it. */
+export const STOPPED_PREFIX = "etcdserver: this standby has stopped: ";
 /** The error that a standby returns to clients, and lists in its Status response, until it serves its first copy. */
 export const NO_COPY = "etcdserver: this standby has no copy to serve yet";
 
 export interface FollowStatus {
   /**
-   * The follower's state.
+   * The standby's state.
    * - `copying`: it has no copy yet, and serves only its status and metrics.
    * - `connecting`: it is disconnected from the source, and retries automatically.
    * - `stopped`: it keeps its copy, and waits for the operator.

@@ -155,6 +155,6 @@ test("check perf ends at a follower's first refusal", { skip }, async () => {
   await assert.rejects(promisify(execFile)(process.execPath, args, { timeout: 30_000 }), {
     code: 1,
     stdout: "",
-    stderr: /read-only follower of/,
+    stderr: /read-only standby of/,
   });
 });

@@ -184,7 +184,7 @@ async function followsWithUsers(release: Release, t: TestContext): Promise<void>
   for (let i = 0; i < 10; i++) await source.put(`key/${i}`, String(i));
   await source.delete({ prefix: "key/" });
   await untilEqual({ source, copy });
-  await assert.rejects(copy.put("a", "b"), new RegExp(`read-only follower of http://${member.endpoint}`));
+  await assert.rejects(copy.put("a", "b"), new RegExp(`read-only standby of http://${member.endpoint}`));
 
   await source.compact(await revisionOf(source), { physical: true });
   await source.put("after", "the compaction");

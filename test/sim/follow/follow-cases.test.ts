@@ -40,7 +40,7 @@ function write(world: FollowWorld, field: RequestField = F.Put, request = PUT): 
 
 test("a follower refuses every write, sends the source none, and reads from a member that does not lead", async () => {
   const world = await FollowWorld.start(1, { members: 3 });
-  const refusal = { message: /read-only follower of http:\/\/s1:2379,/ };
+  const refusal = { message: /read-only standby of http:\/\/s1:2379,/ };
   for (const field of [F.Put, F.Txn, F.DeleteRange, F.LeaseGrant, F.LeaseRevoke, F.AuthUserAdd, F.DowngradeInfoSet])
     await assert.rejects(write(world, field), refusal);
   await assert.rejects(world.copy.proposer.changeMembership({ type: 0, nodeId: 1n, context: utf8("") }), refusal);
