@@ -16,6 +16,7 @@
 - --initial-advertise-peer-urls={{ include "etcd-ts.memberUrl" . }}:2380
 - --initial-cluster={{ join "," $members }}
 - --initial-cluster-state=auto
+- --join-incarnation=$(POD_UID)
 - --auto-compaction-retention={{ include "etcd-ts.scalar" .Values.autoCompactionRetention }}
 {{- if eq $scheme "https" }}
 {{- range list "" "peer-" }}

@@ -52,8 +52,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            # A variable, because an image of 0.2.0 would refuse the flag.
-            - name: ETCD_JOIN_INCARNATION
+            - name: POD_UID
               valueFrom:
                 fieldRef: { fieldPath: metadata.uid }
             # `kubectl scale` adds members that --initial-cluster lacks. No new cluster may start beside them.
