@@ -71,7 +71,7 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
     check("peer-client-cert-file", peerTls.clientCertFile, (chain) => common(chain, true));
     check("peer-trusted-ca-file", peerTls.trustedCaFile, authorityFaults);
   }
-  check("join-cert", config.joinCert ?? "", (chain) => [
+  check("join-cert", config.joinCert, (chain) => [
     timeFault(chain[0]!, nowMs),
     usageFault(chain[0]!, "clientAuth", "the members that this one joins"),
   ]);

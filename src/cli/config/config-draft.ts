@@ -21,6 +21,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
  */
 type ConvertedFields =
   | "advertiseClientUrls"
+  | "autoBootstrap"
   | "autoCompaction"
   | "backendCacheBytes"
   | "clientMemoryBytes"

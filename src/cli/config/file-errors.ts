@@ -34,7 +34,7 @@ export function fileErrors(config: ServerConfig, readFile: ReadFile): string[] {
   const loads = [
     () => loadTls(config, "client"),
     () => loadTls(config, "peer"),
-    () => readRootPassword(config.authRootPasswordFile ?? ""),
+    () => readRootPassword(config.authRootPasswordFile),
   ];
   for (const load of loads)
     try {

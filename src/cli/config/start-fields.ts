@@ -41,7 +41,7 @@ export function startFields(config: ServerConfig, facts: { readonly memberInitia
     cors: [...config.cors].sort(),
     "host-whitelist": [...config.hostWhitelist].sort(),
     "initial-cluster": members?.ok ? urlsMapText(members.members) : "",
-    "initial-cluster-state": config.autoBootstrap === true ? "auto" : config.initialClusterState,
+    "initial-cluster-state": config.autoBootstrap ? "auto" : config.initialClusterState,
     "initial-cluster-token": facts.memberInitialized ? "" : config.initialClusterToken,
     "quota-backend-bytes": config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
     "max-request-bytes": config.maxRequestBytes,

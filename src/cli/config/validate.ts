@@ -181,7 +181,7 @@ function configOf(draft: ConfigDraft, logging: LoggingConfig): ServerConfig {
     features: draft.features.all(),
     featuresText: draft.features.text(),
     initialClusterState: draft.initialClusterState === "new" ? "new" : "existing",
-    ...(draft.initialClusterState === "auto" ? { autoBootstrap: true } : {}),
+    autoBootstrap: draft.initialClusterState === "auto",
     logging,
     tlsMinVersion: draft.tlsMinVersion as TlsVersion,
     tlsMaxVersion: draft.tlsMaxVersion as TlsVersion,

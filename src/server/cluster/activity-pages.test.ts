@@ -17,6 +17,7 @@ function pageWith(obstacle: string, port: "forClients" | "forPeers"): Promise<st
     advertisePeerUrls: [],
     advertiseClientUrls: [],
     initialCluster: "",
+    joinCert: "",
     backupUrl: "https://account.example/container?sig=SECRET",
   } as unknown as ServerConfig;
   const pages = new ActivityPages(config, {} as Platform, { board, tls: {} as ServerTls });

@@ -92,13 +92,13 @@ export class ActivityPages {
     const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
     const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
     const { activity, servingSeconds } = this.#board.report();
-    const [join] = readCertificates(this.#config.joinCert ?? "", (path) => readFileSync(path));
+    const [join] = readCertificates(this.#config.joinCert, (path) => readFileSync(path));
     const own: ActivityReport = {
       name,
       release: RELEASE,
       ...urls,
       isRestarted: this.run?.isRestarted,
-      isAuto: this.#config.autoBootstrap === true,
+      isAuto: this.#config.autoBootstrap,
       hasBackupUrl: this.#config.backupUrl !== "",
       joinCertificate: join && {
         serial: join.serialNumber,

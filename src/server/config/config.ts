@@ -25,7 +25,7 @@ export type FeatureName =
   | "TxnModeWriteWithSharedBuffer";
 
 /** Everything that a member can be configured with: one field for each flag of `etcd`. */
-export interface ServerConfig extends Partial<OwnSettings> {
+export interface ServerConfig extends OwnSettings {
   /** The absolute path of the file that the settings came from, if any. */
   readonly configFile?: string | undefined;
 
@@ -98,7 +98,7 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly initialCluster: string;
   readonly initialClusterState: "new" | "existing";
   /** True for `--initial-cluster-state=auto`. Overrides `initialClusterState`. */
-  readonly autoBootstrap?: boolean;
+  readonly autoBootstrap: boolean;
   readonly initialClusterToken: string;
   readonly discovery: DiscoveryConfig;
   /** The DNS domain whose SRV records list the members. Empty disables DNS discovery. */
@@ -112,7 +112,7 @@ export interface ServerConfig extends Partial<OwnSettings> {
    * The values of `--v2-deprecation`. With `write-only-skip-check` or `write-only-drop-data`, a start may drop keys of
    * the v2 API.
    */
-  readonly v2Deprecation?: readonly string[];
+  readonly v2Deprecation: readonly string[];
 
   // --- Security ---
   readonly clientTls: TlsConfig;

@@ -25,6 +25,7 @@ const FROM_TABLE = settingsFrom(
 
 export const DEFAULT_SERVER_CONFIG: ServerConfig = {
   ...FROM_TABLE,
+  autoBootstrap: false,
   backendCacheBytes: 0,
   clientMemoryBytes: 0,
   features: {

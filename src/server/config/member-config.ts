@@ -13,12 +13,9 @@ import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./compaction-policy.ts";
 import { electionTicks, type ServerConfig, validateTiming } from "./config.ts";
 import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
-import { ownSettings } from "./options/option-table.ts";
-import type { OwnSettings } from "./options/own-options.ts";
 
 export interface MemberConfig
-  extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction" | keyof OwnSettings>,
-    OwnSettings,
+  extends Omit<ServerConfig, "initialCluster" | "electionTimeoutMs" | "autoCompaction">,
     MemoryBudget,
     HeapBudget {
   /** The peer URLs of every initial member, including this one, by member name. */
@@ -90,7 +87,6 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
   const budget = { ...memoryBudget(limits.memoryBytes), ...heapBudget(limits) };
   return {
     ...config,
-    ...ownSettings(config),
     ...budget,
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),
@@ -124,14 +120,14 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
 }
 
 function followRefusal(config: ServerConfig, initialMembers: number): string | undefined {
-  if ((config.follow ?? []).length === 0) return undefined;
+  if (config.follow.length === 0) return undefined;
   const others = {
-    "--join": (config.join ?? []).length > 0,
-    "--initial-cluster-state other than new": config.autoBootstrap === true || config.initialClusterState !== "new",
+    "--join": config.join.length > 0,
+    "--initial-cluster-state other than new": config.autoBootstrap || config.initialClusterState !== "new",
     "--initial-cluster with other members": initialMembers > 1,
     discovery: config.discoverySrv !== "" || config.discovery.endpoints.length > 0,
     "--force-new-cluster": config.forceNewCluster,
-    "--auth-root-password-file": (config.authRootPasswordFile ?? "") !== "",
+    "--auth-root-password-file": config.authRootPasswordFile !== "",
   };
   const [flag] = Object.entries(others).find(([, isSet]) => isSet) ?? [];
   return (

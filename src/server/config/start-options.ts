@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../io/logger.ts";
 import { type ServerConfig, TLS_VERSIONS } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
-import { ownSettings, validateOwnSettings } from "./options/option-table.ts";
+import { validateOwnSettings } from "./options/option-table.ts";
 
 /** A subset of a member's settings. A nested group, such as `clientTls`, may be partial too. */
 export type PartialServerConfig = {
@@ -39,7 +39,7 @@ const OPTION_NAMES: readonly string[] = [
   "config",
 ] satisfies (keyof StartEtcdOptions)[];
 /** An example value for every setting, against whose type the given value is checked. */
-const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0, autoBootstrap: false };
+const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0 };
 /** The allowed values of the settings that are enumerations. */
 const ENUM_VALUES: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
@@ -63,10 +63,7 @@ export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> 
     throw new TypeError("port and config.listenClientUrls both say where to listen: give one of them");
   if (!isDeepStrictEqual(given.logging ?? SETTINGS.logging, SETTINGS.logging))
     throw new TypeError("config.logging is for the program etcd: here the option logger gets the log");
-  const refusal = validateOwnSettings(
-    { ...SETTINGS, ...given, ...ownSettings(given) },
-    ({ field }) => `config.${field}`,
-  );
+  const refusal = validateOwnSettings({ ...SETTINGS, ...given }, ({ field }) => `config.${field}`);
   if (refusal !== undefined) throw new TypeError(refusal);
   return given;
 }

@@ -29,7 +29,7 @@ export async function checkV2Keys(
   const keys = new V2Keys(data);
   for await (const entries of entryBatches(fileSystem, contents.log)) keys.apply(entries);
   const { count } = keys;
-  const action = v2KeysAction(count, config.v2Deprecation ?? [], clusterVersion);
+  const action = v2KeysAction(count, config.v2Deprecation, clusterVersion);
   if (action === "warn") warnOfV2Keys(logger, count);
   if (action === "refuse")
     throw new BootstrapError(

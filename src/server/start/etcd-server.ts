@@ -61,7 +61,7 @@ const STANDBY_WAIT_MS = 1500;
 /** Resolves once the server is serving clients. */
 export async function startEtcdServer(settings: ServerConfig, machine: Platform): Promise<EtcdServer> {
   const { clock, logger } = machine;
-  const platform = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
+  const platform = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion, logger) };
   logger.info("configuring peer listeners", { "listen-peer-urls": urlTexts(settings.listenPeerUrls) });
   logger.info("configuring client listeners", { "listen-client-urls": urlTexts(settings.listenClientUrls) });
   const connectionsMax = clientConnectionsMax(descriptorLimit());
@@ -72,7 +72,7 @@ export async function startEtcdServer(settings: ServerConfig, machine: Platform)
   // that domain.
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, platform);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
-  const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
+  const rootPassword = readRootPassword(settings.authRootPasswordFile);
   const reserve = portReserver(settings, { hasData, connectionsMax }, platform);
   const joinPorts: JoinPorts = new JoinPorts(settings, clock, async () => activityPorts.attach(await reserve()));
   const board = new ActivityBoard(clock);

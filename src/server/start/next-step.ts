@@ -16,9 +16,16 @@ import { redactUrls } from "../config/options/secrets.ts";
 
 type Settings = Pick<
   ServerConfig,
-  "name" | "dataDir" | "walDir" | "advertisePeerUrls" | "autoBootstrap" | "join" | "backupUrl"
-> &
-  Partial<Pick<ServerConfig, "backupRecipients" | "backupIdentityFile">>;
+  | "name"
+  | "dataDir"
+  | "walDir"
+  | "advertisePeerUrls"
+  | "autoBootstrap"
+  | "join"
+  | "backupUrl"
+  | "backupRecipients"
+  | "backupIdentityFile"
+>;
 
 /**
  * Returns the damage that stopped the member or prevented its start. Returns undefined if `error` has another cause.
@@ -120,8 +127,8 @@ async function replacementStep(config: Settings, fileSystem: FileSystem): Promis
   const moves = await Promise.all(
     (config.walDir === "" ? [member] : [member, wal]).map((path) => moveAside(fileSystem, path)),
   );
-  const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
-  const flags = config.autoBootstrap === true ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
+  const joinFlags = config.join.length > 0 ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
+  const flags = config.autoBootstrap ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
   return `${flags}run ${moves.join(" and ")}, and start it again`;
 }
 
@@ -185,7 +192,7 @@ function rebuildCommand(method: RebuildMethod, config: Settings, clusterCase: Cl
   ];
   const archive = config.backupUrl ? redactUrls(absoluteArchiveUrl(config.backupUrl)) : undefined;
   const keyFile = config.backupIdentityFile ? resolve(config.backupIdentityFile) : "BACKUP_KEY_FILE";
-  const key = config.backupIdentityFile || config.backupRecipients?.length ? [`--identity=${keyFile}`] : [];
+  const key = config.backupIdentityFile || config.backupRecipients.length > 0 ? [`--identity=${keyFile}`] : [];
   if (method === "recover")
     return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`, ...key]} ${target}`;
   if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${key} ${target}`;

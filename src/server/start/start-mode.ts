@@ -29,7 +29,7 @@ export function startMode(
   const isRemoved = observed.isRemoved === true || database.removedIds.has(log.owner?.memberId ?? 0n);
   const isRejoining = isLoneFounder(unforced) && (markers.rejoin.state === "intact" || isRemoved);
   const config = isRejoining ? { ...unforced, autoBootstrap: true } : unforced;
-  const restores = config.autoBootstrap === true && config.initialClusterFromBackup && listsOnlyItself(config);
+  const restores = config.autoBootstrap && config.initialClusterFromBackup && listsOnlyItself(config);
   const mode: Mode = {
     state: stateOf(config),
     force: config.forceNewCluster,
@@ -72,7 +72,7 @@ function stateOf(config: MemberConfig): Mode["state"] {
 }
 
 export function searchesForCluster(config: MemberConfig): boolean {
-  return config.join.length > 0 || config.autoBootstrap === true;
+  return config.join.length > 0 || config.autoBootstrap;
 }
 
 /**

@@ -29,7 +29,7 @@ export function portReserver(
   platform: PortsPlatform,
 ): () => Promise<ReservedPorts> {
   const withoutClients = { ...config, listenClientUrls: [], listenClientHttpUrls: [] };
-  const searches = (config.join ?? []).length > 0 || config.autoBootstrap === true;
+  const searches = config.join.length > 0 || config.autoBootstrap;
   let isFirst = true;
   return async () => {
     const ports = await reservePorts(isFirst ? config : withoutClients, connectionsMax, platform.logger);
@@ -40,7 +40,7 @@ export function portReserver(
       return new Map([...ports].filter(([address]) => !clients.has(address)));
     }
     const named = parseUrlsMap(config.initialCluster);
-    const namesOthers = (config.join ?? []).length > 0 || (named.ok && named.members.size > 1);
+    const namesOthers = config.join.length > 0 || (named.ok && named.members.size > 1);
     if (config.initialClusterState === "existing" || (hasData && namesOthers)) limitClientWait(config, ports, platform);
     return ports;
   };

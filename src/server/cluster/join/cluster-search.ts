@@ -73,7 +73,7 @@ export async function searchCluster(
 function requireUsableFlags(config: MemberConfig): void {
   if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
     throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
-  if (config.autoBootstrap !== true || config.join.length > 0) return;
+  if (!config.autoBootstrap || config.join.length > 0) return;
   const planned = staticMembers(config.initialCluster, config.initialClusterToken);
   if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
   const listed = config.initialCluster.get(config.name);
@@ -108,8 +108,7 @@ class ClusterSearch implements EmptyMember {
     this.#finder = new ClusterFinder(environment, { rejoin: rejoin.value, aside: aside.value });
     this.#instance = idHex(random.u64());
     this.enrollment = new Enrollment(environment, this.#instance);
-    this.#isInitialMember =
-      config.autoBootstrap === true && config.join.length === 0 && config.initialCluster.has(config.name);
+    this.#isInitialMember = config.autoBootstrap && config.join.length === 0 && config.initialCluster.has(config.name);
     this.#loss = loss;
     this.#accepted = bootstrap.value?.hasRun === false && loss === undefined ? bootstrap.value.proposal : undefined;
     this.#reported = undefined;

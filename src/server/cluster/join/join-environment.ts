@@ -82,7 +82,7 @@ export function otherPeerUrls(members: readonly Member[], config: MemberConfig):
 
 /** True if the flags allow this member to remove its own previous identity (its old member ID) from the cluster. */
 export function mayReplace(config: MemberConfig): boolean {
-  return config.joinReplace || config.autoBootstrap === true;
+  return config.joinReplace || config.autoBootstrap;
 }
 
 /**

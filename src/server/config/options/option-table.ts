@@ -80,11 +80,6 @@ export function embeddedDefault(option: Option): unknown {
   return "bytes" in parsed ? parsed.bytes : nsToMs(parsed.ns);
 }
 
-/** Returns the settings that only etcd-ts has, with defaults for those that are missing. */
-export function ownSettings(config: Partial<OwnSettings>): OwnSettings {
-  return settingsFrom(OWN_OPTIONS, (option) => settingOf(config, option) ?? embeddedDefault(option)) as OwnSettings;
-}
-
 /**
  * Validates the settings that only etcd-ts has. Returns an error message, or undefined. `nameOf` returns an option's
  * name as the user wrote it.
