@@ -61,7 +61,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
  * Subfolders whose files form one state machine, such as a connection and its calls, or Raft and its roles. Only these
  * may have import cycles, counting type imports.
  */
-const TIED: readonly string[] = ["core/raft", "core/watch", "net/transport/client", "net/transport/server"];
+const TIED: readonly string[] = ["core/raft", "net/transport/client", "net/transport/server"];
 const PURE: readonly string[] = ["base", "proto", "codec", "core"];
 /** Runtime packages that a pure layer may import. */
 const PURE_PACKAGES: readonly string[] = [];

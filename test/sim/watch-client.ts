@@ -6,8 +6,7 @@
 
 import { concatBytes, END_OF_KEYS, latin1 } from "../../src/base/bytes.ts";
 import { responseParts } from "../../src/core/watch/response-bytes.ts";
-import type { WatchSignals, WatchStream } from "../../src/core/watch/watch-stream.ts";
-import { watchSpec } from "../../src/core/watch/watcher.ts";
+import { type WatchSignals, type WatchStream, watchSpec } from "../../src/core/watch/watcher.ts";
 import { EventType } from "../../src/proto/generated/kv.ts";
 import { WatchResponse } from "../../src/proto/generated/rpc.ts";
 import type { RunningMember } from "../../src/server/start/running-member.ts";

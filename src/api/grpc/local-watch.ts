@@ -8,8 +8,7 @@ import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-err
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { responseParts } from "../../core/watch/response-bytes.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
-import type { WatchSignals, WatchStream } from "../../core/watch/watch-stream.ts";
-import { watchSpec } from "../../core/watch/watcher.ts";
+import { type WatchSignals, type WatchStream, watchSpec } from "../../core/watch/watcher.ts";
 import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import { ResponseHeader, WatchResponse as WatchResponseMessage } from "../../proto/generated/rpc.ts";
 import type { LocalEvents, LocalWatch, LocalWatchRange } from "./local-kv.ts";

@@ -11,7 +11,7 @@ import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
-import type { WatchSignals, WatchStream } from "../../core/watch/watch-stream.ts";
+import type { WatchSignals, WatchStream } from "../../core/watch/watcher.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";

@@ -5,8 +5,7 @@ import { EventHistory } from "../../../test/support/event-history.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { IntervalTree } from "./interval-tree.ts";
 import { WatchHub } from "./watch-hub.ts";
-import type { WatchStream } from "./watch-stream.ts";
-import { type WatchSpec, watchSpec } from "./watcher.ts";
+import { type WatchSpec, type WatchStream, watchSpec } from "./watcher.ts";
 
 class World {
   readonly history = new EventHistory();

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
 import { concatBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { WatchResponse } from "../../proto/generated/rpc.ts";
+import type { CatchUpBatch } from "./catch-up-batch.ts";
 import { responseParts } from "./response-bytes.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { type Watcher, WatcherState, watchSpec } from "./watcher.ts";
@@ -161,7 +162,7 @@ test("the more watchers share the changes, the fewer changes a slice scans", () 
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
   const watchers = Array.from({ length: 200 }, () => hub.create(stream, watchSpec({ key: "k", startRevision: 2 }))!);
   hub.catchUp();
-  const { position } = watchers[0]!.batch!;
+  const { position } = watchers[0]!.batch as CatchUpBatch;
   const looked = [position.revision - 1];
   for (let i = 0; i < 4; i++) {
     const before = position.revision;

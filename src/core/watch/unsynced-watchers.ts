@@ -9,8 +9,7 @@
  */
 import { BATCH_WATCHERS_MAX, CatchUpBatch } from "./catch-up-batch.ts";
 import type { EventSource } from "./event-source.ts";
-import type { WatchStream } from "./watch-stream.ts";
-import { type Watcher, WatcherState } from "./watcher.ts";
+import { type Watcher, WatcherState, type WatchStream } from "./watcher.ts";
 
 /**
  * Number of changes that one catch-up slice scans, in a millisecond or two. It also keeps a response well below etcd's

@@ -10,8 +10,7 @@ import { END_OF_KEYS, latin1 } from "../../base/bytes.ts";
 import { WatchResponse as WatchResponseMessage } from "../../proto/generated/rpc.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { WatchHub } from "./watch-hub.ts";
-import type { WatchSignals, WatchStream } from "./watch-stream.ts";
-import type { Watcher } from "./watcher.ts";
+import type { Watcher, WatchSignals, WatchStream } from "./watcher.ts";
 
 const KEYS = ["a", "aa", "ab", "b", "ba", "c", "d"];
 const key = fc.constantFrom(...KEYS);

@@ -10,8 +10,7 @@ import { END_OF_KEYS, latin1 } from "../../base/bytes.ts";
 import { WatchResponse as WatchResponseMessage } from "../../proto/generated/rpc.ts";
 import { responseMessages, responseParts } from "./response-bytes.ts";
 import { WatchHub } from "./watch-hub.ts";
-import type { WatchSignals, WatchStream } from "./watch-stream.ts";
-import { watchSpec } from "./watcher.ts";
+import { type WatchSignals, type WatchStream, watchSpec } from "./watcher.ts";
 
 /**
  * Commands: `put k=v ...`, `delete k ...`, `txn k=v k ...` (a bare key is deleted), `compact rev`, `restore rev

@@ -22,11 +22,11 @@ import { TransientSet } from "../../base/collections/transient-set.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
+import type { QueueOptions } from "./response-queue.ts";
 import { SyncedWatchers } from "./synced-watchers.ts";
 import { UnsyncedWatchers } from "./unsynced-watchers.ts";
 import { controlResponse, INVALID_WATCH_ID, type WatchResponse } from "./watch-response.ts";
-import { type WatchSignals, WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
-import { Watcher, WatcherState, type WatchSpec } from "./watcher.ts";
+import { Watcher, WatcherState, type WatchSignals, type WatchSpec, WatchStream } from "./watcher.ts";
 
 /** Default size limit of one stream's queue. */
 const QUEUED_BYTES_MAX: number = 8 * 1024 * 1024;
@@ -96,7 +96,7 @@ export interface WatchHubOptions {
 
 export class WatchHub {
   readonly #source: EventSource;
-  readonly #streamOptions: WatchStreamOptions;
+  readonly #streamOptions: QueueOptions;
   readonly #streams: TransientSet<WatchStream>;
   readonly #synced: SyncedWatchers;
   readonly #unsynced: UnsyncedWatchers;

@@ -6,15 +6,26 @@
  * `watcher` updated each time.
  */
 import type { EncodedEvent } from "./event-bytes.ts";
-import type { Watcher } from "./watcher.ts";
-import type { WatcherBundle } from "./watcher-group.ts";
+
+/** What a response needs of a watcher (`watcher.ts`). */
+export interface Recipient {
+  readonly id: number;
+  readonly fragment: boolean;
+  progressDue: boolean;
+}
+
+/** What a response needs of a bundle of watchers (`watcher-group.ts`). */
+export interface RecipientBundle {
+  tail: WatchResponse | undefined;
+  lend(): readonly Recipient[];
+}
 
 /**
  * The watch_id of responses that belong to no watch: rejected creates and requested progress (clientv3 InvalidWatchID).
  */
 export const INVALID_WATCH_ID = -1;
 
-const NO_RECIPIENTS: readonly Watcher[] = [];
+const NO_RECIPIENTS: readonly Recipient[] = [];
 
 export class WatchResponse {
   watchId: number;
@@ -25,7 +36,7 @@ export class WatchResponse {
   compactRevision: number;
   cancelReason: string;
   /** The watcher that receives the events. Undefined in control responses, which have no events. */
-  watcher: Watcher | undefined;
+  watcher: Recipient | undefined;
   /** Each element is one encoded event or a buffer of several. */
   readonly events: EncodedEvent[];
   eventCount: number;
@@ -38,21 +49,21 @@ export class WatchResponse {
    * The bundle (watchers with the same stream, range and options) that this response was queued for, until its first
    * message is taken.
    */
-  bundle: WatcherBundle | undefined;
+  bundle: RecipientBundle | undefined;
   /** The watchers that receive this response, one after another. Empty if only `watcher` receives it. */
-  recipients: readonly Watcher[];
+  recipients: readonly Recipient[];
   /** Number of recipients that have received this response. */
   deliveredCount: number;
   /**
    * The stream's barrier count when this response was queued. A barrier is a control or catch-up response, which later
    * events must not overtake. Later revisions are merged into this response only while the count is unchanged (see
-   * `watch-stream.ts`).
+   * `response-queue.ts`).
    */
   barriers: number;
   /** All events in one buffer. `response-bytes.ts` builds it for the first recipient, and reuses it for the others. */
   body: Uint8Array | undefined;
 
-  constructor(watchId: number, headerRevision: number, watcher: Watcher | undefined, events: EncodedEvent[]) {
+  constructor(watchId: number, headerRevision: number, watcher: Recipient | undefined, events: EncodedEvent[]) {
     this.watchId = watchId;
     this.headerRevision = headerRevision;
     this.created = false;

@@ -15,22 +15,20 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { EncodedEvent, EventBytes } from "./event-bytes.ts";
-import type { EventRun } from "./event-run.ts";
 import type { EventSource } from "./event-source.ts";
+import { OPTION_COMBINATIONS, optionBits, WatchOptions } from "./watch-options.ts";
 import type { WatchResponse } from "./watch-response.ts";
-import type { WatchStream } from "./watch-stream.ts";
-import type { Watcher } from "./watcher.ts";
+import type { Watcher, WatchStream } from "./watcher.ts";
 
 /** A group with up to this many bundles is searched linearly. A larger group uses a map. */
 const SEARCHED_BUNDLES_MAX = 8;
-/** Number of combinations of the four watch options (noPut, noDelete, prevKv, fragment). */
-const FLAG_COMBINATIONS = 16;
-const Flag = { NoPut: 1, NoDelete: 2, PrevKv: 4, Fragment: 8, Leaving: 16, Lent: 32 } as const;
+/** A bundle's booleans, in the bits of `flags` above those of the {@link WatchOptions}. */
+const Flag = { Leaving: 16, Lent: 32 } as const;
 /** The `key` of a bundle that accepts no further watchers, because its watcher starts at a future revision. */
 const UNSHARED = -1;
 
 /** The watchers in a group that have the same stream and the same options. */
-export class WatcherBundle {
+export class WatcherBundle extends WatchOptions {
   readonly group: WatcherGroup;
   readonly stream: WatchStream;
   /** The stream and options packed into a number, or {@link UNSHARED} if the bundle accepts no further watchers. */
@@ -45,15 +43,11 @@ export class WatcherBundle {
   /** The bundle's index in `group.bundles`. */
   slot: number;
   #watchers: Watcher[];
-  /**
-   * All booleans are packed into one field, because a member may have millions of bundles, most with a single watcher.
-   */
-  #flags: number;
 
   constructor(group: WatcherGroup, like: Watcher, key: number, minRevision: number) {
+    super(optionBits(like));
     this.group = group;
     this.stream = like.stream;
-    this.#flags = flagsOf(like);
     this.key = key;
     this.minRevision = minRevision;
     this.tail = undefined;
@@ -61,27 +55,15 @@ export class WatcherBundle {
     this.#watchers = [];
   }
 
-  get noPut(): boolean {
-    return (this.#flags & Flag.NoPut) !== 0;
-  }
-  get noDelete(): boolean {
-    return (this.#flags & Flag.NoDelete) !== 0;
-  }
-  get prevKv(): boolean {
-    return (this.#flags & Flag.PrevKv) !== 0;
-  }
-  get fragment(): boolean {
-    return (this.#flags & Flag.Fragment) !== 0;
-  }
   /**
    * True if the bundle is about to leave the index, because its stream is closed or was full during the current
    * notification.
    */
   get leaving(): boolean {
-    return (this.#flags & Flag.Leaving) !== 0;
+    return (this.flags & Flag.Leaving) !== 0;
   }
   set leaving(isSet: boolean) {
-    this.#flags = isSet ? this.#flags | Flag.Leaving : this.#flags & ~Flag.Leaving;
+    this.flags = isSet ? this.flags | Flag.Leaving : this.flags & ~Flag.Leaving;
   }
 
   /** The bundle's watchers. The array is valid until a watcher is added or removed. */
@@ -89,13 +71,18 @@ export class WatcherBundle {
     return this.#watchers;
   }
 
+  /** The group's range, unless the group has only one watcher. */
+  get sharedRange(): WatcherGroup | undefined {
+    return this.group.bundles.length === 1 && this.#watchers.length === 1 ? undefined : this.group;
+  }
+
   /** Returns the current watchers as an array that will never change: the bundle copies it before its next update. */
   lend(): readonly Watcher[] {
-    this.#flags |= Flag.Lent;
+    this.flags |= Flag.Lent;
     return this.#watchers;
   }
 
-  wants({ isDelete }: EventBytes | EventRun): boolean {
+  wants({ isDelete }: { readonly isDelete: boolean }): boolean {
     return isDelete ? !this.noDelete : !this.noPut;
   }
 
@@ -126,9 +113,9 @@ export class WatcherBundle {
   /** Prepares the watcher array for an update. Not a `#private` method, which would add 8 bytes to each object. */
   private own(): void {
     this.tail = undefined;
-    if ((this.#flags & Flag.Lent) === 0) return;
+    if ((this.flags & Flag.Lent) === 0) return;
     this.#watchers = this.#watchers.slice();
-    this.#flags &= ~Flag.Lent;
+    this.flags &= ~Flag.Lent;
   }
 }
 
@@ -160,8 +147,7 @@ export class WatcherGroup {
     bundle.add(watcher);
   }
 
-  remove(watcher: Watcher): void {
-    const bundle = watcher.bundle!;
+  remove(watcher: Watcher, bundle: WatcherBundle): void {
     bundle.remove(watcher);
     if (bundle.watchers.length > 0) return;
     const last = this.bundles.pop()!;
@@ -191,11 +177,6 @@ function appended<T>(items: T[], item: T): T[] {
   return items;
 }
 
-function flagsOf({ noPut, noDelete, prevKv, fragment }: Watcher): number {
-  const filters = (noPut ? Flag.NoPut : 0) | (noDelete ? Flag.NoDelete : 0);
-  return filters | (prevKv ? Flag.PrevKv : 0) | (fragment ? Flag.Fragment : 0);
-}
-
 function bundleKey(watcher: Watcher): number {
-  return watcher.stream.serial * FLAG_COMBINATIONS + flagsOf(watcher);
+  return watcher.stream.serial * OPTION_COMBINATIONS + optionBits(watcher);
 }

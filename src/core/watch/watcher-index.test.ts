@@ -3,8 +3,7 @@ import { test } from "node:test";
 import { Prng } from "../../../test/support/prng.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { END_OF_KEYS } from "../../base/bytes.ts";
-import { WatchStream } from "./watch-stream.ts";
-import { Watcher } from "./watcher.ts";
+import { Watcher, WatchStream } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 

@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import { isLongKey } from "../mvcc/long-keys.ts";
 import { IntervalTree } from "./interval-tree.ts";
 import type { Watcher } from "./watcher.ts";
-import { WatcherGroup } from "./watcher-group.ts";
+import { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 
 export class WatcherIndex {
   readonly byKey: Map<string, WatcherGroup>;
@@ -46,9 +46,9 @@ export class WatcherIndex {
 
   remove(watcher: Watcher): void {
     const { bundle } = watcher;
-    assert(bundle !== undefined, "watcher is in no index");
+    assert(bundle instanceof WatcherBundle, "watcher is in no index");
     const { group } = bundle;
-    group.remove(watcher);
+    group.remove(watcher, bundle);
     this.#size--;
     if (group.bundles.length > 0) return;
     if (group.end === undefined) this.byKey.delete(group.key);

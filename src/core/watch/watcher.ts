@@ -1,5 +1,5 @@
 /**
- * One watch on one stream, and its states.
+ * A client's watch stream and its watchers. A watcher is one watch on one stream, and has these states:
  *
  * ```
  *                 create (start > current, or 0)
@@ -17,10 +17,9 @@
  * ```
  */
 import { isLongKey } from "../mvcc/long-keys.ts";
-import type { CatchUpBatch } from "./catch-up-batch.ts";
+import { type QueueOptions, ResponseQueue } from "./response-queue.ts";
+import { optionBits, WatchOptions } from "./watch-options.ts";
 import type { WatchResponse } from "./watch-response.ts";
-import type { WatchStream } from "./watch-stream.ts";
-import type { WatcherBundle } from "./watcher-group.ts";
 
 export const WatcherState = {
   Synced: 0,
@@ -81,14 +80,8 @@ const RANGE_GROUP_BYTES = 240;
  */
 const PACKED_BYTES_MAX = 16 << 10;
 
-/**
- * All booleans are packed into one field, because a member may have millions of watchers and each field takes 8 bytes.
- */
+/** A watcher's booleans, in the bits of `flags` above those of the {@link WatchOptions}. */
 const Flag = {
-  NoPut: 1,
-  NoDelete: 2,
-  PrevKv: 4,
-  Fragment: 8,
   ProgressNotify: 16,
   ProgressDue: 32,
   OpenCarried: 64,
@@ -101,7 +94,13 @@ function withFlag(flags: number, flag: number, isSet: boolean): number {
   return isSet ? flags | flag : flags & ~flag;
 }
 
-export class Watcher {
+/** What a watcher and the hub need of the watcher's bundle (`watcher-group.ts`). */
+interface Bundle {
+  leaving: boolean;
+  readonly sharedRange: Pick<WatchSpec, "key" | "end"> | undefined;
+}
+
+export class Watcher extends WatchOptions {
   readonly stream: WatchStream;
   readonly id: number;
   key: string;
@@ -116,16 +115,17 @@ export class Watcher {
   /**
    * The bundle that holds the watcher while it is in an index: the watchers with the same stream, range and options.
    */
-  bundle: WatcherBundle | undefined;
+  bundle: Bundle | undefined;
   /** The watcher's position in `bundle`. The bundle sets both fields. */
   slot: number;
   /** The "open" response, which a catch-up is building for this watcher. It is not queued yet. */
   open: WatchResponse | undefined;
   openLastRevision: number;
-  batch: CatchUpBatch | undefined;
-  #flags: number;
+  /** The batch in which the watcher is catching up (`catch-up-batch.ts`). */
+  batch: { remove(watcher: Watcher): void } | undefined;
 
   constructor(stream: WatchStream, id: number, spec: WatchSpec, minRevision: number) {
+    super(optionBits(spec) | Flag.ProgressDue | (spec.progressNotify ? Flag.ProgressNotify : 0));
     this.stream = stream;
     this.id = id;
     this.key = spec.key;
@@ -138,59 +138,40 @@ export class Watcher {
     this.open = undefined;
     this.openLastRevision = 0;
     this.batch = undefined;
-    this.#flags =
-      Flag.ProgressDue |
-      (spec.noPut ? Flag.NoPut : 0) |
-      (spec.noDelete ? Flag.NoDelete : 0) |
-      (spec.prevKv ? Flag.PrevKv : 0) |
-      (spec.fragment ? Flag.Fragment : 0) |
-      (spec.progressNotify ? Flag.ProgressNotify : 0);
   }
 
-  get noPut(): boolean {
-    return (this.#flags & Flag.NoPut) !== 0;
-  }
-  get noDelete(): boolean {
-    return (this.#flags & Flag.NoDelete) !== 0;
-  }
-  get prevKv(): boolean {
-    return (this.#flags & Flag.PrevKv) !== 0;
-  }
-  get fragment(): boolean {
-    return (this.#flags & Flag.Fragment) !== 0;
-  }
   get progressNotify(): boolean {
-    return (this.#flags & Flag.ProgressNotify) !== 0;
+    return (this.flags & Flag.ProgressNotify) !== 0;
   }
   /** True if nothing was sent to the watcher since the last progress tick. */
   get progressDue(): boolean {
-    return (this.#flags & Flag.ProgressDue) !== 0;
+    return (this.flags & Flag.ProgressDue) !== 0;
   }
   set progressDue(isSet: boolean) {
-    this.#flags = withFlag(this.#flags, Flag.ProgressDue, isSet);
+    this.flags = withFlag(this.flags, Flag.ProgressDue, isSet);
   }
   /** True if the open response was carried over from the previous step of the catch-up scan (`catch-up-batch.ts`). */
   get openCarried(): boolean {
-    return (this.#flags & Flag.OpenCarried) !== 0;
+    return (this.flags & Flag.OpenCarried) !== 0;
   }
   set openCarried(isSet: boolean) {
-    this.#flags = withFlag(this.#flags, Flag.OpenCarried, isSet);
+    this.flags = withFlag(this.flags, Flag.OpenCarried, isSet);
   }
   /** True if the watcher is in its catch-up batch's list of watchers with an open response. */
   get gathering(): boolean {
-    return (this.#flags & Flag.Gathering) !== 0;
+    return (this.flags & Flag.Gathering) !== 0;
   }
   set gathering(isSet: boolean) {
-    this.#flags = withFlag(this.#flags, Flag.Gathering, isSet);
+    this.flags = withFlag(this.flags, Flag.Gathering, isSet);
   }
   /**
    * True if the watcher has had to leave a catch-up batch because its stream was full, since it last became unsynced.
    */
   get interrupted(): boolean {
-    return (this.#flags & Flag.Interrupted) !== 0;
+    return (this.flags & Flag.Interrupted) !== 0;
   }
   set interrupted(isSet: boolean) {
-    this.#flags = withFlag(this.#flags, Flag.Interrupted, isSet);
+    this.flags = withFlag(this.flags, Flag.Interrupted, isSet);
   }
 
   /**
@@ -198,14 +179,14 @@ export class Watcher {
    * {@link heldBytes}.
    */
   shareKey(): void {
-    const { bundle } = this;
-    if (bundle === undefined || bundle.group.bundles.length + bundle.watchers.length === 2) return;
+    const range = this.bundle?.sharedRange;
+    if (range === undefined) return;
     // Do not share a long key, so that every watcher is charged for it. Otherwise no one would be charged once the
     // first watcher is cancelled.
     if (this.key.length + (this.end?.length ?? 0) > KEY_GROUP_BYTES) return;
-    this.key = bundle.group.key;
-    this.end = bundle.group.end;
-    this.#flags = withFlag(this.#flags, Flag.SharesKey, true);
+    this.key = range.key;
+    this.end = range.end;
+    this.flags = withFlag(this.flags, Flag.SharesKey, true);
   }
 
   /**
@@ -214,10 +195,65 @@ export class Watcher {
    */
   get heldBytes(): number {
     const { key, end } = this;
-    if ((this.#flags & Flag.SharesKey) !== 0) return WATCHER_BYTES;
+    if ((this.flags & Flag.SharesKey) !== 0) return WATCHER_BYTES;
     const endBytes = end?.length ?? (isLongKey(key) ? key.length : 0);
     const textBytes = key.length + endBytes;
     const gapBytes = textBytes > PACKED_BYTES_MAX ? textBytes >> 1 : 0;
     return WATCHER_BYTES + (endBytes > 0 ? RANGE_GROUP_BYTES : KEY_GROUP_BYTES) + textBytes + gapBytes;
+  }
+}
+
+/**
+ * Callbacks from the hub to the server. Both are edge-triggered: they do not fire again until the announced work is
+ * done.
+ */
+export interface WatchSignals {
+  /** The stream has responses to take. */
+  streamReady(stream: WatchStream): void;
+  /** `WatchHub.catchUp()` has work; call it in slices until it returns false. */
+  catchUpReady(): void;
+}
+
+export class WatchStream extends ResponseQueue {
+  /** A number that is unique among the hub's streams. */
+  readonly serial: number;
+  /** This stream's watchers by ID, including compacted ones. Only the hub changes it. */
+  readonly watchers: Map<number, Watcher>;
+  /** Approximate memory used by `watchers`. Only the hub changes it. */
+  watcherBytes: number;
+  /** Unsynced watchers that are waiting for queue space or a catch-up batch. Only the hub changes it. */
+  readonly waiting: Set<Watcher>;
+  /** Watchers that are unsynced, or that were created with a future start revision. Only the hub changes it. */
+  readonly notCurrent: Set<Watcher>;
+  readonly signals: WatchSignals;
+  #nextId: number;
+
+  constructor(serial: number, signals: WatchSignals, options: QueueOptions) {
+    super(options);
+    this.serial = serial;
+    this.watchers = new Map();
+    this.watcherBytes = 0;
+    this.waiting = new Set();
+    this.notCurrent = new Set();
+    this.signals = signals;
+    this.#nextId = 0;
+  }
+
+  /** Returns the next unused watch ID, counting up from the last one assigned. */
+  pickId(): number {
+    while (this.watchers.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  protected onReady(): void {
+    this.signals.streamReady(this);
+  }
+
+  /** Drops the queue and all watchers. No signal fires afterwards. */
+  override close(): void {
+    super.close();
+    this.watchers.clear();
+    this.waiting.clear();
+    this.notCurrent.clear();
   }
 }

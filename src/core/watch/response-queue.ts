@@ -1,12 +1,11 @@
 /**
- * The state of one client's watch stream: its watchers by ID, and its queue of unsent responses, which is limited in
- * bytes and in events.
+ * A watch stream's queue of unsent responses, which is limited in bytes and in events.
  *
  * A change takes one queue entry per bundle (`watcher-group.ts`), however many watchers the bundle has. While the
  * stream lags, new changes are merged into the bundle's newest entry, so a slower client gets fewer, larger messages. A
  * control response (one without events) is a barrier: later changes are never merged into an entry before it.
  *
- * {@link WatchSignals.streamReady} fires once when the queue becomes non-empty. The owner then calls `take()`, at its
+ * `onReady()` is called once when the queue becomes non-empty. The stream's owner then calls the hub's `take()`, at its
  * own pace, until it returns undefined. A slow client delays no other client: when its queue is full, its watchers
  * become unsynced, and they catch up from the store once the queue is less than half full.
  *
@@ -16,20 +15,7 @@
  */
 import { filledArray } from "../../base/collections/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
-import { WatchResponse } from "./watch-response.ts";
-import type { Watcher } from "./watcher.ts";
-import type { WatcherBundle } from "./watcher-group.ts";
-
-/**
- * Callbacks from the hub to the server. Both are edge-triggered: they do not fire again until the announced work is
- * done.
- */
-export interface WatchSignals {
-  /** The stream has responses to take. */
-  streamReady(stream: WatchStream): void;
-  /** `WatchHub.catchUp()` has work; call it in slices until it returns false. */
-  catchUpReady(): void;
-}
+import { type Recipient, type RecipientBundle, WatchResponse } from "./watch-response.ts";
 
 /** Bytes charged for a queue entry, in addition to its events. */
 const RESPONSE_BYTES = 160;
@@ -39,11 +25,11 @@ const RESPONSE_BYTES = 160;
  */
 const JOINED_EVENTS_MAX = 200;
 const JOINED_BYTES_MAX = 12 * 1024;
-/** One stream's queue limit while {@link WatchStreamOptions.totalBytesMax} is exceeded. */
+/** One stream's queue limit while {@link QueueOptions.totalBytesMax} is exceeded. */
 const SHARE_BYTES = 64 * 1024;
 /** The limit on one stream's queued events, whose objects then take 8 MB. */
 const QUEUED_EVENTS_MAX = 20_000;
-/** Replaces `QUEUED_EVENTS_MAX` while {@link WatchStreamOptions.totalEventsMax} is exceeded. */
+/** Replaces `QUEUED_EVENTS_MAX` while {@link QueueOptions.totalEventsMax} is exceeded. */
 const SHARE_EVENTS = 1000;
 /**
  * Replaces `SHARE_EVENTS` while the client is not reading. 300 such streams with 1000 events each filled a 96 MB heap.
@@ -53,7 +39,7 @@ const BLOCKED_SHARE_EVENTS = 16;
 const RING_SLOTS_KEPT = 64;
 const RING_SLOTS_MIN = 4;
 
-export interface WatchStreamOptions {
+export interface QueueOptions {
   /** Size limit of this stream's queue. */
   readonly queuedBytesMax: number;
   /**
@@ -69,24 +55,13 @@ export interface WatchStreamOptions {
   readonly total: { bytes: number; events: number };
 }
 
-export class WatchStream {
-  /** A number that is unique among the hub's streams. */
-  readonly serial: number;
-  /** This stream's watchers by ID, including compacted ones. Only the hub changes it. */
-  readonly watchers: Map<number, Watcher>;
-  /** Approximate memory used by `watchers`. Only the hub changes it. */
-  watcherBytes: number;
-  /** Unsynced watchers that are waiting for queue space or a catch-up batch. Only the hub changes it. */
-  readonly waiting: Set<Watcher>;
-  /** Watchers that are unsynced, or that were created with a future start revision. Only the hub changes it. */
-  readonly notCurrent: Set<Watcher>;
+export abstract class ResponseQueue {
   /**
    * True while the client is not reading (back-pressure). The owner sets it, and resumes taking responses after
    * clearing it.
    */
   blocked: boolean;
-  readonly signals: WatchSignals;
-  readonly #options: WatchStreamOptions;
+  readonly #options: QueueOptions;
   /** The queue, as a ring buffer whose size is a power of two. `#count` slots are in use, starting at `#head`. */
   #ring: (WatchResponse | undefined)[];
   #head: number;
@@ -98,17 +73,10 @@ export class WatchStream {
   #barriers: number;
   #signaled: boolean;
   #newestCharged: EncodedEvent | undefined;
-  #nextId: number;
   #closed: boolean;
 
-  constructor(serial: number, signals: WatchSignals, options: WatchStreamOptions) {
-    this.serial = serial;
-    this.watchers = new Map();
-    this.watcherBytes = 0;
-    this.waiting = new Set();
-    this.notCurrent = new Set();
+  constructor(options: QueueOptions) {
     this.blocked = false;
-    this.signals = signals;
     this.#options = options;
     this.#ring = filledArray(RING_SLOTS_MIN, undefined);
     this.#head = 0;
@@ -120,9 +88,10 @@ export class WatchStream {
     this.#barriers = 0;
     this.#signaled = false;
     this.#newestCharged = undefined;
-    this.#nextId = 0;
     this.#closed = false;
   }
+
+  protected abstract onReady(): void;
 
   get closed(): boolean {
     return this.#closed;
@@ -175,17 +144,11 @@ export class WatchStream {
     total.events += events;
   }
 
-  /** Returns the next unused watch ID, counting up from the last one assigned. */
-  pickId(): number {
-    while (this.watchers.has(this.#nextId)) this.#nextId++;
-    return this.#nextId++;
-  }
-
   /**
    * Creates an "open" response, in which a catch-up collects one watcher's events. It is charged to the stream but not
    * queued yet.
    */
-  openResponse(watcher: Watcher, headerRevision: number, first: EncodedEvent): WatchResponse {
+  openResponse(watcher: Recipient, headerRevision: number, first: EncodedEvent): WatchResponse {
     const response = new WatchResponse(watcher.id, headerRevision, watcher, [first]);
     response.eventCount = first.count;
     response.eventsBytes = first.bytes;
@@ -199,7 +162,7 @@ export class WatchStream {
    * Merges a change into the bundle's newest queued response: always if the revision is the same, and otherwise only if
    * the stream lags. Returns false if the change needs a new response.
    */
-  join(bundle: WatcherBundle, encoded: EncodedEvent, revision: number): boolean {
+  join(bundle: RecipientBundle, encoded: EncodedEvent, revision: number): boolean {
     const { tail } = bundle;
     if (tail === undefined) return false;
     if (tail.headerRevision !== revision) {
@@ -212,7 +175,7 @@ export class WatchStream {
   }
 
   /** Queues a change for all watchers of a bundle. */
-  enqueueShared(bundle: WatcherBundle, encoded: EncodedEvent, revision: number): void {
+  enqueueShared(bundle: RecipientBundle, encoded: EncodedEvent, revision: number): void {
     const recipients = bundle.lend();
     const response = this.openResponse(recipients[0]!, revision, encoded);
     response.bundle = bundle;
@@ -263,7 +226,7 @@ export class WatchStream {
     this.#ring[(this.#head + this.#count++) & (this.#ring.length - 1)] = response;
     if (this.#signaled) return;
     this.#signaled = true;
-    this.signals.streamReady(this);
+    this.onReady();
   }
 
   #grow(): void {
@@ -286,7 +249,7 @@ export class WatchStream {
 
   /**
    * Returns the next response, which is valid until the next call because all its recipients share one object. Returns
-   * undefined if the queue is empty, which re-arms `streamReady`. Only the hub calls this.
+   * undefined if the queue is empty, which re-arms `onReady`. Only the hub calls this.
    */
   shift(): WatchResponse | undefined {
     if (this.#count === 0) {
@@ -314,7 +277,7 @@ export class WatchStream {
     return response;
   }
 
-  /** Drops the queue and all watchers. No signal fires afterwards. */
+  /** Drops the queue. `onReady` is not called afterwards. */
   close(): void {
     this.#closed = true;
     this.#signaled = true;
@@ -325,9 +288,6 @@ export class WatchStream {
     this.#hold(-this.#queuedBytes, -this.#queuedEvents);
     this.#replyBytes = 0;
     this.#newestCharged = undefined;
-    this.watchers.clear();
-    this.waiting.clear();
-    this.notCurrent.clear();
   }
 }
 
