@@ -27,7 +27,7 @@ jobs:
             command: npm run setup:real -- kubernetes kubernetes-1.38 && npm run test:file -- test/real/kubernetes/undelete-drill.test.ts
           - name: applications
             command: npm run test:applications
-          - name: upgrades and rollbacks
+          - name: upgrades
             command: npm run test:upgrade
           - name: release and arm64
             command: npm run release -- --all && npm run test:release

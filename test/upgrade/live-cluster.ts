@@ -46,43 +46,43 @@ export class LiveCluster {
   }
 
   /**
-   * Restarts one member at a time with `release`. Each release leads the mixed cluster once, so that the last member
-   * is the leader when it gets `lastSignal`. Resolves to a restore point of the mixed cluster.
+   * Restarts one member at a time with this tree. Each release leads the mixed cluster once, and the last member is
+   * the leader when it stops. Resolves to a restore point of the mixed cluster.
    */
-  async replaceAll(release: Release, lastSignal: NodeJS.Signals = "SIGTERM"): Promise<number> {
+  async upgrade(): Promise<number> {
     const [first, second, last] = this.cluster.members as [ProcessMember, ProcessMember, ProcessMember];
-    await this.#replace(first, release, "SIGTERM");
+    await this.#replace(first);
     await this.cluster.makeLeader(first);
     await this.restorePoint();
-    await this.#replace(second, release, "SIGTERM");
+    await this.#replace(second);
     await this.cluster.makeLeader(last);
     const mixed = await this.restorePoint();
-    await this.#replace(last, release, lastSignal);
+    await this.#replace(last);
     await this.restorePoint();
     return mixed;
   }
 
   /**
-   * Pauses the writer, and checks the watcher and every member. Then `reader` must verify the archive, and restore the
+   * Pauses the writer, and checks the watcher and every member. Then this tree must verify the archive, and restore the
    * given revisions and the newest state.
    */
-  async check(reader: Release, revisions: readonly number[]): Promise<void> {
+  async check(revisions: readonly number[]): Promise<void> {
     const { expected } = this.workload;
     await this.workload.pause();
     await this.#checkMembers();
     await untilArchived(this.#archive, expected.revision);
-    const backup = (...args: string[]): Promise<string> => run(reader, "etcdutl", "backup", ...args, this.#archive);
+    const backup = (...args: string[]): Promise<string> => run(THIS_TREE, "etcdutl", "backup", ...args, this.#archive);
     const { histories } = JSON.parse(await backup("list", "-w=json")) as Catalog;
     const ends = histories.map(({ periods }) => periods.map(({ to }) => to.revision));
     assert.deepEqual(ends, [[expected.revision]], "the archive has one history without a gap");
     await backup("verify", "--replay");
     for (const revision of [...revisions, undefined]) {
       const target = revision === undefined ? [] : [`--to-revision=${revision}`];
-      const data = await restoredData(reader, ["backup", "restore", this.#archive, "--bump-revision=0", ...target]);
+      const data = await restoredData(THIS_TREE, ["backup", "restore", this.#archive, "--bump-revision=0", ...target]);
       assert.deepEqual(data, expected.at(revision ?? expected.revision));
     }
     const restored = [...revisions, expected.revision].join(", ");
-    this.#test.diagnostic(`${reader.version} restored revisions ${restored}; ${this.workload.retries} retries so far`);
+    this.#test.diagnostic(`restored revisions ${restored}; ${this.workload.retries} retries so far`);
     this.workload.resume();
   }
 
@@ -108,11 +108,11 @@ export class LiveCluster {
     this.cluster.start(member, release, release.version === "0.1.0" ? [] : [`--backup-url=${this.#archive}`]);
   }
 
-  async #replace(member: ProcessMember, release: Release, signal: NodeJS.Signals): Promise<void> {
+  async #replace(member: ProcessMember): Promise<void> {
     assert.equal(member.unexpectedEnd, undefined, this.cluster.log(member).slice(-3000));
-    await this.cluster.processes.stop(member, signal);
+    await this.cluster.processes.stop(member, "SIGTERM");
     await this.workload.progress();
-    this.#start(member, release);
+    this.#start(member, THIS_TREE);
     await this.cluster.healthy(member);
   }
 
