@@ -1,7 +1,6 @@
 /**
  * The format of a merged segment, which holds consecutive archive segments byte for byte, so that merging needs no
- * private key. It is named like one long segment, so earlier releases list and expire it correctly. Its envelope has
- * format 2, which those releases refuse to read.
+ * private key. It is named like one long segment, and its envelope has format 2.
  *
  *   etcd-ts-backup 2 LENGTH SHA256 \n
  *   {"key": ..., "parts": [{"key": ..., "bytes": ...}, ...]} \n

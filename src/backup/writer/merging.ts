@@ -147,8 +147,8 @@ export class MergePass {
   }
 
   /**
-   * Removes the parts one by one, newest first. Earlier releases would mistake a gap between the parts for a time
-   * without writes.
+   * Removes the parts one by one, newest first. The parts are listed before the merged segment, so any other order
+   * would show readers a gap, and each gap makes them list the archive again.
    */
   async #remove(parts: readonly StoredSegment[]): Promise<void> {
     for (const { key } of parts.toReversed()) {

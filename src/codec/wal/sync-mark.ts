@@ -1,6 +1,6 @@
 /**
  * A sync mark is a crc record at the start of a WAL write. It states that all bytes before it were durable when the
- * write started (ADR 0002). etcd and our earlier releases accept a crc record anywhere, and ignore its data.
+ * write started (ADR 0002). etcd accepts a crc record anywhere, and ignores its data.
  *
  *   data := offset:u32le key:u32le
  *

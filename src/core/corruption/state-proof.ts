@@ -11,7 +11,7 @@ import type { PeerHashResponse } from "./peer-hash.ts";
 import { majorityStanding } from "./voter-hashes.ts";
 
 /**
- * The result of a comparison with one peer. `isHashOnly` is true for etcd and earlier etcd-ts releases, which show only
+ * The result of a comparison with one peer. `isHashOnly` is true for etcd, which shows only
  * their keys.
  */
 export type Comparison =

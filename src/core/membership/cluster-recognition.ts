@@ -22,9 +22,9 @@ export interface Seeker {
 export interface ClusterSighting {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
-  /** The responder's {@link tokenClaim}. Undefined if the responder is etcd or an earlier release of etcd-ts. */
+  /** The responder's {@link tokenClaim}. Undefined if the responder is etcd. */
   readonly tokenClaim?: string | undefined;
-  /** The responder's member ID. Undefined if the responder is etcd or an earlier release of etcd-ts. */
+  /** The responder's member ID. Undefined if the responder is etcd. */
   readonly memberId?: bigint | undefined;
 }
 

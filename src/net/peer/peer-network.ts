@@ -142,7 +142,7 @@ export class PeerNetwork {
     for (const peer of touched) peer.flush();
   }
 
-  /** Sends a health report as the context of a link heartbeat, which etcd and earlier etcd-ts releases skip. */
+  /** Sends a health report as the context of a link heartbeat, which etcd skips. */
   sendReport(report: Uint8Array): void {
     const heartbeat = { ...LINK_HEARTBEAT, context: report };
     for (const peer of this.#peers.values()) peer.sendLinkHeartbeat(heartbeat);

@@ -114,7 +114,7 @@ export class PeerRequests {
   }
 
   /**
-   * Fetches a member's state summary. Resolves to "unsupported" for etcd and earlier etcd-ts releases. Rejects unless
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless
    * the expected member responds.
    */
   async stateSummary(

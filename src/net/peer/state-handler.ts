@@ -1,6 +1,6 @@
 /**
  * Serves `GET /members/state`, our extension with which a starting member compares its state with
- * this member's (ADR 0067). etcd and earlier etcd-ts releases respond with 404.
+ * this member's (ADR 0067). etcd responds with 404.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { SummaryRequest, SummaryResponse } from "../../core/corruption/state-summary.ts";

@@ -84,7 +84,7 @@ export interface PeerRequests {
    */
   hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number, timeoutMs?: number): Promise<HashKv>;
   /**
-   * Fetches a member's state summary. Resolves to "unsupported" for etcd and earlier etcd-ts releases. Rejects unless
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless
    * the member with these IDs responds.
    */
   stateSummary(

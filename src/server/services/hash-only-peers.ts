@@ -1,6 +1,6 @@
 /**
- * Compares this member's keys with those of etcd and earlier etcd-ts releases, which offer no state summary (ADR 0067).
- * They have two endpoints that help: `/members/hashkv`, and `/downgrade/enabled`, which makes a linearizable read and
+ * Compares this member's keys with those of etcd, which offers no state summary (ADR 0067).
+ * It has two endpoints that help: `/members/hashkv`, and `/downgrade/enabled`, which makes a linearizable read and
  * so lets the peer catch up first.
  */
 import type { PeerHashResponse } from "../../core/corruption/peer-hash.ts";
@@ -36,7 +36,7 @@ export class HashOnlyPeers {
     const first = await this.#compareOnce(peers, onSame);
     const suspects = peers.filter((_, i) => first[i] === "different");
     if (suspects.length === 0) return first;
-    // A difference must show twice. An earlier etcd-ts release skips its read while it knows no leader.
+    // A difference must show twice. In an upgrade, an older etcd-ts peer skips its read while it knows no leader.
     await sleep(this.#member.clock, RECHECK_MS);
     const second = await this.#compareOnce(suspects, onSame);
     return peers.map((peer, i) => (suspects.includes(peer) ? second[suspects.indexOf(peer)] : first[i]));
