@@ -16,7 +16,7 @@ export const ARCHIVE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "history",
-    aliases: [],
+    refusesSecondValue: true,
     kind: "string",
     default: "",
     usage: "History of the backup to use: its ID from 'etcdutl backup list', or a unique part of it",

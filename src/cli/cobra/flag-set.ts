@@ -30,11 +30,10 @@ export type FlagKind =
 export interface FlagSpec {
   readonly name: string;
   readonly shorthand?: string;
-  /**
-   * Other spellings of the name, which the help does not list. Unless it is a list, a flag that has them refuses a
-   * second, different value on one command line.
-   */
+  /** Other spellings of the name, which the help does not list. */
   readonly aliases?: readonly string[];
+  /** True if the flag refuses a second, different value on one command line. Otherwise the last value wins. */
+  readonly refusesSecondValue?: boolean;
   readonly kind: FlagKind;
   readonly default: string;
   readonly usage: string;
@@ -282,12 +281,11 @@ export class FlagSet {
 
   #give(flag: Flag, spelling: string, text: string): string | undefined {
     const earlier = this.#spellings.get(flag);
-    const { aliases, kind } = flag.spec;
     // A list that repeats all earlier entries drops nothing. Wrappers extend their defaults that way.
     const keepsValue = (): boolean =>
       flag.hasValue(text) ||
       (typeof flag.value === "string" && flag.value.split(",").every((entry) => text.split(",").includes(entry)));
-    if (earlier !== undefined && aliases !== undefined && kind !== "stringSlice" && !keepsValue())
+    if (earlier !== undefined && flag.spec.refusesSecondValue === true && !keepsValue())
       return earlier === spelling
         ? `${spelling} is given twice with different values`
         : `${earlier} and ${spelling} mean the same, but have different values`;

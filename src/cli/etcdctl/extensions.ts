@@ -44,14 +44,14 @@ and removes the others one at a time. It can be repeated.
       flags: [
         {
           name: "keep",
-          aliases: [],
+          refusesSecondValue: true,
           kind: "string",
           default: "",
           usage: "Comma-separated peer URLs of the members that stay",
         },
         {
           name: "remove",
-          aliases: [],
+          refusesSecondValue: true,
           kind: "string",
           default: "",
           usage: "Peer URLs of the members that leave, if present",

@@ -55,7 +55,7 @@ function defragCommand({ environment }: CommandContext): CommandSpec {
     flags: [
       {
         name: "data-dir",
-        aliases: [],
+        refusesSecondValue: true,
         kind: "string",
         default: "",
         usage: "Required. Defragments a data directory not in use by etcd.",
@@ -118,7 +118,7 @@ function migrateCommand({ environment }: CommandContext): CommandSpec {
     flags: [
       {
         name: "data-dir",
-        aliases: [],
+        refusesSecondValue: true,
         kind: "string",
         default: "",
         usage: "Path to the etcd data dir",

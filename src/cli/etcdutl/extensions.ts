@@ -13,7 +13,7 @@ import { SALVAGE_FLAGS } from "./salvage-flags.ts";
 
 const text = (name: string, usage: string): FlagSpec => ({ name, kind: "string", default: "", usage });
 /** A flag whose repetition reads as a list, so that a second value is refused. */
-const sole = (name: string, usage: string): FlagSpec => ({ ...text(name, usage), aliases: [] });
+const sole = (name: string, usage: string): FlagSpec => ({ ...text(name, usage), refusesSecondValue: true });
 const list = (name: string, usage: string): FlagSpec => ({ name, kind: "stringSlice", default: "[]", usage });
 
 function recoverCommand(commandContext: CommandContext): Extension {

@@ -9,7 +9,7 @@ import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
 export const MEMBER_FLAGS: readonly FlagSpec[] = [
   {
     name: "member",
-    aliases: [],
+    refusesSecondValue: true,
     kind: "string",
     default: "",
     usage: "Restore this member of the source's cluster into its usual directories, and set their old data aside",

@@ -103,7 +103,7 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "initial-cluster",
-    aliases: [],
+    refusesSecondValue: true,
     kind: "string",
     default: `default=${DEFAULT_PEER_URL}`,
     usage: "Initial cluster configuration for restore bootstrap",
@@ -116,7 +116,7 @@ export const RESTORE_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "initial-advertise-peer-urls",
-    aliases: [],
+    refusesSecondValue: true,
     kind: "string",
     default: DEFAULT_PEER_URL,
     usage: "List of this member's peer URLs to advertise to the rest of the cluster",

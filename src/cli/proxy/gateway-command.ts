@@ -27,7 +27,13 @@ export function gatewayCommand(proxyContext: ProxyContext): CommandSpec {
         use: "start",
         short: "start the gateway",
         flags: [
-          { name: "listen-addr", aliases: [], kind: "string", default: "127.0.0.1:23790", usage: "listen address" },
+          {
+            name: "listen-addr",
+            refusesSecondValue: true,
+            kind: "string",
+            default: "127.0.0.1:23790",
+            usage: "listen address",
+          },
           {
             name: "discovery-srv",
             kind: "string",

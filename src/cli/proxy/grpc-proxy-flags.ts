@@ -123,7 +123,13 @@ export const GRPC_PROXY_FLAGS: readonly FlagSpec[] = [
     default: "",
     usage: "identify secure connections to the proxy using this TLS key file",
   },
-  { name: "listen-addr", aliases: [], kind: "string", default: "127.0.0.1:23790", usage: "listen address" },
+  {
+    name: "listen-addr",
+    refusesSecondValue: true,
+    kind: "string",
+    default: "127.0.0.1:23790",
+    usage: "listen address",
+  },
   {
     name: "listen-cipher-suites",
     kind: "stringSlice",
@@ -151,7 +157,7 @@ export const GRPC_PROXY_FLAGS: readonly FlagSpec[] = [
   },
   {
     name: "metrics-addr",
-    aliases: [],
+    refusesSecondValue: true,
     kind: "string",
     default: "",
     usage: "listen for endpoint /metrics requests on an additional interface",

@@ -94,7 +94,7 @@ const MEMBER: CommandSpec = {
       flags: [
         {
           name: "peer-urls",
-          aliases: [],
+          refusesSecondValue: true,
           kind: "string",
           default: "",
           usage: "comma separated peer URLs for the new member.",
@@ -116,7 +116,7 @@ const MEMBER: CommandSpec = {
       flags: [
         {
           name: "peer-urls",
-          aliases: [],
+          refusesSecondValue: true,
           kind: "string",
           default: "",
           usage: "comma separated peer URLs for the updated member.",

@@ -21,9 +21,9 @@ const count = (name: string, value: number, usage: string): FlagSpec => ({
 export const SOURCE_FLAGS: readonly FlagSpec[] = [
   {
     ...text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
-    aliases: [],
+    refusesSecondValue: true,
   },
-  { ...text("at", `The moment to read, from the cluster or a backup URL: ${MOMENT_FORMS}`), aliases: [] },
+  { ...text("at", `The moment to read, from the cluster or a backup URL: ${MOMENT_FORMS}`), refusesSecondValue: true },
   text("wal-dir", "With a data directory: the member's --wal-dir, if it had one"),
   ...SALVAGE_FLAGS,
   ...ARCHIVE_FLAGS,
@@ -91,8 +91,8 @@ Without any of the latter, the newer state is the cluster as it is now.`,
   flags: [
     int64("rev", "Revision of the older state"),
     text("to", "Source of the newer state (default with --to-rev or --to-at: that of the older state)"),
-    { ...text("to-at", "Moment of the newer state"), aliases: ["to-time"] },
-    { ...int64("to-rev", "Revision of the newer state"), aliases: ["to-revision"] },
+    { ...text("to-at", "Moment of the newer state"), aliases: ["to-time"], refusesSecondValue: true },
+    { ...int64("to-rev", "Revision of the newer state"), aliases: ["to-revision"], refusesSecondValue: true },
     IMPLIED_PREFIX,
     ...SELECTION_FLAGS,
     KEYS_ONLY,

@@ -11,6 +11,7 @@ const list = (name: string, aliases: readonly string[], usage: string): FlagSpec
 });
 const selector = (name: string, aliases: readonly string[], usage: string): FlagSpec => ({
   ...list(name, aliases, usage),
+  refusesSecondValue: true,
   kind: "string",
   default: "",
 });

@@ -117,7 +117,7 @@ const MAKE_MIRROR: CommandSpec = {
   short: "Makes a mirror at the destination etcd cluster",
   group: UTILITY_GROUP.id,
   flags: [
-    { name: "prefix", aliases: [], kind: "string", default: "", usage: "Key-value prefix to mirror" },
+    { name: "prefix", refusesSecondValue: true, kind: "string", default: "", usage: "Key-value prefix to mirror" },
     { name: "rev", kind: "int64", default: "0", usage: "Specify the kv revision to start to mirror" },
     {
       name: "max-txn-ops",
