@@ -187,7 +187,7 @@ export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimi
  */
 export function chosenClientLimits(
   bytesMax: number,
-  { exemptResponseBytesMax, transitBytesMin = 0 }: ClientMemoryLimits,
+  { exemptResponseBytesMax, transitBytesMin }: ClientMemoryLimits,
 ): ClientMemoryLimits {
   return {
     lastingBytesMax: Math.floor(0.75 * bytesMax),

@@ -67,7 +67,7 @@ export interface ClientMemoryLimits {
   /** A higher limit that applies if all bytes in transit are requests that no handler has seen yet. */
   arrivingBytesMax?(lastingBytes: number): number;
   /** A measurement does not lower the limit for bytes in transit below this, so that the largest request fits. */
-  readonly transitBytesMin?: number;
+  readonly transitBytesMin: number;
   /** How many bytes of the largest response are exempt from the limit for bytes in transit. */
   readonly exemptResponseBytesMax: number;
 }
@@ -75,6 +75,7 @@ export interface ClientMemoryLimits {
 export const UNLIMITED: ClientMemoryLimits = {
   lastingBytesMax: Number.POSITIVE_INFINITY,
   transitBytesMax: () => Number.POSITIVE_INFINITY,
+  transitBytesMin: 0,
   exemptResponseBytesMax: 0,
 };
 
@@ -103,7 +104,6 @@ export class ClientMemory {
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
-  #transitBytesMin: number;
   /**
    * `#arrivingBytes` are the bytes in transit that no handler has seen yet. `#arrivingDiscount` is the fraction of them
    * that does not count against the limit.
@@ -140,7 +140,6 @@ export class ClientMemory {
     this.#reservedBytes = 0;
     this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
-    this.#transitBytesMin = 0;
     this.#arrivingBytes = 0;
     this.#arrivingDiscount = 0;
     this.#largeTlsBytes = 0;
@@ -157,7 +156,6 @@ export class ClientMemory {
   resize(limits: ClientMemoryLimits): void {
     this.#limits = limits;
     this.#transitBytesMax = limits.transitBytesMax(this.lastingBytes);
-    this.#transitBytesMin = limits.transitBytesMin ?? 0;
     const arrivingBytesMax = limits.arrivingBytesMax?.(this.lastingBytes) ?? 0;
     this.#arrivingDiscount =
       arrivingBytesMax > this.#transitBytesMax ? 1 - this.#transitBytesMax / arrivingBytesMax : 0;
@@ -204,7 +202,7 @@ export class ClientMemory {
   }
 
   get transitBytesMax(): number {
-    return Math.min(this.#transitBytesMax, Math.max(this.#measured.transitBytesMax, this.#transitBytesMin));
+    return Math.min(this.#transitBytesMax, Math.max(this.#measured.transitBytesMax, this.#limits.transitBytesMin));
   }
 
   /** True if work should be delayed or rejected wherever that does no harm. */
@@ -225,7 +223,7 @@ export class ClientMemory {
 
   #isAboveMeasured(share: number, { spareBytes, transitBytesMax }: Measurement): boolean {
     const exemptBytes = spareBytes > 0 ? this.#responseBytes : 0;
-    const bytesMax = Math.max(transitBytesMax - exemptBytes, spareBytes / TRANSIT_COST, this.#transitBytesMin);
+    const bytesMax = Math.max(transitBytesMax - exemptBytes, spareBytes / TRANSIT_COST, this.#limits.transitBytesMin);
     return this.#transitBytes - exemptBytes > share * bytesMax;
   }
 
