@@ -46,7 +46,7 @@ export async function runLeaseRevoke(invocation: Invocation): Promise<void> {
 
 export async function runLeaseTimeToLive(invocation: Invocation): Promise<void> {
   const keys = invocation.flags.bool("keys");
-  await withoutDeadline(invocation, async ({ connection, printer }) => {
+  await withLeaseSession(invocation, async ({ connection, printer }) => {
     // As in etcdctl, the lease ID is parsed only after connecting.
     const id = leaseId(invocation);
     printer.leaseTimeToLive(
@@ -57,14 +57,14 @@ export async function runLeaseTimeToLive(invocation: Invocation): Promise<void> 
 }
 
 export async function runLeaseList(invocation: Invocation): Promise<void> {
-  await withoutDeadline(invocation, async ({ connection, printer }) => {
+  await withLeaseSession(invocation, async ({ connection, printer }) => {
     printer.leases(await connection.call(LeaseService.leaseLeases, {}, givenDeadline(invocation)));
   });
 }
 
 export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
   const id = leaseId(invocation);
-  await withoutDeadline(invocation, async ({ connection, printer }) => {
+  await withLeaseSession(invocation, async ({ connection, printer }) => {
     if (invocation.flags.bool("once")) {
       printer.leaseKeepAlive(await keepAliveOnce(connection, id, givenDeadline(invocation)));
       return;
@@ -90,8 +90,8 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
   });
 }
 
-/** Runs a command that has no deadline by default. Any failure exits with the "bad connection" code. */
-function withoutDeadline(invocation: Invocation, work: (session: Session) => Promise<void>): Promise<void> {
+/** Like `withSession`, but a failed call exits with the "bad connection" code, as in etcd's lease commands. */
+function withLeaseSession(invocation: Invocation, work: (session: Session) => Promise<void>): Promise<void> {
   return withSession(invocation, work, (error) => failed(error, ExitCode.BadConnection));
 }
 
