@@ -11,7 +11,6 @@ import { applyPut } from "../src/core/kv/put.ts";
 import { encodeRangeResponse, executeRange } from "../src/core/kv/range.ts";
 import { planRange } from "../src/core/kv/range-plan.ts";
 import { ResponseHeaderEncoder } from "../src/core/kv/response-header.ts";
-import { applyTxn } from "../src/core/kv/txn.ts";
 import type { Backend, Bucket, PinnedReader, SortedEntries } from "../src/core/mvcc/backend.ts";
 import { Store } from "../src/core/mvcc/store.ts";
 import {
@@ -23,6 +22,7 @@ import {
   TxnRequest,
 } from "../src/proto/generated/rpc.ts";
 import { crc32c } from "../src/storage/crc32c.ts";
+import { applyTxn } from "../test/support/apply-txn.ts";
 import { pairOf } from "../test/support/lazy-entries.ts";
 import { NoLeases } from "../test/support/map-leases.ts";
 

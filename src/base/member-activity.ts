@@ -10,14 +10,14 @@ export const ACTIVITY_PATH = "/etcd-ts/activity";
  */
 export const ACTIVITY_ALPN = "etcd-ts-activity";
 
-export const ACTIVITY_KINDS = ["starting", "waiting", "joining", "repairing", "restoring"] as const;
+const ACTIVITY_KINDS = ["starting", "waiting", "joining", "repairing", "restoring"] as const;
 export type ActivityKind = (typeof ACTIVITY_KINDS)[number];
 
 /**
  * The state of a member's data. `stored`: the member runs on data from an earlier run. `unusable`: the member must move
  * its data aside and rejoin.
  */
-export const DATA_STATES = ["none", "restored", "stored", "damaged-database", "unusable"] as const;
+const DATA_STATES = ["none", "restored", "stored", "damaged-database", "unusable"] as const;
 export type DataState = (typeof DATA_STATES)[number];
 
 export interface Activity {

@@ -32,7 +32,7 @@ export class ConflictError extends ToolError {}
 type Sized = Pick<GuardedWrite, "key" | "value">;
 
 /** etcd's default transaction limits. The byte limit leaves some space for the request's header. */
-export const TXN_OPERATIONS_MAX = 128;
+const TXN_OPERATIONS_MAX = 128;
 export const TXN_BYTES_MAX: number = 1.5 * (1 << 20) - 4096;
 const OPERATION_OVERHEAD_BYTES = 48;
 

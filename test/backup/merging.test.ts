@@ -7,7 +7,7 @@ import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { unseal } from "../../src/backup/archive/envelope.ts";
 import { planRestore } from "../../src/backup/restore/restore-plan.ts";
 import { timesOfRevisions } from "../../src/backup/restore/revision-times.ts";
-import { snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
+import { writeSnapshot } from "../../src/backup/restore/snapshot-at.ts";
 import { verifyHistory } from "../../src/backup/restore/verify.ts";
 import { DirectoryStore } from "../../src/backup/store/directory-store.ts";
 import type { ObjectStore } from "../../src/backup/store/object-store.ts";
@@ -128,7 +128,9 @@ const READERS: Record<string, (archive: Archive, t: TestContext) => Promise<void
   "verify --replay": (archive, t) => assertVerifies(archive, `${scratchFolder(t)}/db`),
   async restore(archive, t) {
     const target = { timeMs: pointAt(9).timeMs + 1 };
-    const reached = await snapshotAt(environment, archive, target, `${scratchFolder(t)}/db`, { oldestBase: true });
+    const plan = await planRestore(archive, target, await listArchive(archive));
+    const oldestBaseFirst = { ...plan, bases: plan.bases.toReversed() };
+    const reached = await writeSnapshot(environment, archive, oldestBaseFirst, `${scratchFolder(t)}/db`, {});
     assert.equal(reached.revision, 10);
   },
   async history(archive) {

@@ -15,7 +15,7 @@ import { encodeRangeResponse, executeRange } from "../../src/core/kv/range.ts";
 import { RangeStream } from "../../src/core/kv/range-stream.ts";
 import { checkPutRequest, checkTxnRequest } from "../../src/core/kv/request-validation.ts";
 import { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
-import { applyTxn, isTxnReadonly } from "../../src/core/kv/txn.ts";
+import { isTxnReadonly } from "../../src/core/kv/txn.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { CompactionStep } from "../../src/core/mvcc/compaction.ts";
 import { Store } from "../../src/core/mvcc/store.ts";
@@ -34,6 +34,7 @@ import {
 } from "../../src/proto/generated/rpc.ts";
 import type { MethodInfo } from "../../src/proto/message-codec.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
+import { applyTxn } from "../support/apply-txn.ts";
 import { compactionStep } from "../support/compaction-steps.ts";
 import { KvModel } from "../support/kv-model.ts";
 import { Dice, mayCrashEtcd, RANDOM_LEASES, RandomRequests } from "../support/kv-requests.ts";

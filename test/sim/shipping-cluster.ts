@@ -5,7 +5,7 @@ import { Archive } from "../../src/backup/archive/archive.ts";
 import { type History, listArchive } from "../../src/backup/archive/catalog.ts";
 import type { ArchiveEncrypter } from "../../src/backup/archive/encryption.ts";
 import type { RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
-import { type Reached, type SnapshotOptions, snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
+import type { Reached, SnapshotOptions } from "../../src/backup/restore/snapshot-at.ts";
 import { verifyHistory } from "../../src/backup/restore/verify.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { EMPTY_BYTES, latin1 } from "../../src/base/bytes.ts";
@@ -23,6 +23,7 @@ import type { BackupTuning } from "../../src/server/jobs/backup/backup-tuning.ts
 import { ContinuousBackup } from "../../src/server/jobs/backup/continuous-backup.ts";
 import type { Member } from "../../src/server/member/member.ts";
 import { type Gate, MemoryStore } from "../backup/memory-store.ts";
+import { snapshotAt } from "../support/snapshot-at.ts";
 import { checkBackup } from "./backup-check.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { DurabilityChecker } from "./durability-checker.ts";

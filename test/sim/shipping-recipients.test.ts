@@ -4,9 +4,9 @@ import { test } from "node:test";
 import { type Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { type ArchiveEncrypter, loadEncrypter } from "../../src/backup/archive/encryption.ts";
-import { snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
+import { snapshotAt } from "../support/snapshot-at.ts";
 import type { SimulatedNode } from "./node.ts";
 import { ShippingCluster, unreachable } from "./shipping-cluster.ts";
 

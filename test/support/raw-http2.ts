@@ -6,16 +6,25 @@ import {
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
+  type Http2ErrorCode,
   pingFrame,
   readU32,
   windowUpdateFrame,
   writeFrameHeader,
+  writeU32,
 } from "../../src/codec/http2/frame.ts";
 import { FrameReader, type FrameSink } from "../../src/codec/http2/frame-reader.ts";
 import { HpackDecoder } from "../../src/codec/http2/hpack-decoder.ts";
 import { HpackEncoder } from "../../src/codec/http2/hpack-encoder.ts";
 import { SETTINGS_ACK, settingsFrame } from "../../src/codec/http2/settings.ts";
 import { closedSocket } from "./closed-socket.ts";
+
+/** Builds a RST_STREAM frame (section 6.4). */
+export function rstStreamFrame(streamId: number, code: Http2ErrorCode): Uint8Array {
+  const out = new Uint8Array(FRAME_HEADER_BYTES + 4);
+  writeU32(out, writeFrameHeader(out, 0, 4, FrameType.RstStream, 0, streamId), code);
+  return out;
+}
 
 export interface RawFrame {
   readonly type: number;

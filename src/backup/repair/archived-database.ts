@@ -77,7 +77,7 @@ export async function serveRepair(
  * Writes the backup's newest state to `path`. Unlike a restore, this keeps the alarms and the revision, because the
  * member continues with the same Raft log.
  */
-export async function buildArchivedDatabase(
+async function buildArchivedDatabase(
   environment: ToolEnvironment,
   archive: Archive,
   query: ArchiveQuery,

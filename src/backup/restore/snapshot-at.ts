@@ -8,18 +8,12 @@ import type { ReplayOptions } from "../../offline/replay/replayed-database.ts";
 import { appendChecksum } from "../../offline/replay/snapshot-checksum.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { type Archive, KeyError, orObjectError, VanishedError } from "../archive/archive.ts";
-import { listArchive } from "../archive/catalog.ts";
 import { ObjectError } from "../archive/envelope.ts";
 import type { Point } from "../archive/object-names.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
-import { listAndPlan, planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
+import type { RestorePlan } from "./restore-plan.ts";
 
 export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
-  /**
-   * True to start from the oldest base that can reach the target. With `skipCompactions`, this keeps the most key
-   * history.
-   */
-  readonly oldestBase?: boolean | undefined;
   /** Raises the revision by this much, and marks the new revision as compacted. */
   readonly revisionBump?: number | undefined;
 }
@@ -35,21 +29,6 @@ export interface Reached extends Point {
 /**
  * Writes a standard snapshot file to `path`. On failure, rejects with ToolError or FileError and leaves no file behind.
  */
-export async function snapshotAt(
-  environment: ToolEnvironment,
-  archive: Archive,
-  target: RestoreTarget,
-  path: string,
-  options: SnapshotOptions = {},
-): Promise<Reached> {
-  const plan =
-    options.oldestBase === true
-      ? await planRestore(archive, target, await listArchive(archive, options.onProgress))
-      : await listAndPlan(archive, target, options.onProgress);
-  return await writeSnapshot(environment, archive, plan, path, options);
-}
-
-/** Like {@link snapshotAt}, for a state that is already planned. */
 export async function writeSnapshot(
   environment: ToolEnvironment,
   archive: Archive,
@@ -81,9 +60,9 @@ export async function buildDatabase(
   path: string,
   options: SnapshotOptions,
 ): Promise<Reached> {
-  const { oldestBase, revisionBump = 0, onProgress } = options;
+  const { revisionBump = 0, onProgress } = options;
   const damaged: string[] = [];
-  for (const base of oldestBase === true ? bases : bases.toReversed()) {
+  for (const base of bases.toReversed()) {
     const database = await orObjectError(openBase(environment, archive, base, path, options));
     if (database instanceof KeyError) throw database;
     if (database instanceof ObjectError) {

@@ -61,7 +61,7 @@ export async function callWorker<T>(
   }
 }
 
-export class WriterThread {
+class WriterThread {
   readonly #settings: WriterSettings;
   readonly #calls: Map<number, (reply: WorkerReply) => void> = new Map();
   #worker: Worker | undefined;

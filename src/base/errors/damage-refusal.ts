@@ -7,7 +7,7 @@ import { type EtcdError, textError } from "./etcd-error.ts";
 import { GrpcCode } from "./grpc-code.ts";
 
 /** The prefix of the error for a read, and of the entry in `Status.errors`. */
-export const DAMAGED_PREFIX = "etcdserver: this member's disk is damaged: ";
+const DAMAGED_PREFIX = "etcdserver: this member's disk is damaged: ";
 
 /** The prefix for a {@link DifferenceError}. */
 export const DIFFERS_PREFIX = "etcdserver: this member serves no data: ";

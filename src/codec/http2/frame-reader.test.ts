@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
+import { rstStreamFrame } from "../../../test/support/raw-http2.ts";
 import {
   FRAME_HEADER_BYTES,
   FrameType,
   goAwayFrame,
   Http2ErrorCode,
   pingFrame,
-  rstStreamFrame,
   windowUpdateFrame,
   writeFrameHeader,
 } from "./frame.ts";

@@ -95,13 +95,6 @@ export function writeU32(into: Uint8Array, at: number, value: number): number {
   return at + 4;
 }
 
-/** Builds a RST_STREAM frame (section 6.4). */
-export function rstStreamFrame(streamId: number, code: Http2ErrorCode): Uint8Array {
-  const out = new Uint8Array(FRAME_HEADER_BYTES + 4);
-  writeU32(out, writeFrameHeader(out, 0, 4, FrameType.RstStream, 0, streamId), code);
-  return out;
-}
-
 /** Builds a WINDOW_UPDATE frame (section 6.9). Stream 0 means the whole connection. */
 export function windowUpdateFrame(streamId: number, increment: number): Uint8Array {
   const out = new Uint8Array(FRAME_HEADER_BYTES + 4);

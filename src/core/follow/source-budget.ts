@@ -38,7 +38,7 @@ export const ALL_KEYS: Work = { reads: 1 };
 export const HASH: Work = { reads: 0.25 };
 
 /** The read debt decreases by 2 MB of database per second. */
-export const READ_BYTES_PER_MS = 2000;
+const READ_BYTES_PER_MS = 2000;
 /** A database below this size is charged as if it had this size. */
 export const DATABASE_BYTES_MIN = 1e6;
 /**
@@ -47,10 +47,10 @@ export const DATABASE_BYTES_MIN = 1e6;
  */
 export const READS_ALLOWED = { needed: 3, routine: 2 } as const;
 /** Once the allowance is used up, snapshot streams are open for at most this share of the time. */
-export const OPEN_SHARE = 0.2;
-export const OPEN_MS_ALLOWED = 20_000;
+const OPEN_SHARE = 0.2;
+const OPEN_MS_ALLOWED = 20_000;
 /** A fixed charge per snapshot, so that even short snapshots are taken at most every 30 s. */
-export const SNAPSHOT_FEE_MS = 6000;
+const SNAPSHOT_FEE_MS = 6000;
 
 /**
  * Returns the budget with its debts reduced for the elapsed time. If the clock was set back, the debts stay the same.

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -10,7 +11,7 @@ import { Store } from "../mvcc/store.ts";
 import { applyDeleteRange } from "./delete-range.ts";
 import { applyPut } from "./put.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, isTxnReadonly, planReadonlyTxn } from "./txn.ts";
+import { isTxnReadonly, planReadonlyTxn } from "./txn.ts";
 
 const key = utf8("k");
 const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { CountingBackend } from "../../../test/support/memory-backend.ts";
@@ -13,7 +14,7 @@ import { EncodedChunks, inOneBuffer } from "./encoded-chunks.ts";
 import { LargeRange } from "./large-range.ts";
 import { LargeWriteResponse } from "./large-write-response.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, TxnInSteps } from "./txn.ts";
+import { TxnInSteps } from "./txn.ts";
 
 const KEYS = 100;
 const VALUE_BYTES = 10_000;

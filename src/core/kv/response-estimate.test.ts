@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { Prng } from "../../../test/support/prng.ts";
@@ -9,7 +10,6 @@ import { SortOrder, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import { estimateResponse, mayHaveLongResponse } from "./response-estimate.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn } from "./txn.ts";
 
 type Ops = NonNullable<Parameters<typeof TxnRequest.encode>[0]["success"]>;
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { answerReadonlyTxn } from "../../../test/support/readonly-txn.ts";
@@ -16,7 +17,7 @@ import { LargeRange } from "./large-range.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 import { RANGE_METADATA_BYTES_MIN, ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
-import { applyTxn, TxnInSteps } from "./txn.ts";
+import { TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };

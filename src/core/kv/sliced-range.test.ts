@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
 import { fuzzRounds } from "../../../test/support/fuzz-rounds.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
@@ -33,7 +34,7 @@ import { encodeRangeResponse, executeRange, type RangeSlice } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, planReadonlyTxn } from "./txn.ts";
+import { planReadonlyTxn } from "./txn.ts";
 
 const header = new ResponseHeaderEncoder({ clusterId: 5n, memberId: 6n }, 7);
 const TO_END = new Uint8Array(1);

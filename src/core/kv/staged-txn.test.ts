@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyTxn } from "../../../test/support/apply-txn.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { CountingBackend } from "../../../test/support/memory-backend.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -17,7 +18,7 @@ import { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { inOneBuffer } from "./encoded-chunks.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { applyTxn, TxnInSteps } from "./txn.ts";
+import { TxnInSteps } from "./txn.ts";
 
 function filledStore(valueBytes = 500): { store: Store; backend: CountingBackend } {
   const backend = new CountingBackend();

@@ -46,18 +46,8 @@ export function isTxnSerializable(request: TxnRequest): boolean {
 }
 
 /**
- * Executes a transaction with writes. If `header` is undefined, no response is built and ranges are skipped. Throws
- * FutureRev, Compacted, LeaseNotFound or KeyNotFound before anything is written.
- */
-export function applyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder | undefined): Applied {
-  const writing = new TxnInSteps(store, request, header !== undefined, Number.POSITIVE_INFINITY);
-  while (!writing.step());
-  return writing.finish(header);
-}
-
-/**
- * Like {@link applyTxn}, spread over as many turns as its compares and operations need. If the operations fit into one
- * step, `finish` executes them all.
+ * Executes a transaction with writes, in as many turns as its compares and operations need. If the operations fit into
+ * one step, `finish` executes them all. Unless `respond` is true, no response is built and ranges are skipped.
  */
 export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;
@@ -78,7 +68,7 @@ export class TxnInSteps implements WriteInSteps {
     this.#staged = undefined;
   }
 
-  /** Runs one step. Throws the same errors as {@link applyTxn}. */
+  /** Runs one step. Throws FutureRev, Compacted, LeaseNotFound or KeyNotFound before anything is written. */
   step(): boolean {
     if (this.#path === undefined) {
       const path = this.#finder.step();

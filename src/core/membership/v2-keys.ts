@@ -58,7 +58,7 @@ export class V2Keys {
 
 /** Whether the values of --v2-deprecation allow a start that drops v2 keys. */
 // DIVERGES: etcd 3.6 accepts only write-only-skip-check, and 3.7 does not look at the snapshot.
-export function allowsDroppingV2Keys(stages: readonly string[]): boolean {
+function allowsDroppingV2Keys(stages: readonly string[]): boolean {
   return stages.includes("write-only-skip-check") || stages.includes("write-only-drop-data");
 }
 

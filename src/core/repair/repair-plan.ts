@@ -28,7 +28,7 @@ export interface Repair {
   readonly method: RepairMethod;
 }
 
-export const REPAIRS_MAX = 3;
+const REPAIRS_MAX = 3;
 const WINDOW_MS = 24 * 3_600_000;
 /**
  * How long a repair waits for another member that is disconnected or is a learner. After this, that member is no longer

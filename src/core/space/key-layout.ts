@@ -10,7 +10,7 @@
  */
 import { hashOfPrefix, isEvents, isHeartbeats, isInnermost, resourcePrefixLength } from "./resource-prefix.ts";
 
-export const ROOTS_MAX = 1024;
+const ROOTS_MAX = 1024;
 const ROOT_BYTES_MAX = 256;
 const LANDMARK = "/namespaces/kube-system";
 const LANDMARK_END = LANDMARK.charCodeAt(LANDMARK.length - 1);

@@ -100,7 +100,7 @@ export function isFileNearQuota({ sizeBytes, quotaBytes }: SpaceUsage): boolean 
   return sizeBytes >= NEAR_QUOTA_RATIO * quotaBytes;
 }
 
-export function hasFreePages({ sizeBytes, inUseBytes }: Omit<SpaceUsage, "quotaBytes">): boolean {
+function hasFreePages({ sizeBytes, inUseBytes }: Omit<SpaceUsage, "quotaBytes">): boolean {
   return sizeBytes - inUseBytes >= NEAR_QUOTA_FREE_RATIO * sizeBytes;
 }
 

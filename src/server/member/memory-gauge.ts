@@ -24,7 +24,7 @@ const TOMBSTONE_BYTES = 28;
  * Above this share of its memory limit, a member reports that it needs more memory. The alerting rule and `etcdctl
  * doctor` use the same threshold.
  */
-export const MEMORY_LOW_SHARE = 0.9;
+const MEMORY_LOW_SHARE = 0.9;
 
 type GaugeConfig = Pick<
   MemberConfig,

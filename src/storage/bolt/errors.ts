@@ -21,13 +21,9 @@ export class BoltChecksumError extends BoltDamagedError {}
 /** The file is valid, but uses a bbolt feature that etcd never does (nested buckets). */
 export class BoltUnsupportedError extends Error {
   override readonly name = "BoltUnsupportedError";
-  readonly path: string;
-  readonly reason: string;
 
   constructor(path: string, reason: string) {
     super(`${path}: ${reason}`);
-    this.path = path;
-    this.reason = reason;
   }
 }
 

@@ -25,7 +25,7 @@ export interface Hop {
 const NO_BACKEND = "a gateway, load balancer or port forward in front of it may reach no member";
 
 /** The flags of etcdctl and of the proxies, which use the same names. */
-export const CLIENT_HOP: Hop = {
+const CLIENT_HOP: Hop = {
   port: "client",
   address: "--endpoints",
   ca: "--cacert",

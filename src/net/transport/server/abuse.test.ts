@@ -10,7 +10,7 @@ import { abusedTransports } from "../../../../test/support/abused-transports.ts"
 import { closedSocket } from "../../../../test/support/closed-socket.ts";
 import { fuzzRounds } from "../../../../test/support/fuzz-rounds.ts";
 import { Prng } from "../../../../test/support/prng.ts";
-import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { frame, RawHttp2, rstStreamFrame } from "../../../../test/support/raw-http2.ts";
 import { freshSeed } from "../../../../test/support/seed.ts";
 import { until } from "../../../../test/support/until.ts";
 import {
@@ -21,7 +21,6 @@ import {
   Http2ErrorCode,
   pingFrame,
   readU32,
-  rstStreamFrame,
   windowUpdateFrame,
 } from "../../../codec/http2/frame.ts";
 import { SETTINGS_ACK, SettingId, settingsFrame } from "../../../codec/http2/settings.ts";

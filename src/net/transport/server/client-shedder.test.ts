@@ -3,18 +3,11 @@ import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
-import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { RawHttp2, rstStreamFrame } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
 import { concatBytes, utf8 } from "../../../base/bytes.ts";
 import { RETRY_WRITE_MESSAGE } from "../../../base/errors/damage-refusal.ts";
-import {
-  CONNECTION_PREFACE,
-  FrameType,
-  Http2ErrorCode,
-  pingFrame,
-  readU32,
-  rstStreamFrame,
-} from "../../../codec/http2/frame.ts";
+import { CONNECTION_PREFACE, FrameType, Http2ErrorCode, pingFrame, readU32 } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { KVService, MaintenanceService, PutRequest, RangeRequest } from "../../../proto/generated/rpc.ts";

@@ -8,13 +8,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
-import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { RawHttp2, rstStreamFrame } from "../../../../test/support/raw-http2.ts";
 import {
   CONNECTION_PREFACE,
   FrameFlag,
   FrameType,
   Http2ErrorCode,
-  rstStreamFrame,
   windowUpdateFrame,
 } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";

@@ -25,7 +25,7 @@ const HOLD_TTL_SHARE = 1 / 3;
 const WAITING_BYTES_MAX = 256;
 
 /** Judges the bytes of a new connection: does it look like grpc-go, waiting for the server's SETTINGS? */
-export function waitsLikeGo(bytes: Uint8Array): boolean | undefined {
+function waitsLikeGo(bytes: Uint8Array): boolean | undefined {
   if (bytes.length > WAITING_BYTES_MAX) return false;
   const settings = defaultSettings();
   let waits: boolean | undefined;

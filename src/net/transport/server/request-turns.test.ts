@@ -5,15 +5,9 @@ import { gzipSync } from "node:zlib";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { instancesOf } from "../../../../test/support/garbage.ts";
-import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
+import { frame, RawHttp2, rstStreamFrame } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
-import {
-  FRAME_HEADER_BYTES,
-  FrameFlag,
-  FrameType,
-  Http2ErrorCode,
-  rstStreamFrame,
-} from "../../../codec/http2/frame.ts";
+import { FRAME_HEADER_BYTES, FrameFlag, FrameType, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { GrpcMethod } from "../grpc/server-call.ts";
 import { RequestTurns } from "./request-turns.ts";
 

@@ -32,7 +32,7 @@ export interface BackupTuning {
   readonly baseLogBytes: number;
 }
 
-export const BACKUP_TUNING: BackupTuning = {
+const BACKUP_TUNING: BackupTuning = {
   intervalMs: 1000,
   shipMs: 1000,
   heartbeatMs: 60_000,

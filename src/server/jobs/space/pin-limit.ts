@@ -24,7 +24,7 @@ export interface PinnedSpace {
 }
 
 /** Returns the reason for cancelling a snapshot, or undefined if all may continue. */
-export function pinRefusal(space: PinnedSpace): string | undefined {
+function pinRefusal(space: PinnedSpace): string | undefined {
   const { pinnedBytes, availableBytes, segmentBytes } = space;
   // One snapshot pins at most the size of its data, so only several snapshots together can exceed this limit.
   if (pinnedBytes > space.ceilingBytes)

@@ -1,0 +1,16 @@
+/** Plans a restore and writes its snapshot file, in one call. */
+import type { Archive } from "../../src/backup/archive/archive.ts";
+import { listAndPlan, type RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
+import { type Reached, type SnapshotOptions, writeSnapshot } from "../../src/backup/restore/snapshot-at.ts";
+import type { ToolEnvironment } from "../../src/offline/tool-environment.ts";
+
+export async function snapshotAt(
+  environment: ToolEnvironment,
+  archive: Archive,
+  target: RestoreTarget,
+  path: string,
+  options: SnapshotOptions = {},
+): Promise<Reached> {
+  const plan = await listAndPlan(archive, target, options.onProgress);
+  return await writeSnapshot(environment, archive, plan, path, options);
+}
