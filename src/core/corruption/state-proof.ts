@@ -11,8 +11,7 @@ import type { PeerHashResponse } from "./peer-hash.ts";
 import { majorityStanding } from "./voter-hashes.ts";
 
 /**
- * The result of a comparison with one peer. `isHashOnly` is true for etcd, which shows only
- * their keys.
+ * The result of a comparison with one peer. `isHashOnly` is true for etcd, which shows only their keys.
  */
 export type Comparison =
   | { readonly kind: "same"; readonly isHashOnly: boolean }

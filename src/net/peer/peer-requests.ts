@@ -114,8 +114,7 @@ export class PeerRequests {
   }
 
   /**
-   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless
-   * the expected member responds.
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless the expected member responds.
    */
   async stateSummary(
     urls: readonly string[],

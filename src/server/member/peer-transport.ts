@@ -84,8 +84,8 @@ export interface PeerRequests {
    */
   hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number, timeoutMs?: number): Promise<HashKv>;
   /**
-   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless
-   * the member with these IDs responds.
+   * Fetches a member's state summary. Resolves to "unsupported" for etcd. Rejects unless the member with these IDs
+   * responds.
    */
   stateSummary(
     peerUrls: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * Compares this member's keys with those of etcd, which offers no state summary (ADR 0067).
- * It has two endpoints that help: `/members/hashkv`, and `/downgrade/enabled`, which makes a linearizable read and
- * so lets the peer catch up first.
+ * Compares this member's keys with those of etcd, which offers no state summary (ADR 0067). It has two endpoints that
+ * help: `/members/hashkv`, and `/downgrade/enabled`, which makes a linearizable read and so lets the peer catch up
+ * first.
  */
 import type { PeerHashResponse } from "../../core/corruption/peer-hash.ts";
 import { judgeHashWindow } from "../../core/corruption/state-proof.ts";

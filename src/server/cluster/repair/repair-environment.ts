@@ -43,8 +43,7 @@ export interface RepairEnvironment extends JoinEnvironment {
   readonly hashKv: PeerRequests["hashKv"];
   /**
    * Calls `use` with the database of `source`, a member of the same cluster as `owner`. The database comes from the
-   * peer port or, for etcd, from the client port. After a failure, `use` may be called
-   * again for another URL.
+   * peer port or, for etcd, from the client port. After a failure, `use` may be called again for another URL.
    */
   withPeerDatabase<T>(source: DatabaseSource, owner: Owner, use: (database: PeerDatabase) => Promise<T>): Promise<T>;
   /** The backup archive. Undefined without --backup-url. */
