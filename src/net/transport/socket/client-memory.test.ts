@@ -21,7 +21,12 @@ function world(): {
   const evicted: string[] = [];
   const warned: (LogFields | undefined)[] = [];
   const logger = { ...SILENT_LOGGER, warn: (_: string, fields?: LogFields) => void warned.push(fields) };
-  const limits = { lastingBytesMax: 32_000_000, transitBytesMax: () => 1_000_000, exemptResponseBytesMax: 8_000_000 };
+  const limits = {
+    lastingBytesMax: 32_000_000,
+    transitBytesMax: () => 1_000_000,
+    transitBytesMin: 0,
+    exemptResponseBytesMax: 8_000_000,
+  };
   const memory = new ClientMemory(limits, { clock, logger });
   const open = (name: string, progress = () => STANDSTILL): MemoryAccount =>
     memory.open({
