@@ -89,7 +89,7 @@ export function peerPortWarning(
 ): (SettingWarning & { readonly hasUsers: boolean }) | undefined {
   const reason = sharedAuthority(config, readFile);
   if (reason === undefined) return undefined;
-  const { authRootPasswordFile, joinUser, joinCert, follow = [], authToken } = config;
+  const { authRootPasswordFile, joinUser, joinCert, follow, authToken } = config;
   return {
     setting: nameOf("peer-trusted-ca-file"),
     message: `${SHARED_AUTHORITY_RISK}: ${reason}. To prevent that, ${SHARED_AUTHORITY_FIX}`,
