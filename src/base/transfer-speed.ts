@@ -1,4 +1,4 @@
-/** Estimates the timeout for the next attempt of a download that has missed its deadline. */
+/** The timeout of a download, and its growth after an attempt that has missed its deadline. */
 
 /** The measurements of a download so far. */
 export interface Transfer {
@@ -17,6 +17,12 @@ export const TIMEOUT_MARGIN = 1.5;
 /** A slow local disk or CPU extends the timeout only after this many consecutive late attempts. */
 const STEADY_ATTEMPTS = 3;
 const STEADY_MARGIN = 1.25;
+const USUAL_BYTES_PER_MS = 10_000;
+
+/** Returns a fixed time plus the time to transfer the bytes, by default at 10 MB/s. */
+export function transferTimeoutMs(bytes: number, pace: { baseMs: number; bytesPerMs?: number }): number {
+  return pace.baseMs + bytes / (pace.bytesPerMs ?? USUAL_BYTES_PER_MS);
+}
 
 /** Extrapolates the duration of the whole download, given that the bytes received so far took `spentMs`. */
 export function projectedMs(transfer: Transfer, spentMs: number = transfer.elapsedMs): number {

@@ -34,11 +34,9 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.equal((await reader.get("c"))?.value, "c".repeat(1 << 20));
   });
 
-  await t.test("save releases the member before anybody reads the pipe, and needs no $TMPDIR", async () => {
-    const sent = `curl -s ${etcd.clientUrl}/metrics | grep -E 'handled_total.*"OK".*"Snapshot".* 2$' >/dev/null`;
-    const late = await shell(`ctl snapshot save - | { until ${sent}; do sleep 0.1; done; utl snapshot status -; }`);
+  await t.test("save waits for a late reader, and needs no $TMPDIR", async () => {
+    const late = await shell("TMPDIR=/absent ctl snapshot save - | { sleep 1; utl snapshot status -; }");
     assert.match(late.stdout, /^\w+, 4, 3, /);
-    assert.equal((await shell("TMPDIR=/absent ctl snapshot save - | utl snapshot status -")).stdout, late.stdout);
   });
 
   await t.test("a broken pipe or bad input fails the command and leaves no data", async () => {
@@ -47,7 +45,7 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     await assert.rejects(shell("yes | ctl snapshot status -"), { stderr: /does not begin with an etcd snapshot/ });
     await assert.rejects(shell("true | ctl snapshot status -"), { stderr: /stdin is empty/ });
     assert.deepEqual(readdirSync(cwd), ["data", "db", "tmp"]);
-    assert.match(readdirSync(env.TMPDIR).join(), /^etcdctl-failed-snapshots-\w+$/);
+    assert.deepEqual(readdirSync(env.TMPDIR), []);
   });
 
   await t.test("a stream needs its checksum, and a file, as in etcd, does not", async () => {

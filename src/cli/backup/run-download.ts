@@ -1,7 +1,6 @@
 /** The snapshot download of `backup run`. */
 
 import type { FetchedSnapshot } from "../../backup/writer/snapshot-upload.ts";
-import { concatBytes } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
 import { type Currency, SnapshotCurrency } from "../../client/admin/member-currency.ts";
@@ -10,9 +9,14 @@ import type { EtcdClient } from "../../client/etcd-client.ts";
 import { sleep } from "../../io/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { responseBody, StreamEnded } from "../../net/transport/client/response-body.ts";
-import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
+import {
+  ATTEMPT_PAUSE_MS,
+  downloadSnapshot,
+  type SnapshotSource,
+} from "../../net/transport/client/snapshot-download.ts";
+import { firstAttemptLimits } from "../../net/transport/client/snapshot-limits.ts";
 import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
-import { withoutChecksum, writeChunks } from "../../offline/replay/snapshot-checksum.ts";
+import { writeChunks } from "../../offline/replay/snapshot-checksum.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";
 
 /** A download that receives nothing for this long fails, so that later scheduled backups still run. */
@@ -33,52 +37,46 @@ export async function download(
   onBytes: (received: number) => void,
 ): Promise<FetchedSnapshot> {
   const isStockEtcdOverTls = parseEndpoint(endpoint, hasTlsFlags).tls && (await mayBeStockEtcd(client, endpoint));
-  const attempts = new SnapshotAttempts(clock, dbSize);
-  for (let lastDataMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
-    const abort = new AbortController();
-    const timeoutMs = attempts.begin(() => abort.abort());
-    const limits = { timeoutMs, signal: abort.signal };
-    const blobs = route.blobs({
-      endpoint,
-      isStockEtcdOverTls,
-      async *gateway(call) {
-        yield* responseBody(await client.maintenance.channel(endpoint), clock, { ...call, ...limits });
-      },
-      async *grpc() {
-        // The caller has checked that the member is up to date.
-        for await (const blob of client.maintenance.snapshot({ endpoint, serializable: true, ...limits })) yield [blob];
-      },
-    });
-    let timeMs = 0;
+  const source: SnapshotSource = {
+    gateway: isStockEtcdOverTls ? { route, endpoint } : undefined,
+    async *body(call) {
+      yield* responseBody(await client.maintenance.channel(endpoint), clock, call);
+    },
+  };
+  let lastDataMs = clock.now();
+  const store = async (chunks: AsyncIterable<Uint8Array>): Promise<FetchedSnapshot> => {
+    let [timeMs, received] = [0, 0];
     const arriving = new SnapshotCurrency();
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      let received = 0;
-      for await (const arrived of blobs) {
-        if (arrived.length === 0) continue;
-        const chunk = concatBytes(arrived);
+    async function* observed(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks) {
         timeMs ||= Math.floor(clock.wallNow());
         lastDataMs = clock.now();
-        attempts.received(chunk.length);
         received += chunk.length;
         onBytes(received);
-        attempts.setBusy(true);
         arriving.take(chunk);
         yield chunk;
-        attempts.setBusy(false);
       }
     }
-    try {
-      await writeChunks(fileSystem, path, withoutChecksum(chunks()));
-      attempts.end();
-    } catch (error) {
-      const isRepeated = attempts.end() || route.hasGatewayFailed;
-      if (!isRepeated || clock.now() - lastDataMs >= STALL_MS) throw downloadError(error, endpoint);
-      await client.maintenance.disconnect(endpoint);
-      continue;
-    }
+    await writeChunks(fileSystem, path, observed());
     const doubt = arriving.doubt(currency);
     if (doubt !== undefined) throw new ToolError(`the snapshot of ${endpoint} may lack acknowledged writes: ${doubt}`);
     return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
+  };
+  const restart = async (failure: Error): Promise<void> => {
+    if (clock.now() - lastDataMs >= STALL_MS) throw failure;
+    await client.maintenance.disconnect(endpoint);
+    await sleep(clock, ATTEMPT_PAUSE_MS);
+  };
+  try {
+    return await downloadSnapshot(source, {
+      clock,
+      limits: firstAttemptLimits(dbSize),
+      form: "database",
+      store,
+      restart,
+    });
+  } catch (error) {
+    throw downloadError(error, endpoint);
   }
 }
 

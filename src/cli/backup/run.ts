@@ -29,7 +29,6 @@ import { processContext } from "../etcdutl/process-context.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { type ChosenMember, type DownloadDeps, download } from "./run-download.ts";
-import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 const RETRY_MS = 60_000;
 
@@ -99,25 +98,22 @@ async function saveForever(schedule: Schedule, everyMs: number): Promise<never> 
 
 async function saveOnce(schedule: Schedule, isRepeated: boolean = false): Promise<void> {
   const { environment, archive, writer, policy, format, stdout, stderr } = schedule;
-  const transfer = (begin: () => void) =>
-    withTemporaryDirectory((directory) =>
-      withProgress(environment.clock, async (show) => {
-        const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
-        const member = await mostCurrentMember(schedule);
-        if (!(await mayFitCompressed(directory, member.dbSize)))
-          throw new ToolError(
-            `a snapshot of ${humanBytes(member.dbSize)} does not fit into ${tmpdir()}: no space left on device`,
-          ).withHint("set TMPDIR to a directory with more free space.");
-        // Probe the backup store first, so that an unreachable store fails the run before the cluster sends a snapshot.
-        await archive.store.folders(ROOT);
-        begin();
-        const snapshot = await download(schedule, member, `${directory}/db`, step("downloading"));
-        const saved = await uploadSnapshot(environment, writer, snapshot, step("uploading"));
-        await archive.checkBase(saved.base, step("reading back"));
-        return saved;
-      }),
-    );
-  const { history, base } = await withPauseAfterFailures(environment.clock, schedule.endpoints, transfer);
+  const { history, base } = await withTemporaryDirectory((directory) =>
+    withProgress(environment.clock, async (show) => {
+      const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
+      const member = await mostCurrentMember(schedule);
+      if (!(await mayFitCompressed(directory, member.dbSize)))
+        throw new ToolError(
+          `a snapshot of ${humanBytes(member.dbSize)} does not fit into ${tmpdir()}: no space left on device`,
+        ).withHint("set TMPDIR to a directory with more free space.");
+      // Probe the backup store first, so that an unreachable store fails the run before the cluster sends a snapshot.
+      await archive.store.folders(ROOT);
+      const snapshot = await download(schedule, member, `${directory}/db`, step("downloading"));
+      const saved = await uploadSnapshot(environment, writer, snapshot, step("uploading"));
+      await archive.checkBase(saved.base, step("reading back"));
+      return saved;
+    }),
+  );
   const { samples: _samples, ...shown } = base;
   stdout(format({ history, ...shown }, [`Saved and verified ${pointText(base)}, ${humanBytes(base.bytes)}`]));
   const lineage = lineageOf(await writer.outlines(history).catch(() => []));

@@ -6,7 +6,8 @@
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import { onlyAttemptTimeoutMs, RECEIVER_STALL_MS } from "../../net/transport/client/snapshot-limits.ts";
+import { ChecksumMismatch, verifiedChunks } from "../../net/transport/client/snapshot-download.ts";
+import { onlyAttemptLimits } from "../../net/transport/client/snapshot-limits.ts";
 import {
   FOLLOW_PROMOTE,
   FOLLOW_RESET,
@@ -132,7 +133,7 @@ export class MaintenanceClient {
 
   /**
    * Streams a member's database in chunks, in the format of `etcdctl snapshot save`: the last 32 bytes are the SHA-256
-   * of the bytes before them.
+   * of the bytes before them. If they are not, the stream fails after the last chunk.
    *
    * An open snapshot blocks the member's defragmentation, which in turn blocks its writes. So without `timeoutMs`, the
    * stream fails with kind `CallTimeout` if nothing is read for a minute, or after ten minutes plus the transfer time
@@ -150,9 +151,17 @@ export class MaintenanceClient {
       if (received !== undefined) checked = await this.#checkCurrency(connection, options);
     };
     const stream = { ...options, waits: true, limits, before };
-    for await (const { blob } of replies(this.#caller, MaintenanceService.snapshot, {}, stream, pin)) {
-      received?.take(blob);
-      yield blob;
+    const responses = replies(this.#caller, MaintenanceService.snapshot, {}, stream, pin);
+    async function* blobs(): AsyncGenerator<Uint8Array> {
+      for await (const { blob } of responses) {
+        received?.take(blob);
+        yield blob;
+      }
+    }
+    try {
+      yield* verifiedChunks(blobs(), "snapshot");
+    } catch (error) {
+      throw error instanceof ChecksumMismatch ? new EtcdError("Other", GrpcCode.DataLoss, error.message) : error;
     }
     const doubt = checked && received?.doubt(checked);
     if (doubt !== undefined)
@@ -205,7 +214,7 @@ export class MaintenanceClient {
   async #snapshotLimits(options: MemberOptions): Promise<ReplyOptions["limits"]> {
     const timeoutMs = Math.min(SIZE_TIMEOUT_MS, this.#caller.timeoutMs || SIZE_TIMEOUT_MS);
     const status = await this.status({ ...options, timeoutMs }).catch(() => undefined);
-    return { timeoutMs: onlyAttemptTimeoutMs(status?.dbSize), stallMs: RECEIVER_STALL_MS };
+    return onlyAttemptLimits(status?.dbSize);
   }
 
   /** Lists the active alarms. */

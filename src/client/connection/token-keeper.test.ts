@@ -497,7 +497,9 @@ async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
   };
   const handle = (call: ServerCall): void => {
     if (call.method === KVService.put.path) writtenWith.push(call.metadata("token"));
-    if (call.metadata("token") === "new") call.reply(new Uint8Array(0));
+    const isSnapshot = call.method === MaintenanceService.snapshot.path;
+    const response = isSnapshot ? SnapshotResponse.encode({ blob: utf8("head") }) : new Uint8Array(0);
+    if (call.metadata("token") === "new") call.reply(response);
   };
   const router = new Map<string, GrpcMethod>([
     [AuthService.authenticate.path, { kind: "unary", handle: login }],

@@ -5,7 +5,13 @@
  *
  * The costs are those of stock etcd, as `bench/follow-costs.ts` measures them.
  */
-import { type LateAttempts, projectedMs, TIMEOUT_MARGIN, type Transfer } from "../../base/transfer-speed.ts";
+import {
+  type LateAttempts,
+  projectedMs,
+  TIMEOUT_MARGIN,
+  type Transfer,
+  transferTimeoutMs,
+} from "../../base/transfer-speed.ts";
 
 export interface Budget {
   /** The read debt, in reads of the whole database. A snapshot counts as one read. */
@@ -92,7 +98,6 @@ function readMs(databaseBytes: number): number {
 /** A stream is aborted if either side makes no progress for this long. */
 export const STALL_MS = 10_000;
 const TIMEOUT_MS_MIN = 5000;
-const SNAPSHOT_BYTES_PER_MS = 10_000;
 /** The maximum growth of `slowness` per attempt, so that one bad attempt cannot extend the deadline to hours. */
 const SLOWNESS_STEP_MAX = 8;
 
@@ -101,12 +106,7 @@ const SLOWNESS_STEP_MAX = 8;
  * which blocks that member's writes.
  */
 export function snapshotTimeoutMs(databaseBytes: number, slowness: number): number {
-  return Math.ceil(slowness * (TIMEOUT_MS_MIN + databaseBytes / SNAPSHOT_BYTES_PER_MS));
-}
-
-/** Whether a snapshot transfer has run long enough to show that it will miss its deadline. */
-export function willMissDeadline(transfer: Transfer, timeoutMs: number): boolean {
-  return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > timeoutMs;
+  return Math.ceil(slowness * transferTimeoutMs(databaseBytes, { baseMs: TIMEOUT_MS_MIN }));
 }
 
 /**

@@ -1,11 +1,10 @@
 /** The SHA-256 trailer that distinguishes a snapshot from a bare database file. */
 import { createHash } from "node:crypto";
-import { ToolError } from "../../base/errors/tool-error.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
+import { verifiedChunks } from "../../net/transport/client/snapshot-download.ts";
 
 const CHUNK_BYTES = 1 << 20;
-const CHECKSUM_BYTES = 32;
 
 /** Reads a whole file. The caller owns each chunk. */
 export async function* fileChunks(file: File): AsyncGenerator<Uint8Array> {
@@ -30,17 +29,8 @@ export async function appendChecksum(fileSystem: FileSystem, path: string): Prom
 }
 
 /** Yields a snapshot without its trailer. Throws ToolError at the end if the trailer does not match. */
-export async function* withoutChecksum(snapshot: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const hash = createHash("sha256");
-  let tail = Buffer.alloc(0);
-  for await (const chunk of snapshot) {
-    const bytes = Buffer.concat([tail, chunk]);
-    const body = bytes.subarray(0, -CHECKSUM_BYTES);
-    tail = bytes.subarray(body.length);
-    hash.update(body);
-    if (body.length > 0) yield body;
-  }
-  if (!hash.digest().equals(tail)) throw new ToolError("the snapshot does not match its SHA-256 checksum");
+export function withoutChecksum(snapshot: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  return verifiedChunks(snapshot, "database");
 }
 
 /** Replaces the file at `path`, without syncing it. */

@@ -143,6 +143,19 @@ export class SimulatedLink implements SourceLink {
 
     const outbox: (Uint8Array | { readonly code: GrpcCode; readonly message: string })[] = [];
     let [queuedBytes, isPaused, isFlowing, isFull] = [0, false, false, false];
+    let partial: Uint8Array = new Uint8Array(0);
+    const deliver = (bytes: Uint8Array): void => {
+      if (listener.onBody !== undefined) {
+        listener.onBody(bytes);
+        return;
+      }
+      // No chunk spans two messages.
+      partial = concatBytes([partial, bytes]);
+      const length = partial.length - ENVELOPE_BYTES;
+      if (length < 0 || length < new DataView(partial.buffer).getUint32(1)) return;
+      listener.onMessage(partial.subarray(ENVELOPE_BYTES));
+      partial = new Uint8Array(0);
+    };
     const flow = (delayMs: number): void => {
       const [next] = outbox;
       if (isFlowing || isPaused || next === undefined) return;
@@ -153,7 +166,7 @@ export class SimulatedLink implements SourceLink {
         outbox.shift();
         if (!(next instanceof Uint8Array)) return end(next.code, next.message);
         queuedBytes -= next.length;
-        listener.onBody!(next);
+        deliver(next);
         flow(0);
         if (!isFull || queuedBytes >= WINDOW_BYTES || !this.#isServing || served.finished) return;
         isFull = false;

@@ -3,20 +3,23 @@
 import { concatBytes } from "../../../base/bytes.ts";
 import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import type { Clock } from "../../../io/clock.ts";
+import type { Clock, Timer } from "../../../io/clock.ts";
 import type { CallOptions } from "./grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-call.ts";
 import { GrpcError } from "./grpc-error.ts";
 
-/** The stream reached its deadline or was cancelled by this side. The connection may still be healthy. */
+/**
+ * The stream was cancelled by this side, or reached its deadline, whose status is then the `cause`. The connection may
+ * still be healthy.
+ */
 export class StreamEnded extends Error {
   override readonly name = "StreamEnded";
 }
 
 type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseReceiving" | "resumeReceiving">;
 
-export interface BodyLink {
-  open(path: string, listener: CallListener, options: CallOptions): LinkCall;
+export interface BodyLink<Opened = LinkCall> {
+  open(path: string, listener: CallListener, options: CallOptions): Opened;
   /** Posts to the JSON gateway. Absent in the simulator, which has no gateway. */
   post?(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): LinkCall;
 }
@@ -29,6 +32,8 @@ export interface BodyRequest extends CallOptions {
   readonly timeoutMs: number;
   /** If true, the call is not half-closed after the request, so the client may send further messages. */
   readonly isBidirectional: boolean;
+  /** If set, the body consists of what this extracts from each gRPC message. It may throw ProtoError. */
+  readonly contentOf?: (message: Uint8Array) => Uint8Array;
   /** Polled every second while the stream is open. Returning a reason cancels the stream. */
   reasonToEnd?(): string | undefined;
   /** How long the caller may spend on one chunk before the stream is cancelled. */
@@ -44,7 +49,11 @@ const CHUNK_BYTES = 1 << 20;
  * Yields the body of a streamed response, with back-pressure. The caller owns the chunks. The stream is cancelled if
  * the caller stalls. Throws StreamEnded or GrpcError, after yielding everything that has arrived.
  */
-export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
+export async function* responseBody(
+  link: BodyLink<LinkCall | Promise<LinkCall>>,
+  clock: Clock,
+  body: BodyRequest,
+): AsyncGenerator<Uint8Array> {
   const queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let end: CallStatus | undefined;
@@ -52,34 +61,37 @@ export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequ
   /** When the caller received the chunk that it is still processing. */
   let takenMs: number | undefined;
   let arrival: Deferred<void> | undefined;
+  let checks: Timer | undefined;
+  const enqueue = (bytes: Uint8Array): void => {
+    queue.push(bytes);
+    queuedBytes += bytes.length;
+    if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
+    arrival?.resolve();
+  };
+  const { path, request, contentOf } = body;
   const listener: CallListener = {
-    onMessage: () => undefined,
-    onBody(bytes) {
-      queue.push(new Uint8Array(bytes));
-      queuedBytes += bytes.length;
-      if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
-      arrival?.resolve();
-    },
+    onMessage: (message) => enqueue(contentOf!(message)),
+    ...(contentOf === undefined && { onBody: (bytes) => enqueue(new Uint8Array(bytes)) }),
     onEnd(status) {
       end = status;
-      checks.cancel();
+      checks?.cancel();
       arrival?.resolve();
     },
   };
+  const call = await (request === undefined
+    ? link.post!(path, { ...listener, isPlain: true }, body)
+    : link.open(path, listener, body));
   const giveUp = (reason: string | undefined): void => {
     if (reason === undefined || end !== undefined) return;
     givenUp = reason;
     call.cancel();
   };
   const abort = (): void => giveUp("it is no longer needed");
-  const checks = clock.setRepeating(CHECK_MS, () => {
+  checks = clock.setRepeating(CHECK_MS, () => {
     const { stallMs = Infinity } = body;
     const isStalled = takenMs !== undefined && clock.now() - takenMs >= stallMs;
-    giveUp(isStalled ? `this member has stored nothing for ${stallMs / 1000} s` : body.reasonToEnd?.());
+    giveUp(isStalled ? `the receiver has taken nothing for ${stallMs / 1000} s` : body.reasonToEnd?.());
   });
-  const { path, request } = body;
-  const call =
-    request === undefined ? link.post!(path, { ...listener, isPlain: true }, body) : link.open(path, listener, body);
   body.signal?.addEventListener("abort", abort);
   if (body.signal?.aborted === true) abort();
   else if (request !== undefined) void (body.isBidirectional ? call.send(request) : call.sendLast(request));
@@ -104,7 +116,8 @@ export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequ
     body.signal?.removeEventListener("abort", abort);
     call.cancel();
   }
-  if (end.code === GrpcCode.DeadlineExceeded) givenUp ??= `it took more than ${Math.round(body.timeoutMs / 1000)} s`;
   if (givenUp !== undefined) throw new StreamEnded(givenUp);
+  if (end.code === GrpcCode.DeadlineExceeded)
+    throw new StreamEnded(`it took more than ${Math.round(body.timeoutMs / 1000)} s`, { cause: new GrpcError(end) });
   if (end.code !== GrpcCode.OK) throw new GrpcError(end);
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../../test/sim/clock.ts";
-import { onlyAttemptTimeoutMs, SnapshotAttempts } from "./snapshot-limits.ts";
+import { LateAttempts } from "../../../base/transfer-speed.ts";
+import { firstAttemptLimits, onlyAttemptLimits, SnapshotAttempt } from "./snapshot-limits.ts";
 
 const STEP_MS = 500;
 
@@ -10,24 +11,25 @@ const STEP_MS = 500;
  */
 async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attempt: number) => number, isDisk = false) {
   const clock = new SimulatedClock();
-  const limits = new SnapshotAttempts(clock, sizeBytes);
+  const late = new LateAttempts();
+  let limits = firstAttemptLimits(sizeBytes);
   const attempts: { timeoutMs: number; tookMs: number }[] = [];
   while (attempts.length < 10) {
     let [isGivenUp, bytes, tookMs] = [false, 0, 0];
-    const timeoutMs = limits.begin(() => {
-      isGivenUp = true;
-    });
-    limits.setBusy(isDisk);
+    const attempt = new SnapshotAttempt(clock, limits);
+    const { timeoutMs } = limits;
+    attempt.meter.setBusy(isDisk);
     for (; bytes < sizeBytes && !isGivenUp && tookMs < timeoutMs; tookMs += STEP_MS) {
       await clock.run(STEP_MS);
+      isGivenUp = (tookMs + STEP_MS) % 1000 === 0 && attempt.reasonToEnd() !== undefined;
       const chunk = (bytesPerSecond(tookMs, attempts.length) * STEP_MS) / 1000;
-      if (chunk > 0) limits.received(chunk);
+      if (chunk > 0) attempt.meter.received(chunk);
       bytes += chunk;
     }
     attempts.push({ timeoutMs, tookMs });
-    const isRepeated = limits.end();
+    attempt.meter.stop();
     if (bytes >= sizeBytes) return attempts;
-    assert.ok(isRepeated);
+    limits = attempt.nextLimits(late) ?? assert.fail("the attempt is not repeated");
   }
   return assert.fail("the snapshot is never saved");
 }
@@ -68,11 +70,13 @@ test("a slow disk gets a longer timeout only after three attempts, based on the 
 });
 
 test("a failure within the time limits is not retried", () => {
-  const limits = new SnapshotAttempts(new SimulatedClock(), 1e6);
-  limits.begin(() => assert.fail());
-  assert.equal(limits.end(), false);
+  const attempt = new SnapshotAttempt(new SimulatedClock(), firstAttemptLimits(1e6));
+  assert.deepEqual([attempt.reasonToEnd(), attempt.nextLimits(new LateAttempts())], [undefined, undefined]);
 });
 
 test("the timeout for a download that cannot be restarted never exceeds the longest timer", () => {
-  assert.deepEqual([20e6, 1e12].map(onlyAttemptTimeoutMs), [1_600_000, 2 ** 31 - 1]);
+  assert.deepEqual(
+    [20e6, 1e12].map((bytes) => onlyAttemptLimits(bytes).timeoutMs),
+    [1_600_000, 2 ** 31 - 1],
+  );
 });

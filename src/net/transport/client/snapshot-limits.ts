@@ -1,109 +1,87 @@
 /**
- * Timeouts for the Snapshot RPC. An open call pins the member's database: etcd's defragmentation waits for the call,
+ * Time limits for the Snapshot RPC. An open call pins the member's database: etcd's defragmentation waits for the call,
  * and every write waits for the defragmentation. So each call has a deadline, which the member enforces even if this
  * process is frozen.
  *
  * A deadline cannot be extended, and a snapshot cannot be resumed. A receiver that can restart the download therefore
- * starts with a short deadline ({@link SnapshotAttempts}). Any other receiver needs one that suffices for a very slow
- * link.
+ * starts with a short deadline. Any other receiver needs one that suffices for a very slow link.
  */
-import { LateAttempts, projectedMs } from "../../../base/transfer-speed.ts";
-import type { Clock, Timer } from "../../../io/clock.ts";
+import { type LateAttempts, projectedMs, transferTimeoutMs } from "../../../base/transfer-speed.ts";
+import type { Clock } from "../../../io/clock.ts";
 import { TransferMeter } from "../../../io/transfer-meter.ts";
 
-/** How long a receiver that cannot restart the download may go without consuming data. */
-export const RECEIVER_STALL_MS = 60_000;
-/** The pause between attempts, which lets a waiting defragmentation run first. */
-export const ATTEMPT_PAUSE_MS = 5000;
-
-const BASE_MS = 30_000;
-const USUAL_BYTES_PER_MS = 10_000;
+const FIRST_BASE_MS = 30_000;
+const ONLY_BASE_MS = 600_000;
 const SLOWEST_BYTES_PER_MS = 20;
-const ONLY_ATTEMPT_BASE_MS = 600_000;
+const RECEIVER_STALL_MS = 60_000;
 /** The database size to assume if it is unknown: the largest that etcd recommends. */
 const UNKNOWN_SIZE_BYTES = 8 * 2 ** 30;
 /** The minimum time to measure the transfer speed before acting on it. */
-const SAMPLE_MS = 5000;
+export const SAMPLE_MS = 5000;
 /** Timers may fire early by a fraction of a millisecond. */
 const TIMER_SLACK_MS = 10;
 /** The longest delay that Node's timers support. A longer one would fire immediately. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-/** The timeout for a receiver that cannot restart the download. */
-export function onlyAttemptTimeoutMs(sizeBytes: number = UNKNOWN_SIZE_BYTES): number {
-  return Math.min(TIMEOUT_MS_MAX, Math.ceil(ONLY_ATTEMPT_BASE_MS + sizeBytes / SLOWEST_BYTES_PER_MS));
-}
-
-/** The timeout policy of a snapshot download, which reports the progress of each Snapshot call to it. */
+/** The limits of one Snapshot call. */
 export interface SnapshotLimits {
-  /** Starts an attempt and returns the call's timeout. `giveUp` must cancel the call. */
-  begin(giveUp: () => void): number;
-  received(bytes: number): void;
-  /** Reports whether the receiver is busy, and so is not consuming data. */
-  setBusy?(isBusy: boolean): void;
-  /**
-   * Ends the attempt. Returns true if this policy cancelled the call or its deadline expired. Such a call must be
-   * retried on a new connection, because on a slow link its bytes that are still in flight would delay the retry for
-   * minutes.
-   */
-  end(): boolean;
+  readonly sizeBytes: number;
+  readonly timeoutMs: number;
+  /** How long the receiver may spend on one chunk. */
+  readonly stallMs?: number;
+  /** How long the download may make no progress, whichever side is the cause. */
+  readonly silenceMs?: number;
+  /** After this long, a download that is too slow for its deadline is cancelled. */
+  readonly sampleMs?: number;
 }
 
-/**
- * Cancels a Snapshot call that stalls, or whose speed shows that it will miss its deadline. The next attempt may get a
- * longer timeout.
- */
-export class SnapshotAttempts implements SnapshotLimits {
-  readonly #clock: Clock;
-  readonly #sizeBytes: number;
-  #timeoutMs: number;
-  #stallMs = BASE_MS;
-  #giveUp: () => void = () => undefined;
-  #timer: Timer | undefined = undefined;
-  #isGivenUp = false;
-  readonly #late = new LateAttempts();
-  #meter: TransferMeter | undefined = undefined;
+/** The limits for a receiver that cannot restart the download. */
+export function onlyAttemptLimits(sizeBytes: number = UNKNOWN_SIZE_BYTES): SnapshotLimits & { stallMs: number } {
+  const timeoutMs = transferTimeoutMs(sizeBytes, { baseMs: ONLY_BASE_MS, bytesPerMs: SLOWEST_BYTES_PER_MS });
+  return { sizeBytes, timeoutMs: Math.min(TIMEOUT_MS_MAX, Math.ceil(timeoutMs)), stallMs: RECEIVER_STALL_MS };
+}
 
-  constructor(clock: Clock, sizeBytes: number) {
-    this.#clock = clock;
-    this.#sizeBytes = sizeBytes;
-    this.#timeoutMs = Math.ceil(BASE_MS + sizeBytes / USUAL_BYTES_PER_MS);
+/** The first limits for a receiver that can restart the download. */
+export function firstAttemptLimits(sizeBytes: number): SnapshotLimits {
+  return restartLimits(sizeBytes, Math.ceil(transferTimeoutMs(sizeBytes, { baseMs: FIRST_BASE_MS })), FIRST_BASE_MS);
+}
+
+function restartLimits(sizeBytes: number, timeoutMs: number, silenceMs: number): SnapshotLimits {
+  return { sizeBytes, timeoutMs, silenceMs, sampleMs: Math.max(SAMPLE_MS, timeoutMs / 10) };
+}
+
+/** Measures one Snapshot call against its limits. */
+export class SnapshotAttempt {
+  readonly limits: SnapshotLimits;
+  readonly meter: TransferMeter;
+  #givenUpAs: "stalled" | "slow" | undefined = undefined;
+
+  /** Starts the meter, which the caller must stop. */
+  constructor(clock: Clock, limits: SnapshotLimits) {
+    this.limits = limits;
+    this.meter = new TransferMeter(clock, limits.sizeBytes);
   }
 
-  begin(giveUp: () => void): number {
-    this.#meter = new TransferMeter(this.#clock, this.#sizeBytes);
-    this.#isGivenUp = false;
-    this.#giveUp = giveUp;
-    this.#timer = this.#clock.setRepeating(SAMPLE_MS / 5, () => this.#checkProgress());
-    return this.#timeoutMs;
+  /** Returns why the call must be cancelled now, if it must. */
+  reasonToEnd(): string | undefined {
+    const { timeoutMs, silenceMs = Infinity, sampleMs = Infinity } = this.limits;
+    const { transfer, silentMs } = this.meter;
+    if (silentMs >= silenceMs) {
+      this.#givenUpAs = "stalled";
+      return `it has stood still for ${silenceMs / 1000} s`;
+    }
+    if (transfer.elapsedMs - transfer.pauseMsMax < sampleMs || projectedMs(transfer) <= timeoutMs) return undefined;
+    this.#givenUpAs = "slow";
+    return `it would take more than ${Math.round(timeoutMs / 1000)} s`;
   }
 
-  received(bytes: number): void {
-    this.#meter!.received(bytes);
-  }
-
-  setBusy(isBusy: boolean): void {
-    this.#meter!.setBusy(isBusy);
-  }
-
-  end(): boolean {
-    this.#timer?.cancel();
-    const transfer = this.#meter!.stop();
-    if (!this.#isGivenUp && transfer.elapsedMs < this.#timeoutMs - TIMER_SLACK_MS) return false;
-    this.#timeoutMs = Math.min(TIMEOUT_MS_MAX, this.#late.nextTimeoutMs(transfer, this.#timeoutMs));
-    return true;
-  }
-
-  #checkProgress(): void {
-    const { transfer, silentMs } = this.#meter!;
-    const hasStalled = silentMs >= this.#stallMs;
-    const hasSample = transfer.elapsedMs - transfer.pauseMsMax >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);
-    if (!hasStalled && !(hasSample && projectedMs(transfer) > this.#timeoutMs)) return;
-    // Double the stall limit for the next attempt, because the stall may have been a slow disk's fsync, which would
-    // recur.
-    if (hasStalled) this.#stallMs *= 2;
-    this.#timer?.cancel();
-    this.#isGivenUp = true;
-    this.#giveUp();
+  /** Returns the limits for the next attempt, or undefined if this one has kept its limits. */
+  nextLimits(late: LateAttempts): SnapshotLimits | undefined {
+    const { sizeBytes, timeoutMs, silenceMs = Infinity } = this.limits;
+    const { transfer } = this.meter;
+    if (this.#givenUpAs === undefined && transfer.elapsedMs < timeoutMs - TIMER_SLACK_MS) return undefined;
+    const nextMs = Math.min(TIMEOUT_MS_MAX, late.nextTimeoutMs(transfer, timeoutMs));
+    // A stall may have been a slow disk's fsync, which would recur, so the next attempt tolerates a longer one.
+    return restartLimits(sizeBytes, nextMs, this.#givenUpAs === "stalled" ? 2 * silenceMs : silenceMs);
   }
 }

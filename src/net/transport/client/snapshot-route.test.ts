@@ -17,16 +17,15 @@ class Downloads {
   async take(response: readonly (string | Error)[], grpcError?: Error): Promise<string> {
     const blobs = this.#route.blobs({
       endpoint: "https://source:2379",
-      isStockEtcdOverTls: true,
       async *gateway() {
         for (const part of response) yield typeof part === "string" ? Buffer.from(part) : Promise.reject(part);
       },
       async *grpc() {
-        yield grpcError === undefined ? [Buffer.from("grpc")] : Promise.reject(grpcError);
+        yield grpcError === undefined ? Buffer.from("grpc") : Promise.reject(grpcError);
       },
     });
     let text = "";
-    for await (const arrived of blobs) text += Buffer.concat(arrived).toString();
+    for await (const arrived of blobs) text += Buffer.from(arrived).toString();
     return text;
   }
 }

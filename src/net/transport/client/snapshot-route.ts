@@ -5,6 +5,7 @@
  * On a TLS port that also serves HTTP, as kubeadm's does, stock etcd does not end a gRPC stream at its deadline while
  * the client reads nothing. Its JSON gateway does, because the gateway is itself a gRPC client of that port.
  */
+import { concatBytes } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { GrpcError } from "./grpc-error.ts";
@@ -23,10 +24,9 @@ const WARNING =
 
 export interface SnapshotCalls {
   readonly endpoint: string;
-  readonly isStockEtcdOverTls: boolean;
   /** Calls the JSON gateway and returns the response body, as `responseBody` yields it. */
   gateway(call: Pick<BodyRequest, keyof typeof GATEWAY_CALL>): AsyncIterable<Uint8Array>;
-  grpc(): AsyncIterable<Uint8Array[]>;
+  grpc(): AsyncIterable<Uint8Array>;
 }
 
 type Warn = (warning: string, details: { readonly endpoint: string; readonly reason: string }) => void;
@@ -46,16 +46,13 @@ export class SnapshotRoute {
     return this.#gatewayFailure !== undefined;
   }
 
-  /**
-   * Yields the snapshot's blobs, including the checksum. It yields once per response chunk, even if the chunk completes
-   * no blob.
-   */
-  async *blobs(calls: SnapshotCalls): AsyncGenerator<Uint8Array[]> {
-    const { endpoint, isStockEtcdOverTls } = calls;
-    let reason = isStockEtcdOverTls ? this.#gatewayFailure : undefined;
+  /** Yields the snapshot, including the checksum. A chunk may be empty. */
+  async *blobs(calls: SnapshotCalls): AsyncGenerator<Uint8Array> {
+    const { endpoint } = calls;
+    let reason = this.#gatewayFailure;
     this.#gatewayFailure = undefined;
     let hasStarted = false;
-    if (isStockEtcdOverTls && reason === undefined)
+    if (reason === undefined)
       try {
         for await (const blobs of gatewayBlobs(calls.gateway(GATEWAY_CALL))) {
           hasStarted ||= blobs.length > 0;
@@ -82,12 +79,12 @@ export class SnapshotRoute {
   }
 }
 
-async function* gatewayBlobs(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array[]> {
+async function* gatewayBlobs(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let rest = "";
   for await (const chunk of body) {
     const lines = (rest + Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString("latin1")).split("\n");
     rest = lines.pop()!;
-    yield lines.map(blobOf);
+    yield concatBytes(lines.map(blobOf));
   }
 }
 

@@ -20,7 +20,7 @@ import type { Init } from "../../../proto/message-codec.ts";
 import { SourceRefusal } from "./follow-errors.ts";
 import { type CallParts, SourceCalls, unlessCompacted, unlessDeleted } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
-import { type SnapshotParts, snapshotChunks } from "./source-snapshot.ts";
+import { type SnapshotParts, sourceDatabase } from "./source-snapshot.ts";
 import { type EventGroup, isWatchProxied, SourceWatch } from "./source-watch.ts";
 
 const LIST_TIMEOUT_MS = 60_000;
@@ -246,7 +246,7 @@ export class Source {
    */
   async *snapshot(): AsyncGenerator<Uint8Array> {
     const totalBytes = await this.#waitAndCharge(SNAPSHOT);
-    yield* snapshotChunks(this.#calls, this.#parts, { totalBytes, isStockEtcd: this.#isStockEtcd });
+    yield* sourceDatabase(this.#calls, this.#parts, { totalBytes, isStockEtcd: this.#isStockEtcd });
     await this.confirm();
   }
 

@@ -4,18 +4,14 @@
  * client port, which needs both.
  */
 
-import { type Deferred, deferred } from "../../../base/deferred.ts";
-import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Owner } from "../../../core/start/facts.ts";
-import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { DATABASE_STALL_MS } from "../../../net/peer/database-copies.ts";
 import { requestDatabase } from "../../../net/peer/database-request.ts";
-import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus } from "../../../net/transport/client/grpc-client-call.ts";
-import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { onlyAttemptTimeoutMs } from "../../../net/transport/client/snapshot-limits.ts";
-import { MaintenanceService, SnapshotResponse, StatusResponse } from "../../../proto/generated/rpc.ts";
+import { responseBody } from "../../../net/transport/client/response-body.ts";
+import { type SnapshotSource, snapshotChunks } from "../../../net/transport/client/snapshot-download.ts";
+import { onlyAttemptLimits, SnapshotAttempt } from "../../../net/transport/client/snapshot-limits.ts";
+import { MaintenanceService, StatusResponse } from "../../../proto/generated/rpc.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.ts";
 import type { Platform } from "../../member/member-environment.ts";
@@ -23,7 +19,6 @@ import { withJoinChannel } from "../join/grpc-cluster-admin.ts";
 import { peerDialer } from "../peers.ts";
 import { type DatabaseSource, type PeerDatabase, RepairRefusal } from "./repair-environment.ts";
 
-const QUEUED_BYTES_MAX = 8 << 20;
 const NO_BYTES = new Uint8Array(0);
 
 interface DownloadParts {
@@ -82,7 +77,11 @@ function withSnapshotCall<T>(
         const status = await channel.unary(MaintenanceService.status.path, NO_BYTES, { timeoutMs });
         const { header, dbSize } = StatusResponse.decode(status);
         if (header?.clusterId !== clusterId) throw new RepairRefusal(`${endpoint} leads to another cluster`);
-        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, platform.clock, dbSize) });
+        const { clock } = platform;
+        const peer: SnapshotSource = { body: (call) => responseBody(channel, clock, call) };
+        const limits = { ...onlyAttemptLimits(dbSize), silenceMs: DATABASE_STALL_MS };
+        const chunks = () => snapshotChunks(peer, new SnapshotAttempt(clock, limits), "snapshot");
+        return await use({ sizeBytes: dbSize, chunks });
       },
     ),
   );
@@ -98,45 +97,4 @@ export async function untilClosed<T>(closed: AbortSignal, close: () => void, run
     closed.removeEventListener("abort", close);
     close();
   }
-}
-
-async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: number): AsyncGenerator<Uint8Array> {
-  const queue: Uint8Array[] = [];
-  let queuedBytes = 0;
-  let end: CallStatus | undefined;
-  let arrival: Deferred<void> | undefined;
-  const listener: CallListener = {
-    onMessage(message) {
-      const { blob } = SnapshotResponse.decode(message);
-      queue.push(blob);
-      queuedBytes += blob.length;
-      if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
-      arrival?.resolve();
-    },
-    onEnd(status) {
-      end = status;
-      arrival?.resolve();
-    },
-  };
-  const call = channel.open(MaintenanceService.snapshot.path, listener, { timeoutMs: onlyAttemptTimeoutMs(sizeBytes) });
-  call.sendLast(NO_BYTES);
-  while (queue.length > 0 || end === undefined) {
-    // The stall timer also runs while this member writes a chunk. Its disk may hang, and the open call keeps the peer
-    // from reusing database pages.
-    const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
-    try {
-      if (queue.length === 0) {
-        arrival = deferred();
-        await arrival.promise;
-        continue;
-      }
-      const chunk = Buffer.concat(queue.splice(0));
-      queuedBytes = 0;
-      if (end === undefined) call.resumeReceiving();
-      yield chunk;
-    } finally {
-      timer.cancel();
-    }
-  }
-  if (end.code !== GrpcCode.OK) throw new GrpcError(end);
 }

@@ -7,7 +7,6 @@
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isatty } from "node:tty";
 import { CURRENCY_TIMEOUT_MS, checkCurrency, type MemberCalls } from "../../../../client/admin/member-currency.ts";
@@ -18,13 +17,7 @@ import { takeLock } from "../../../../io/node/file-lock.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
 import { mayFitCompressed } from "../../../../io/node/free-space.ts";
 import { systemPath } from "../../../../io/node/system-path.ts";
-import {
-  onlyAttemptTimeoutMs,
-  RECEIVER_STALL_MS,
-  SnapshotAttempts,
-} from "../../../../net/transport/client/snapshot-limits.ts";
 import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
-import { withPauseAfterFailures } from "../../../backup/snapshot-pause.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { TERMINAL_OUTPUT_ERROR, writeStdout } from "../../../print/binary-output.ts";
@@ -40,30 +33,12 @@ import {
   failed,
 } from "../../connection/session.ts";
 import { promptOnStderr } from "../../terminal/stdin.ts";
-import {
-  type DownloadLimits,
-  SHA256_BYTES,
-  SnapshotDownload,
-  snapshotError,
-  writeAll,
-  writeFailure,
-} from "./snapshot-download.ts";
-import { SnapshotSpool } from "./snapshot-spool.ts";
+import { type Downloaded, download, type Source, snapshotError } from "./snapshot-download.ts";
 
-const SECTOR_BYTES = 512;
 /** The file system type that Linux's statfs(2) reports for FUSE. */
 const FUSE_SUPER_MAGIC = 0x65735546;
 const STATUS_TIMEOUT_MS = 2000;
 const LEARNER_READ_PATH = "/readyz/linearizable_read";
-
-interface Source extends DownloadLimits {
-  readonly connection: Connection;
-  /**
-   * Must be called before the snapshot is requested, so that a later failure counts towards the backoff
-   * (snapshot-pause.ts).
-   */
-  readonly begin: () => void;
-}
 
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   const path = invocation.args[0]!;
@@ -79,12 +54,7 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
       `snapshot must be requested to one selected node, not multiple [${config.endpoints.join(" ")}]`,
       "give --endpoints one member; each has all the data.",
     );
-  const { version, doubt } = await withPauseAfterFailures(clock, config.endpoints, (begin) =>
-    withConnection(invocation, config, (connection, limits) => {
-      const source = { ...limits, connection, begin };
-      return isPiped ? pipe(source) : save(source, path);
-    }),
-  );
+  const { version, doubt } = await withConnection(invocation, config, isPiped ? pipe : (source) => save(source, path));
   if (doubt !== undefined)
     throw new CommandExit(
       ExitCode.Error,
@@ -99,7 +69,7 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
 async function withConnection(
   invocation: Invocation,
   config: ConnectionConfig,
-  use: (connection: Connection, limits: DownloadLimits) => Promise<SnapshotDownload>,
+  use: (source: Source) => Promise<Downloaded>,
 ): Promise<{ readonly version: string; readonly doubt: string | undefined }> {
   // Without an explicit --command-timeout, the download has no deadline.
   const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
@@ -110,12 +80,12 @@ async function withConnection(
     throw error instanceof CommandExit ? new CommandExit(ExitCode.Interrupted, error.reason) : error;
   }
   try {
-    const restartBy = () => deadline ?? connectDeadline(invocation);
-    await connection.ready(restartBy());
+    const startBy = () => deadline ?? connectDeadline(invocation);
+    await connection.ready(startBy());
     // Leave at least half of --command-timeout for the download.
     const checkMs = Math.min(CURRENCY_TIMEOUT_MS, ((deadline ?? Number.POSITIVE_INFINITY) - clock.now()) / 2);
     const checked = await checkCurrency(memberCalls(connection), checkMs);
-    const { version, currency } = await use(connection, { deadline, startBy: restartBy(), restartBy });
+    const { version, currency } = await use({ connection, deadline, startBy });
     return { version, doubt: currency.doubt(checked) };
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
@@ -143,7 +113,7 @@ function memberCalls(connection: Connection): MemberCalls {
  * error.
  */
 async function databaseBytes({ connection, startBy, deadline }: Source): Promise<number | undefined> {
-  await connection.ready(startBy);
+  await connection.ready(startBy());
   const by = Math.min(deadline ?? Number.POSITIVE_INFINITY, clock.now() + STATUS_TIMEOUT_MS);
   const status = await connection.call(MaintenanceService.status, {}, by, { repeatable: false }).catch(() => undefined);
   return status?.dbSize;
@@ -180,82 +150,31 @@ async function syncStepBytes(path: string): Promise<number> {
   return found?.type === FUSE_SUPER_MAGIC ? Number.POSITIVE_INFINITY : SYNC_STEP_BYTES;
 }
 
-function requireChecksum(download: SnapshotDownload): void {
-  if (download.bytes % SECTOR_BYTES !== SHA256_BYTES)
-    throw snapshotError(`sha256 checksum not found [bytes: ${download.bytes}]`);
-  if (!download.checksumMatches()) throw snapshotError("sha256 checksum does not match the received data");
+/** Streams the snapshot to stdout. DIVERGES: etcdctl saves to a file named "-". */
+async function pipe(source: Source): Promise<Downloaded> {
+  return await download(
+    source,
+    { name: "stdout", write: (bytes) => writeStdout([bytes]) },
+    await databaseBytes(source),
+  );
 }
 
-/**
- * Writes the snapshot to stdout, through a temporary file if there is space. DIVERGES: etcdctl saves to a file named
- * "-".
- */
-async function pipe(source: Source): Promise<SnapshotDownload> {
-  const sizeBytes = await databaseBytes(source);
-  const spool = sizeBytes === undefined ? undefined : await SnapshotSpool.open(sizeBytes);
-  source.begin();
-  if (spool === undefined) return await pipeDirectly(source, sizeBytes);
-  return await withClosing(spool, async () => {
-    const syncs = new IncrementalSync(() => spool.file.datasync().catch(throwSyncError));
-    const download = new SnapshotDownload(spool, tmpdir(), syncs);
-    await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes!)));
-    requireChecksum(download);
-    try {
-      for await (const chunk of spool.chunks()) await writeAll({ writev: writeStdout }, [chunk], 0);
-    } catch (error) {
-      throw writeFailure("stdout", error);
-    }
-    return download;
-  });
-}
-
-/** Streams the snapshot straight to stdout. Written output cannot be taken back, so there is only one attempt. */
-async function pipeDirectly(source: Source, sizeBytes: number | undefined): Promise<SnapshotDownload> {
-  let giveUp = (): void => undefined;
-  let hasStalled = false;
-  // Write one chunk at a time, so that a slow reader that makes progress does not hit the stall timeout.
-  const writev = async (chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> => {
-    const timer = clock.setTimer(RECEIVER_STALL_MS, () => {
-      hasStalled = true;
-      giveUp();
-    });
-    let written = { bytesWritten: 0 };
-    try {
-      while (written.bytesWritten === 0) written = await writeStdout(chunks.slice(0, 1));
-      return written;
-    } finally {
-      timer.cancel();
-    }
-  };
-  const begin = (cancel: () => void): number => {
-    giveUp = cancel;
-    return onlyAttemptTimeoutMs(sizeBytes);
-  };
-  const noSyncs = new IncrementalSync(() => Promise.resolve(), Number.POSITIVE_INFINITY);
-  const download = new SnapshotDownload({ writev }, "stdout", noSyncs);
-  await download
-    .run(source.connection, source, { begin, received: () => undefined, end: () => false })
-    .catch((error) => {
-      throw hasStalled
-        ? snapshotError(`could not write snapshot: stdout took nothing for ${RECEIVER_STALL_MS / 1000} s`)
-        : error;
-    });
-  requireChecksum(download);
-  return download;
-}
-
-async function save(source: Source, path: string): Promise<SnapshotDownload> {
+async function save(source: Source, path: string): Promise<Downloaded> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
   const syncs = new IncrementalSync(() => file.datasync().catch(throwSyncError), await syncStepBytes(partPath));
-  const download = new SnapshotDownload(file, partPath, syncs);
+  const write = async (bytes: Uint8Array, at: number): Promise<{ bytesWritten: number }> => {
+    const written = await file.writev([bytes], at);
+    await syncs.wrote(written.bytesWritten);
+    return written;
+  };
+  let downloaded: Downloaded;
   try {
     const sizeBytes = (await databaseBytes(source)) ?? 0;
     if (!(await mayFitCompressed(partPath, sizeBytes)))
       throw snapshotError(`could not write snapshot: write ${partPath}: no space left on device`);
-    source.begin();
-    await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes)));
-    requireChecksum(download);
+    const target = { name: partPath, write, truncate: () => file.truncate() };
+    downloaded = await withClosing(syncs, () => download(source, target, sizeBytes));
     await file.sync().catch(throwSyncError);
     await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
       throw snapshotError(
@@ -273,7 +192,7 @@ async function save(source: Source, path: string): Promise<SnapshotDownload> {
   await file.close().catch((error: unknown) => {
     throw snapshotError(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
   });
-  return download;
+  return downloaded;
 }
 
 /**
