@@ -10,7 +10,7 @@ import { type EndpointSurvey, isResponding, type MemberSurvey, type Probe, type 
 export type PageReader = (url: string, path: string) => Promise<Probe<Page>>;
 
 /**
- * Fetches the activity page at `url`. Returns no reports for stock etcd, or for an etcd-ts release without that page.
+ * Fetches the activity page at `url`. Returns no reports for stock etcd.
  */
 export async function readActivities(url: string, read: PageReader): Promise<ActivityReport[]> {
   const page = await read(url, ACTIVITY_PATH);

@@ -96,9 +96,8 @@ export function isStuck({
 export function productOf(member: MemberSurvey): { name: "etcd" | "etcd-ts"; release: string | undefined } | undefined {
   const metrics = isResponding(member) ? metricsOf(member) : undefined;
   const release = member.release ?? (metrics && activeLabels(metrics, "etcd_ts_build_info")[0]?.version);
-  if (release !== undefined || [...(metrics?.keys() ?? [])].some((name) => name.startsWith("etcd_ts_")))
-    return { name: "etcd-ts", release };
-  return isResponding(member) && isStockEtcd(member) ? { name: "etcd", release: undefined } : undefined;
+  if (release !== undefined) return { name: "etcd-ts", release };
+  return metrics?.has("go_info") === true ? { name: "etcd", release } : undefined;
 }
 
 export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
@@ -106,7 +105,7 @@ export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
 }
 
 export function isStockEtcd(member: RespondingMember): boolean {
-  return metricsOf(member)?.has("go_info") === true;
+  return productOf(member)?.name === "etcd";
 }
 
 /** True for a standby, which is a read-only cluster of one member. False for a Raft follower. */

@@ -64,7 +64,7 @@ function memberOf(staged: Staged, at: number, all: readonly Staged[]): MemberSur
   const state = { ...stateFromStatus(statusOf(staged)), id, isLeader: at === 0, isLearner, revision };
   const lines = [
     `etcd_server_id{server_id="${id}"} 1`,
-    staged.isOurs ? "etcd_ts_disk_full 0" : "go_info 1",
+    staged.isOurs ? 'etcd_ts_build_info{version="1.2.3"} 1' : "go_info 1",
     ...all.map(({ isDown }, other) => `etcd_network_active_peers{Remote="${other + 1}"} ${isDown ? 0 : 1}`),
   ];
   const metrics = staged.hasMetrics === false ? refused : ok(parseMetrics(lines.join("\n")));

@@ -406,7 +406,7 @@ test("doctor advises waiting for a damaged member that is repairing itself", () 
 test("the report shows which members run etcd and which run etcd-ts, with the release", () => {
   const members = [member("1", "go_info 1\n"), member("2", 'etcd_ts_build_info{version="1.2.3"} 1\n')] as const;
   const text = reportText(report(...members, member("3", "etcd_ts_disk_damaged 0\n")));
-  assert.match(text, /\nRunning etcd: m1\nRunning etcd-ts 1\.2\.3: m2\nRunning etcd-ts: m3\n/);
+  assert.match(text, /\nRunning etcd: m1\nRunning etcd-ts 1\.2\.3: m2\n(?!Running)/);
 });
 
 /** Three members that advertise only one URL, at which the first has responded with these metrics. */

@@ -58,7 +58,7 @@ export interface MemberReport extends ListedMember {
   readonly catchUp?: CatchUp;
   /** The server that the member runs. Absent if unknown. */
   readonly product?: "etcd" | "etcd-ts";
-  /** The etcd-ts release. Releases up to 0.4.0 do not report it. */
+  /** The etcd-ts release. */
   readonly release?: string;
   /** What the member is doing. Present only while it is starting or repairing itself. */
   readonly activity?: ReportedActivity;

@@ -9,6 +9,7 @@ import { reportedDamage } from "../base/errors/damage-refusal.ts";
 import type { ActivityReport } from "../base/member-activity.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
+import { PROXY_MEMBER_ID } from "../core/membership/member.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { withPortProbe, withProxy } from "../net/transport/client/failure-evidence.ts";
@@ -78,8 +79,6 @@ const LIST_WAIT_MS = 500;
 const REDIALS_MAX = 10;
 const REDIAL_MS = 200;
 const RESCRAPES_MAX = 10;
-/** The member ID with which a gRPC proxy lists itself. */
-const PROXY_ID = "0";
 /**
  * The minimum time to wait for a peer's heartbeat responses. It spans several heartbeat intervals, even in a cluster
  * tuned for a slow network.
@@ -230,7 +229,8 @@ export class Surveyor {
     const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
     const status = await statusProbe;
     let list: EndpointSurvey["list"] = await listed;
-    if (list.ok && list.value.some(({ id }) => id === PROXY_ID)) return proxySurvey(url, (await sockets)[1]);
+    if (list.ok && list.value.some(({ id }) => id === idHex(PROXY_MEMBER_ID)))
+      return proxySurvey(url, (await sockets)[1]);
     if (!list.ok && probes.namesWithoutLogin === true)
       list = this.#listWithoutLogin((await sockets)[0], await activities) ?? list;
     for (const member of list.ok ? list.value : []) this.#visitMember(member, probes);

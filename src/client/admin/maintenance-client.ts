@@ -90,7 +90,7 @@ export class MaintenanceClient {
 
   /**
    * Returns the status of a standby: a member that runs with --follow and keeps a read-only copy of another cluster.
-   * Returns null for any other etcd-ts member. etcd and earlier etcd-ts releases reject with Unimplemented.
+   * Returns null for any other etcd-ts member. Stock etcd rejects with Unimplemented.
    * @internal
    */
   async followStatus(options: MemberOptions = {}): Promise<FollowStatus | null> {

@@ -20,6 +20,9 @@ import {
   stringifyBigJson,
 } from "../../base/text/big-json.ts";
 
+/** The ID with which a gRPC proxy lists itself as a member. */
+export const PROXY_MEMBER_ID = 0n;
+
 /** The attributes of a member that raft needs. */
 export interface RaftAttributes {
   readonly peerURLs: readonly string[];

@@ -4,7 +4,7 @@
  */
 import { changing } from "../../base/text/printed-command.ts";
 import { parseVersion } from "../../base/text/semver.ts";
-import { metricsOf, nameOf, namesOf, workingEndpoint } from "../cluster-facts.ts";
+import { metricsOf, nameOf, namesOf, productOf, workingEndpoint } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Skip } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import { type MemberSetup, V2_KEYS_PATH } from "../migration-survey.ts";
@@ -71,7 +71,7 @@ export function runsEtcdTs(member: RespondingMember): boolean | undefined {
   if (minorOf(member.state.version) !== OWN_MINOR) return false;
   const metrics = metricsOf(member);
   if (metrics === undefined || !metricValue(metrics, "etcd_server_id", { server_id: member.id })) return undefined;
-  return [...metrics.keys()].some((name) => name.startsWith("etcd_ts_"));
+  return productOf(member)?.name === "etcd-ts";
 }
 
 export function unmigrated({ setups }: MigrationFacts): MemberSetup[] {

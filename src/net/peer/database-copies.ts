@@ -10,14 +10,14 @@ import type { Logger } from "../../io/logger.ts";
 import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 import type { DatabaseCopy, PeerServer } from "./peer-server.ts";
+import { DATABASE_BYTES_HEADER } from "./snapshot-body.ts";
 import { StallWatch } from "./stall-watch.ts";
 
 export const DATABASE_PATH = "/raft/database";
 /**
- * This header is in every response to a caller that may use `/raft/database`. It holds the database size without the
- * checksum, or `DATABASE_REFUSED`.
+ * Every response to a caller that may use `/raft/database` has `DATABASE_BYTES_HEADER`. It holds the database size
+ * without the checksum, or this value.
  */
-export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 export const DATABASE_REFUSED = "refused";
 /**
  * The stall timeout of a transfer. It is long because the receiver's disk may be slow, and the sender walks its whole

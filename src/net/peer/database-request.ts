@@ -2,9 +2,10 @@
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
-import { DATABASE_BYTES_HEADER, DATABASE_PATH, DATABASE_STALL_MS } from "./database-copies.ts";
+import { DATABASE_PATH, DATABASE_STALL_MS } from "./database-copies.ts";
 import { DialError, type PeerDialer } from "./dialer.ts";
 import { type LocalPeer, requestHeaders } from "./peer-headers.ts";
+import { DATABASE_BYTES_HEADER } from "./snapshot-body.ts";
 import { watchedChunks } from "./stall-watch.ts";
 
 const REFUSAL_BYTES_MAX = 4096;

@@ -4,6 +4,7 @@
  */
 import { idHex } from "../../../base/bytes.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import { PROXY_MEMBER_ID } from "../../../core/membership/member.ts";
 import { endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
 import {
   ClusterService,
@@ -51,7 +52,7 @@ export class Targets {
       ...members.flatMap((member) => member.clientURLs.map((endpoint) => ({ endpoint, member }))),
     ];
     this.endpoints = this.list.map(({ endpoint }) => endpoint);
-    this.areProxies = members.some(({ id }) => id === 0n);
+    this.areProxies = members.some(({ id }) => id === PROXY_MEMBER_ID);
     this.#members = members;
     this.#strangers = strangers;
     this.#clusterId = cluster?.header?.clusterId ?? 0n;
