@@ -28,10 +28,22 @@ export function checkRangeStreamRequest(request: RangeRequest): void {
   }
 }
 
-export function checkPutRequest(request: PutRequest): void {
-  if (request.key.length === 0) throw etcdError("EmptyKey");
-  if (request.ignoreValue && request.value.length !== 0) throw etcdError("ValueProvided");
-  if (request.ignoreLease && request.lease !== 0n) throw etcdError("LeaseProvided");
+/** The rules for a put. They take scalars, so that an encoded request is checked without being decoded. */
+function putFault(
+  keyBytes: number,
+  valueBytes: number,
+  hasLease: boolean,
+  ignoreValue: boolean,
+  ignoreLease: boolean,
+): EtcdErrorName | undefined {
+  if (keyBytes === 0) return "EmptyKey";
+  if (ignoreValue && valueBytes !== 0) return "ValueProvided";
+  return ignoreLease && hasLease ? "LeaseProvided" : undefined;
+}
+
+export function checkPutRequest({ key, value, lease, ignoreValue, ignoreLease }: PutRequest): void {
+  const fault = putFault(key.length, value.length, lease !== 0n, ignoreValue, ignoreLease);
+  if (fault !== undefined) throw etcdError(fault);
 }
 
 /**
@@ -69,10 +81,7 @@ export function putRequestFault(bytes: Uint8Array, start: number, end: number): 
         reader.skip(tag);
     }
   }
-  if (keyBytes === 0) return "EmptyKey";
-  if (ignoreValue && valueBytes !== 0) return "ValueProvided";
-  if (ignoreLease && hasLease) return "LeaseProvided";
-  return undefined;
+  return putFault(keyBytes, valueBytes, hasLease, ignoreValue, ignoreLease);
 }
 
 export function checkDeleteRangeRequest(request: DeleteRangeRequest): void {
