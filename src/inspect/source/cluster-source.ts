@@ -46,6 +46,7 @@ export class ClusterSource implements Source {
   readonly warnings: readonly string[] = [];
   readonly client: EtcdClient;
   readonly #options: ClusterSourceOptions;
+  #reportsProgressEarly: boolean | undefined = undefined;
 
   /** The caller owns the client and must close it. */
   constructor(client: EtcdClient, options: ClusterSourceOptions = {}) {
@@ -84,10 +85,12 @@ export class ClusterSource implements Source {
     // Validate the revision with a read first. A read rejects a future revision, whereas a watch would wait for it.
     const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
     const { revision = header.revision, signal } = options;
-    // A release that denies this call to a user is a recent one.
-    const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
-    if (status !== undefined && reportsProgressEarly(status.version))
-      return await this.#changesAmongAll(span, { revision, signal }, visit);
+    if (this.#reportsProgressEarly === undefined) {
+      // A release that denies this call to a user is a recent one.
+      const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
+      this.#reportsProgressEarly = status !== undefined && reportsProgressEarly(status.version);
+    }
+    if (this.#reportsProgressEarly) return await this.#changesAmongAll(span, { revision, signal }, visit);
     const compactRevision = await this.client.replay(selectorOf(span), {
       revision,
       signal,
