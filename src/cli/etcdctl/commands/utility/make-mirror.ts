@@ -187,7 +187,7 @@ class Mirror {
         const { key } = kv;
         while (mirrored !== undefined && compareBytes(mirrored, key) < 0) mirrored = await nextKey();
         const isMirrored = mirrored !== undefined && compareBytes(mirrored, key) === 0;
-        if (!isMirrored && !(await this.#isSourceKey(kv))) yield key;
+        if (!isMirrored && !(await this.#isSourceKey(kv, revision))) yield key;
       }
     } catch (error) {
       if (!isKind(error, "PermissionDenied")) throw error;
@@ -200,7 +200,9 @@ class Mirror {
    * True if a key of the destination is one of the source's own, as in a mirror within one cluster. Cluster IDs cannot
    * tell, because clusters with default settings share theirs.
    */
-  async #isSourceKey({ key, createRevision }: KeyValue): Promise<boolean> {
+  async #isSourceKey({ key, createRevision }: KeyValue, revision: number): Promise<boolean> {
+    // With equal prefixes, the scan at `revision` has matched every key of the source that existed by then.
+    if (this.#options.prefix === this.#options.destPrefix && createRevision <= revision) return false;
     const prefix = rawBytes(this.#options.prefix);
     if (compareBytes(key.subarray(0, prefix.length), prefix) !== 0) return false;
     const { kvs } = await this.#from.call(KVService.range, { key, keysOnly: true }, undefined);
