@@ -152,9 +152,11 @@ export class SimulatedLink implements SourceLink {
       // No chunk spans two messages.
       partial = concatBytes([partial, bytes]);
       const length = partial.length - ENVELOPE_BYTES;
-      if (length < 0 || length < new DataView(partial.buffer).getUint32(1)) return;
-      listener.onMessage(partial.subarray(ENVELOPE_BYTES));
-      partial = new Uint8Array(0);
+      if (length < 0 || length < new DataView(partial.buffer).getUint32(1)) listener.onPartialMessage?.();
+      else {
+        listener.onMessage(partial.subarray(ENVELOPE_BYTES));
+        partial = new Uint8Array(0);
+      }
     };
     const flow = (delayMs: number): void => {
       const [next] = outbox;

@@ -38,6 +38,8 @@ export interface CallListener {
    * up to 64 KiB alive. Throwing a ProtoError fails the call with Internal.
    */
   onMessage(message: Uint8Array): void;
+  /** Called when bytes have arrived that leave a message incomplete. */
+  onPartialMessage?(): void;
   /**
    * If set, replaces `onMessage` and receives the raw body as it arrives, including gRPC length prefixes. The bytes are
    * valid only during the callback.
@@ -269,6 +271,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       // Drop the reassembly state between messages. The next frame probably holds one whole message, and then needs no
       // reassembly.
       if (!gathering.incomplete) this.#reader = undefined;
+      else if (!this.#finished) this.#listener.onPartialMessage?.();
     }
     this.credit(length);
   }

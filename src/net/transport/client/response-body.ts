@@ -1,6 +1,6 @@
 /** Reads a streamed response that has a deadline, from gRPC or from etcd's JSON gateway. */
 
-import { concatBytes } from "../../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.ts";
 import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -71,6 +71,8 @@ export async function* responseBody(
   const { path, request, contentOf } = body;
   const listener: CallListener = {
     onMessage: (message) => enqueue(contentOf!(message)),
+    // An empty chunk shows progress on a link that takes many seconds for one message.
+    onPartialMessage: () => enqueue(EMPTY_BYTES),
     ...(contentOf === undefined && { onBody: (bytes) => enqueue(new Uint8Array(bytes)) }),
     onEnd(status) {
       end = status;
