@@ -5,7 +5,7 @@ import { fuzzRounds } from "../../test/support/fuzz-rounds.ts";
 import { basicConstraints, FOR_LOCALHOST, OddCertificate, offered } from "../../test/support/odd-certificates.ts";
 import { Prng } from "../../test/support/prng.ts";
 import { freshSeed } from "../../test/support/seed.ts";
-import { DerTag, der, derInteger, derObjectId, derSequence, readDer } from "../codec/der.ts";
+import { DerTag, der, derElementAt, derInteger, derObjectId, derSequence, readDer } from "../codec/der.ts";
 import { commonName } from "../codec/subject-name.ts";
 import { derTime } from "./certificate-builder.ts";
 import { goTrust } from "./go-trust.ts";
@@ -120,8 +120,9 @@ test(`a damaged CRL yields serial numbers or is rejected, as DER and as PEM (SEE
   forMutants(list, mutateDer, 2000, (mutant) => {
     check(mutant);
     // A DER file may end in padding, which a PEM block may not contain.
-    if (readDer(mutant) === undefined && revokedSerials(mutant) !== undefined) return;
-    assert.deepEqual(revokedSerials(Buffer.from(pemText("X509 CRL", mutant))), revokedSerials(mutant));
+    const serials = revokedSerials(mutant);
+    const unpadded = serials === undefined ? mutant : mutant.subarray(0, derElementAt(mutant, 0)!.end);
+    assert.deepEqual(revokedSerials(Buffer.from(pemText("X509 CRL", unpadded))), serials);
   });
 });
 
