@@ -108,10 +108,13 @@ function parseTap(tap, code) {
   const [skips, missing] = [[], []];
   for (const [, name, reason] of tap.matchAll(/^\s*ok \d+ - (.*) # SKIP(.*)$/gm))
     (process.env.CI && MISSING_PROGRAM.test(reason) ? missing : skips).push(`${name}:${reason}`);
+  const failedNames = [...Array.from(tap.matchAll(/^\s*not ok \d+ - (.*)$/gm), ([, name]) => name), ...missing];
+  // If a file's own `after` hook fails, Node reports it, but counts no failure and exits with 0.
+  const hasFailed = code !== 0 || failedNames.length > 0;
   return {
     passed: count("pass"),
-    failed: Math.max(count("fail") + count("cancelled") + missing.length, code === 0 ? 0 : 1),
-    failedNames: [...Array.from(tap.matchAll(/^\s*not ok \d+ - (.*)$/gm), ([, name]) => name), ...missing],
+    failed: Math.max(count("fail") + count("cancelled") + missing.length, hasFailed ? 1 : 0),
+    failedNames,
     skips,
   };
 }

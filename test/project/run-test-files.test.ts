@@ -56,6 +56,12 @@ test("one failure is enough, in a suite as well, and is printed with its error",
   assert.match(out, /not today/);
 });
 
+test("a file whose own after hook fails has failed", () => {
+  const { last, code } = run('test("a", () => {});\ntest.after(() => { throw new Error("not clean"); });');
+  assert.match(last, /^1 passed, [1-9] failed$/);
+  assert.equal(code, 1);
+});
+
 test("a failed test's diagnostics, such as its seed, are printed with it", () => {
   const { out } = run(
     'test("bad", (t) => { t.diagnostic("SEED=7"); throw 1; });\ntest("good", (t) => t.diagnostic("SEED=8"));',

@@ -104,7 +104,11 @@ export async function startNode(number: number = 1): Promise<KubeNode> {
     detached: true,
     stdio: ["pipe", "pipe", "inherit"],
   });
-  const stopped = once(keeper, "exit").then(([code]) => assert.equal(code, 0, `node${number} failed: see above`));
+  const stopped = once(keeper, "exit").then(([code]) => {
+    // Without --test, Node exits with 0 after a file's own `after` hook has failed.
+    if (code !== 0) process.exitCode = 1;
+    assert.equal(code, 0, `node${number} failed: see above`);
+  });
   const folder = await Promise.race([once(keeper.stdout, "data"), stopped]);
   assert.ok(folder, `node${number} was stopped while it started`);
   return new KubeNode(String(folder[0]), stopped);
