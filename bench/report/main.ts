@@ -12,8 +12,7 @@
  * come from the same machine, versions and build. --saved measures nothing, and uses the saved results. --smoke tries
  * the sections at tiny sizes, and cannot be combined with --write.
  *
- * Figures without a result are removed from the pages. On the same machine and versions, sick-member is an exception:
- * measuring only that section keeps all other figures, and measuring only others keeps its figures on the page.
+ * Figures without a result are removed from the pages, so that all figures come from one build.
  *
  * Sections: kubernetes, rented-iops, rented-cpu, rented-distance, one-member, three-members, restart, large-operations,
  * backup, index, etcdctl, follower, sick-member.

@@ -66,15 +66,12 @@ test("the sick member's table has the slow and the failed requests of each clien
   assert.equal(lines[2], "| the leader is killed | 2,000 (2,000) | 0 | 0.00 | 2,000 (2,000) | 0 | 0.00 |");
 });
 
-test("the sick member and the other sections keep each other's figures, unless the machine differs", () => {
-  const [sick, other] = [resultOf("sick-member", { etcd: [1], ours: [2] }), resultOf("etcdctl", { ours: [3] })];
-  const empty = ["Machine", "Command line", "Sick member"].map((name) => pageOf(name, "")).join("");
-  const whole = renderPage(empty, [sick, other]);
-  assert.doesNotMatch(whole, /Not measured/);
-  assert.equal(renderPage(renderPage(empty, [other]), [sick]), whole);
-  assert.equal(renderPage(renderPage(empty, [sick]), [other]), whole);
-  const elsewhere = { ...sick, run: { ...RUN, setup: { ...RUN.setup, cores: 4 } } };
-  assert.match(renderPage(whole, [elsewhere]), /Not measured yet:\*\* `etcdctl`/);
+test("the README and the page show the same measurement of a sick member", () => {
+  const pages = ["Machine", "Headline", "Sick member"].map((name) => pageOf(name, "")).join("");
+  const old = renderPage(pages, [resultOf("sick-member", { etcd: [777], ours: [777] })]);
+  const renewed = renderPage(old, [resultOf("sick-member", { etcd: [20], ours: [2] })]);
+  assert.doesNotMatch(renewed, /777/);
+  assert.match(renewed, /slow requests if the leader is killed \| 20 \| 2 \|/);
 });
 
 test("a table of several sections keeps the rows that were measured", () => {

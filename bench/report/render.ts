@@ -2,7 +2,7 @@
  * Turns the results of sections into the blocks of a page, and into the chart. Pure.
  *
  * A block lies between the lines `<!-- figures: NAME -->` and `<!-- end of figures -->`. Every block is rendered anew,
- * so one whose section has no result loses its earlier figures. The exception is in {@link renderPage}.
+ * so one whose section has no result loses its earlier figures.
  */
 import { markdownTable, quantile } from "../figures.ts";
 import { kubeloadBars, ratioChart } from "../kubeload/ratio-chart.ts";
@@ -57,17 +57,12 @@ export function missingFigures(section: string, samples: readonly Sample[]): str
   );
 }
 
-/**
- * The page has two parts: the sick member, and the rest, which includes the README's table. A part without any result
- * stays as it is, if the page names the machine and the versions of the results. Throws on an unknown block.
- */
+/** Throws on an unknown block. */
 export function renderPage(page: string, results: readonly Result[]): string {
-  const isSameMachine = results.some(({ run }) => page.includes(machineText(run.setup)));
-  return page.replace(BLOCK, (block, start: string, name: string, end: string) => {
-    const hasResult = results.some(({ section }) => (section === SICK_SECTION) === name in SICK_TABLES);
-    if (isSameMachine && !hasResult && name !== "Commands") return block;
-    return `${start}\n${renderBlock(name, results)}\n\n${end}`;
-  });
+  return page.replace(
+    BLOCK,
+    (_block, start: string, name: string, end: string) => `${start}\n${renderBlock(name, results)}\n\n${end}`,
+  );
 }
 
 /** Undefined if the Kubernetes traffic was not measured. */
