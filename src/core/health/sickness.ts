@@ -63,8 +63,6 @@ const CLEAR = 4;
 const STARVED_SHARE_MIN = 0.75;
 /** A member that is late or waits for a CPU for more than this share of its time is no better than a starved one. */
 const WAIT_SHARE_MAX = 0.25;
-/** A member that waits for a CPU for more than this share of its time may be silent for an election timeout. */
-const OVERLOADED_WAIT_SHARE = 0.5;
 /** A member that can get no more of a core than this is too close to being starved itself. */
 const SUPPLY_SHARE_MIN = 1 / (1 + CLEAR);
 /** A link is slow if this many of its recent samples are. */
@@ -164,11 +162,6 @@ export function isBetter(other: MemberHealth, { member, cause }: Trouble, cluste
 
 function hasCpuToSpare({ vitals }: MemberHealth): boolean {
   return Math.max(vitals.lagShare, vitals.cpuWaitShare) <= WAIT_SHARE_MAX;
-}
-
-/** True if the member is short of CPU, whether or not the others are too. */
-export function isOverloaded({ cpuWaitShare }: Vitals): boolean {
-  return cpuWaitShare > OVERLOADED_WAIT_SHARE;
 }
 
 export function isCut(link: Link | undefined, { periodMs }: Pick<ClusterHealth, "periodMs">): boolean {

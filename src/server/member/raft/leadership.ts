@@ -7,7 +7,7 @@
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
-import { isOverloaded } from "../../../core/health/sickness.ts";
+import { mayWaitForQuorum, type SilentQuorum } from "../../../core/health/quorum-wait.ts";
 import { quorumOf } from "../../../core/membership/reconfig-check.ts";
 import { describeLeaderChange } from "../../../core/raft/describe.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -103,7 +103,7 @@ export class Leadership {
   tick(): void {
     const { clock, config } = this.#member;
     const { node } = this.#driver;
-    const isPostponed = node.isLosingQuorum && this.#mayWaitForQuorum();
+    const isPostponed = node.isLosingQuorum && mayWaitForQuorum(this.#silentQuorum());
     if (isPostponed) node.postponeQuorumCheck();
     this.#ticksSincePostponed = isPostponed ? 0 : this.#ticksSincePostponed + 1;
     // Both reset Raft's election timer, so earlier ticks no longer prove anything.
@@ -113,21 +113,18 @@ export class Leadership {
     if (this.#member.isLeader && this.#member.state.cluster.members().length > 1) this.#checkHeartbeatInTime();
   }
 
-  /**
-   * True if the silent followers may only be short of CPU, and this leader has not just waited for them. Overloaded
-   * members are silent for a second now and then, and a new leader would be as overloaded.
-   * DIVERGES: etcd's leader steps down after one election timeout without a quorum (ADR 0032).
-   */
-  #mayWaitForQuorum(): boolean {
+  #silentQuorum(): SilentQuorum {
     const { config, health, state } = this.#member;
-    if (this.#ticksSincePostponed < config.electionTicks) return false;
-    // Raft notices the silence within two election timeouts.
-    const ageMsMax = 3 * config.electionTicks * config.heartbeatIntervalMs;
-    const recent = state.cluster
+    const peers = state.cluster
       .votingMembers()
       .flatMap(({ id }) => health.reportOf(id) ?? [])
-      .filter(({ ageMs }) => ageMs <= ageMsMax);
-    return [health.own, ...recent.map(({ report }) => report)].some(({ vitals }) => isOverloaded(vitals));
+      .map(({ report, ageMs }) => ({ vitals: report.vitals, ageMs }));
+    return {
+      reports: [{ vitals: health.own.vitals, ageMs: 0 }, ...peers],
+      ticksSincePostponed: this.#ticksSincePostponed,
+      electionTicks: config.electionTicks,
+      tickMs: config.heartbeatIntervalMs,
+    };
   }
 
   /**
