@@ -1,6 +1,6 @@
 /**
- * Every use of a private field of Node. Each accessor checks the field's shape, and returns undefined if this Node
- * lacks it or the socket is closed. `node-internals.test.ts` fails on a Node that lacks one.
+ * The private fields of Node's sockets. Each accessor returns undefined if the socket is closed, or on a runtime that
+ * lacks the field, such as Bun or Deno. `node-internals.test.ts` fails on a Node that lacks one.
  *
  * | field                              | without it                                                    |
  * | ---------------------------------- | ------------------------------------------------------------- |
