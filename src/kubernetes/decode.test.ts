@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { stringify } from "yaml";
+import fc from "../../test/support/fast-check.ts";
 import { jsonValue, message, protobufValue } from "../../test/support/kubernetes-values.ts";
 import { Prng } from "../../test/support/prng.ts";
 import { checkMutations } from "../../test/support/value-mutations.ts";

@@ -1,6 +1,10 @@
-/** fast-check, configured so that arrays, strings and bytes can reach their maxLength. By default it stops at ten. */
+/**
+ * fast-check, configured so that `SEED` replays a run, and arrays, strings and bytes can reach their maxLength. By
+ * default they stop at ten.
+ */
 import fc from "fast-check";
+import { freshSeed } from "./seed.ts";
 
-fc.configureGlobal({ ...fc.readConfigureGlobal(), defaultSizeToMaxWhenMaxSpecified: true });
+fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: freshSeed(), defaultSizeToMaxWhenMaxSpecified: true });
 
 export default fc;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { clockRevision } from "../../core/mvcc/clock-revision.ts";
 import { bumpAbove, bumpForFile, chooseBump, type RevisionFacts } from "./new-revision.ts";
 

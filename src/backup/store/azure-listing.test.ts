@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { ResumingListing } from "./azure-listing.ts";
 
 const keyOf = (index: number): string => `log/${String(index).padStart(6, "0")}`;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { endOfRange, latin1, latin1Bytes } from "../../base/bytes.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { PageWindow } from "./page-window.ts";

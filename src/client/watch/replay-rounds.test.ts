@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { replayInRounds, type StretchReader } from "./replay-rounds.ts";
 import type { WatchEvent } from "./watch-types.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { compareBytes } from "../../base/bytes.ts";
 import { putUint64 } from "../../base/uint64.ts";
 import { lastAtOrBelow, positionInChild } from "./interpolation.ts";

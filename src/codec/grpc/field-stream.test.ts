@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { SnapshotResponse } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";

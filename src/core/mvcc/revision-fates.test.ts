@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { BlockRevisions } from "./block-revisions.ts";
 import { Fate, RevisionFates } from "./revision-fates.ts";
 

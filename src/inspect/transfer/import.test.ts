@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { compressed, frame, jsonValue } from "../../../test/support/kubernetes-values.ts";
 import { repository } from "../../../test/support/repository.ts";
 import { collect } from "../../../test/support/source-contract.ts";

@@ -80,10 +80,12 @@ test("any object of a cascade leads to all of it, and to none of the churn aroun
         const owner = tree[parent % tree.length]!;
         tree.push(lifetime(`/registry/secrets/shop/${tree.length}`, owner.start + delay + 1, ownedBy(owner.uid)));
       }
-      // Old ReplicaSets of the deleted owner, and of one that stays.
-      const old = churn.map((start, i) =>
-        lifetime(`/registry/replicasets/shop/${i}`, start, ownedBy(start < 1000 ? tree[0]!.uid : "other")),
-      );
+      // Old ReplicaSets of the deleted owner, and of one that stays. Keys that share a revision went in one request.
+      const old = churn
+        .filter((start) => tree.every((each) => each.start !== start))
+        .map((start, i) =>
+          lifetime(`/registry/replicasets/shop/${i}`, start, ownedBy(start < 1000 ? tree[0]!.uid : "other")),
+        );
       for (const selected of ["/registry/", tree[pick % tree.length]!.key])
         assert.deepEqual(find([...old, ...tree], selected), { outcome: "found", readings: [keysOf(tree)] });
     }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import fc from "../../../test/support/fast-check.ts";
 import { LogIndex, type RecordPlace } from "./log-index.ts";
 
 type Logged = RecordPlace & { index: number; term: number };
