@@ -1,6 +1,6 @@
 /** Three members behind nginx, set up as docs/guide/applications.md says, with mutual TLS, users and a backup. */
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
@@ -10,7 +10,6 @@ import { promisify } from "node:util";
 import { ProcessCluster, type ProcessMember } from "../real/process-cluster.ts";
 import { cache } from "../real/programs.ts";
 import { eventually } from "../real/reference.ts";
-import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { codeBlocks } from "../support/manual.ts";
 import { repository } from "../support/repository.ts";
@@ -73,13 +72,7 @@ export class BalancedCluster {
   }
 
   async open(): Promise<void> {
-    const authority = new CertificateAuthority("drill");
-    writeFileSync(this.path("ca.crt"), authority.cert);
-    for (const commonName of ["server", LOGIN.name]) {
-      const { cert, key } = authority.issue({ commonName });
-      writeFileSync(this.path(`${commonName}.crt`), cert);
-      writeFileSync(this.path(`${commonName}.key`), key);
-    }
+    this.#issueCertificates();
     writeFileSync(this.path("password"), LOGIN.password);
     await this.start(...this.processes.members);
     for (const line of [
@@ -93,6 +86,19 @@ export class BalancedCluster {
     ])
       await this.etcdctl(...line.split(" "));
     await this.#startNginx();
+  }
+
+  /** Uses the guide's commands, because Patroni's Python verifies certificates more strictly than Go and Node do. */
+  #issueCertificates(): void {
+    const [, keys] = codeBlocks("docs/guide/cluster.md", { language: "sh", heading: "Create the keys" });
+    const script = [
+      // The drill's backup is not encrypted.
+      "touch backup-key.pub",
+      keys,
+      "issue ca server server IP:127.0.0.1",
+      `issue ca ${LOGIN.name} ${LOGIN.name}`,
+    ];
+    execFileSync("bash", ["-ec", script.join("\n")], { cwd: this.processes.folder, stdio: "pipe" });
   }
 
   async #startNginx(): Promise<void> {

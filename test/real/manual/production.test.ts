@@ -15,6 +15,8 @@ import { enterSandbox, must } from "../deploy/sandbox.ts";
 import { repository, temporaryFolder } from "../reference.ts";
 import { guide, inline } from "./shell.ts";
 
+/** Python, and so Patroni and Ansible, verifies a server like this by default. */
+const VERIFY_STRICTLY = "openssl verify -x509_strict -CAfile ca.crt a/server.crt";
 const skip = machinesMissing() || enterSandbox("age-keygen", "jq", "nsenter", "openssl", "systemctl");
 const folder = temporaryFolder("production");
 const release = process.env["ETCD_TS_RELEASE"] ?? join(folder.path, "release");
@@ -117,6 +119,7 @@ describe("the guides' path under systemd", { skip }, () => {
     workstation = await install("workstation", "10.0.0.100");
     members = [await install("a", "10.0.0.1"), await install("b", "10.0.0.2"), await install("c", "10.0.0.3")];
     workstation.paste(guide("cluster", "Create the keys"), guide("cluster", "Configure the members"));
+    workstation.paste(VERIFY_STRICTLY);
     for (const member of members) start(member);
     workstation.paste(guide("cluster", "Connect"));
     const service = members[0]!.paste(
@@ -197,6 +200,7 @@ describe("the guides' path under systemd", { skip }, () => {
     workstation.paste(dropOld!, "test -e new-ca.crt");
     for (const { name, address } of members)
       workstation.paste(issue!.replace(/ a(?=[ /])/g, ` ${name}`).replaceAll("10.0.0.1", address));
+    workstation.paste(VERIFY_STRICTLY);
     distribute(place!);
     workstation.paste(issueClients!, dropOld!, "test ! -e old-cas");
     distribute(placeCas!);
