@@ -59,3 +59,20 @@ test("classifyFounders() distinguishes a cluster that has run, with or without t
   assert.equal(find(waiting("restored 5")), "rival");
   assert.equal(find(waiting("")), "none");
 });
+
+test("classifyFounders() takes one survivor of this member's restored cluster for a rival, unless the token is new", () => {
+  const find = (urls: string, token: string) => {
+    const members = [...urls].map((url, i) => createMember({ id: BigInt(10 + i), peerURLs: [url], clientURLs: ["c"] }));
+    return classifyFounders(
+      { clusterId: 1n, own: createMember({ id: 7n, peerURLs: ["a"] }), token },
+      new Map<string, PeerState>([
+        ["b", { kind: "silent", reason: "" }],
+        ["c", { kind: "member", clusterId: 2n, members }],
+      ]),
+    );
+  };
+  assert.deepEqual(
+    [find("abc", "etcd-cluster"), find("abc", "new"), find("cxy", "etcd-cluster")],
+    ["rival", "none", "none"],
+  );
+});

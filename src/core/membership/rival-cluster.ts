@@ -47,8 +47,9 @@ function findMajority(responses: Responses, matches: (peer: ClusterSighting) => 
 /**
  * Classifies the responses of the other --initial-cluster members, before a member without data bootstraps the cluster
  * `planned`. `known`: this member ID has already run. `running`: the planned cluster is running. `rival`: another
- * cluster runs there, or members were restored. A cluster that this member used to belong to is not a rival if the
- * operator has set a new token, because that is how a cluster is replaced member by member.
+ * cluster runs there, or members were restored. One member of a cluster that has run with this member's peer URLs is
+ * enough, since a restore has changed all IDs. That cluster is no rival if the operator has set a new token, because
+ * that is how a cluster is replaced member by member.
  */
 export function classifyFounders(
   planned: { readonly clusterId: bigint; readonly own: Member; readonly token: string },
@@ -61,8 +62,11 @@ export function classifyFounders(
     some.flatMap(({ members }) => members).filter(({ clientURLs }) => clientURLs.length > 0);
   if (haveRun(sightings).some(({ id }) => id === planned.own.id)) return "known";
   if (haveRun(sightings.filter(({ clusterId }) => clusterId === planned.clusterId)).length > 0) return "running";
+  const former: ClusterSighting[] = sightings.filter((each) =>
+    haveRun([each]).some((member) => hasSameUrls({ peerUrls: planned.own.peerURLs }, member)),
+  );
+  if (former.some((each) => !isNewToken(planned.token, each))) return "rival";
   const rival = findRival(planned.clusterId, responses);
   if (rival === undefined) return states.some(isRestoredPeer) ? "rival" : "none";
-  const wasMember = haveRun([rival]).some((member) => hasSameUrls({ peerUrls: planned.own.peerURLs }, member));
-  return wasMember && isNewToken(planned.token, rival) ? "none" : "rival";
+  return former.includes(rival) ? "none" : "rival";
 }

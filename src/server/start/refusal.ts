@@ -183,7 +183,8 @@ function rivalClusterError({ round }: Inquiry): Error {
   return new BootstrapError(
     `${dirs.root} has no data, but other members were restored, or run another cluster, so it founds none. ` +
       "After a restore, run the line that it has printed for this member. To join them without one, add " +
-      "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
+      "--join=CLIENT_URL_OF_ANOTHER_MEMBER. If they have lost their majority, use `etcdutl recover` there. " +
+      "To begin an empty cluster, stop them first",
   );
 }
 
