@@ -107,3 +107,49 @@ test("the line that recover prints stops where the member's own archive is newer
     assert.equal((await client.get("key"))?.value, "late");
   });
 });
+
+test("the line that recover prints finds the newer archive of a member that has lost its directory", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
+  const cluster = await LocalCluster.start(3, {});
+  t.after(() => cluster.close().then(() => rmSync(folder, { recursive: true, force: true })));
+  const archive = (member: number) => join(folder, `archive-${member}`);
+  const dirOf = (member: number) => cluster.members[member]!.dataDir;
+  const connect = (member: number) => new EtcdClient({ endpoints: cluster.members[member]!.clientUrl });
+  const write = async (members: number[], value: string, revision: number) => {
+    await using client = connect(1);
+    await client.put("key", value);
+    for (const member of members) {
+      const listing = async () => (await etcdutl("backup", "list", archive(member))).stdout;
+      await until(async () => (await listing()).includes(`revision ${revision})\n`), "the upload", 60_000);
+    }
+  };
+  const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
+  /** On its own machine, each member has its archive at the same path. */
+  const on = (member: number, words: string[]) =>
+    etcdutl(...words.map((word) => word.replace(/archive-\d$/, `archive-${member}`)));
+  for (const member of [0, 1, 2]) await cluster.stopMember(member);
+  await Promise.all([0, 1, 2].map((at) => cluster.startMember(at, { backupUrl: archive(at), backupIntervalMs: 100 })));
+  await write([0, 1, 2], "early", 2);
+  await cluster.stopMember(0);
+  await write([1, 2], "late", 3);
+  for (const member of [1, 2]) await cluster.stopMember(member);
+  for (const path of [dirOf(1), dirOf(2), archive(2)]) rmSync(path, { recursive: true });
+
+  const first = await etcdutl("recover", dirOf(0), "--member=m0", `--data-dir=${dirOf(0)}`, "--yes");
+  const [second, third] = commandsIn(first.stdout) as [string[], string[]];
+  assert.equal((await on(2, third)).code, 0, "a new machine has no archive");
+  const refused = await on(1, second);
+  assert.match(refused.stderr, /is newer than the snapshot.*revision 3.*leave out --expect-newest/s);
+
+  const again = await etcdutl(...commandsIn(refused.stderr)[0]!);
+  assert.equal(again.code, 0, again.stderr);
+  for (const line of commandsIn(again.stdout)) {
+    const { code, stderr } = await etcdutl(...line);
+    assert.equal(code, 0, stderr);
+  }
+  await Promise.all([0, 1, 2].map((member) => cluster.startMember(member)));
+  for (const member of [0, 1, 2]) {
+    await using client = connect(member);
+    assert.equal((await client.get("key"))?.value, "late");
+  }
+});

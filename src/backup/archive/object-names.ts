@@ -52,13 +52,17 @@ const HISTORY = /^\d{8}T\d{6}Z-([0-9a-f]{1,16})-(log|snapshots)-[0-9a-f]{8}$/;
 const SEGMENT = /\/(\d{16})-(\d{13})-(\d+)-(\d+)-(\d+)-([0-9a-f]+)-([0-9a-f.]+)-([rp])\.seg$/;
 const BASE_FILE = /^(\d{16})-(\d{13})(?:-[0-9a-f.]+\.(?:manifest|db\.gz|db\.gz\.age)|\.expired)$/;
 
+/** The time with which a backup history's ID begins, or 0 if `id` is none. */
+export function historyStartMs(id: string): number {
+  return Date.parse(id.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ).*/, "$1-$2-$3:$4:$5")) || 0;
+}
+
 /**
  * Creates the ID of a new backup history. IDs sort by creation time. Even if the clock is behind, the new ID sorts
  * after the ID `after`.
  */
 export function newHistoryId(clusterId: bigint, kind: HistoryKind, timeMs: number, random: Random, after = ""): string {
-  const afterMs = Date.parse(after.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ).*/, "$1-$2-$3:$4:$5")) || 0;
-  const time = new Date(Math.max(timeMs, afterMs + 1000)).toISOString().replace(/[-:]|\.\d+/g, "");
+  const time = new Date(Math.max(timeMs, historyStartMs(after) + 1000)).toISOString().replace(/[-:]|\.\d+/g, "");
   return `${time}-${clusterId.toString(16)}-${kind}-${randomHex(random)}`;
 }
 

@@ -2,6 +2,8 @@
  * The flags of a one-step restore (`--member`), which replaces one member's data in place with the data of a snapshot,
  * a backup or a recovery. `snapshot restore`, `backup restore` and `recover` share them.
  */
+import { parseHistoryId } from "../../backup/archive/object-names.ts";
+import type { BackupPlace } from "../../backup/restore/own-backup.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
@@ -31,21 +33,39 @@ export const MEMBER_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-/** Only `snapshot restore` has this flag. */
-export const EXPECT_NEWEST_FLAG: FlagSpec = {
-  name: "expect-newest",
-  kind: "bool",
-  default: "false",
-  usage: "With --member: refuse if the backup that the data directory names is newer, as printed by recover",
-  isExtension: true,
-};
+/** Only `snapshot restore` has these flags. */
+export const EXPECT_NEWEST_FLAGS: readonly FlagSpec[] = [
+  {
+    name: "expect-newest",
+    kind: "bool",
+    default: "false",
+    usage: "With --member: refuse if this machine's backup is newer, as printed by recover",
+    isExtension: true,
+  },
+  {
+    name: "usual-backup",
+    kind: "string",
+    default: "",
+    usage: "For --expect-newest: the backup if the data directory names none, as HISTORY@URL",
+    isExtension: true,
+  },
+];
+
+/** Returns the value of --usual-backup. Throws ToolError. */
+export function usualBackup(flags: FlagSet): BackupPlace | undefined {
+  if (!flags.changed("usual-backup")) return undefined;
+  const [, history = "", url = ""] = /^([^@]*)@(.+)$/s.exec(flags.text("usual-backup")) ?? [];
+  if (parseHistoryId(history) === undefined)
+    throw new ToolError("--usual-backup needs HISTORY@URL, as recover prints it", ExitCode.BadArgs);
+  return { history, url };
+}
 
 /** True if --member is given. Throws ToolError if the related flags conflict. */
 export function isOneStep(flags: FlagSet): boolean {
   const refuse = (message: string): ToolError => new ToolError(message, ExitCode.BadArgs);
   if (!flags.changed("member")) {
     if (flags.bool("drop-leases")) throw refuse("--drop-leases needs --member");
-    for (const name of ["expect-state", "expect-newest"])
+    for (const name of ["expect-state", "expect-newest", "usual-backup"])
       if (flags.lookup(name)?.changed) throw refuse(`--${name} needs --member`);
     return false;
   }

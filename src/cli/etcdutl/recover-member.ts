@@ -8,6 +8,7 @@ import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/res
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
 import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
 import type { NamedBySource } from "../../backup/restore/restore-options.ts";
+import { absoluteArchiveUrl, parseArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { changing } from "../../base/text/printed-command.ts";
@@ -50,13 +51,13 @@ export async function requireSourceInPlace(
 
 /**
  * Restores the member. Resolves to the recovered revision (before --bump-revision is added) and the report to print.
- * `ignoresBackup` means that the operator has chosen to go on without the backup, which then holds for all machines.
+ * `givenUrl` is --backup-url. An empty one means going on without the backup, which then holds for all machines.
  */
 export async function recoverMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
   options: NamedBySource,
-  ignoresBackup: boolean,
+  givenUrl: string | undefined,
 ): Promise<{ readonly revision: number; readonly text: string }> {
   const { fileSystem } = environment;
   const file = resolve(options.dataDir, `recovered-${plan.id}.db`);
@@ -81,7 +82,7 @@ export async function recoverMember(
       const owner = await ownerOf(environment, options.dataDir);
       if (owner !== undefined) await handOver(environment, [file], owner);
     }
-    const newest = ignoresBackup ? [] : ["--expect-newest"];
+    const newest = givenUrl === "" ? [] : ["--expect-newest", ...usualBackupFlag(plan, givenUrl)];
     const lines = oneStepLines(restored, options, {
       state: `revision ${revision}`,
       leftBehind: ['The writes under "What may be lost" above.'],
@@ -94,4 +95,13 @@ export async function recoverMember(
     // Ignore a cleanup error, which would hide the recovery's own error.
     await fileSystem.remove(partial).catch(() => undefined);
   }
+}
+
+/** Names the backup for machines that have lost their data directory. A bucket is shared, and was read already. */
+function usualBackupFlag({ archive, directories }: RecoveryPlan, givenUrl: string | undefined): string[] {
+  const url = directories.find(({ backup }) => backup?.url !== undefined)?.backup?.url ?? givenUrl;
+  if (archive === undefined || url === undefined) return [];
+  const parsed = parseArchiveUrl(url);
+  const isLocal = parsed.ok && parsed.location.kind === "file";
+  return isLocal ? [`--usual-backup=${archive.history}@${absoluteArchiveUrl(url)}`] : [];
 }

@@ -229,7 +229,7 @@ async function executePlan(
     return;
   }
   const { revision, text } = await ("seats" in member
-    ? recoverMember(environment, plan, member, flags.changed("backup-url") && flags.text("backup-url") === "")
+    ? recoverMember(environment, plan, member, flags.changed("backup-url") ? flags.text("backup-url") : undefined)
     : recoverAlone(environment, plan, member));
   await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
   if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);

@@ -19,7 +19,7 @@ import { entryCheck } from "../../server/member/entry-check.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
-import { isOneStep } from "./member-flags.ts";
+import { isOneStep, usualBackup } from "./member-flags.ts";
 import { etcdOptions, oneStepOptions } from "./one-step-options.ts";
 import { requireTextOutput } from "./result-output.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
@@ -90,11 +90,12 @@ async function withMemberFlag(
   const path = args[0]!;
   requireTextOutput(flags);
   const options = oneStepOptions(invocation);
+  const usual = usualBackup(flags);
   await requireFile(environment.fileSystem, path);
   environment.ensureHeapForKeys?.(path);
   const fill = async (target: string): Promise<void> => {
     await source.fill(target);
-    if (flags.bool("expect-newest")) await requireNewest(environment, options, target);
+    if (flags.bool("expect-newest")) await requireNewest(environment, options, target, usual);
   };
   const restored = await restoreMember(withWarningsOnly(environment), options, { ...source, fill });
   const { aside, revision } = restored;
@@ -104,6 +105,7 @@ async function withMemberFlag(
   const kept = ["skip-hash-check", "salvage", "expect-newest"]
     .filter((name) => flags.bool(name))
     .map((name) => `--${name}`);
+  if (usual !== undefined) kept.push(`--usual-backup=${flags.text("usual-backup")}`);
   const lines = oneStepLines(restored, options, {
     state: `revision ${revision} of ${isStream ? "stdin" : path}`,
     leftBehind: ["All writes after the snapshot was saved. The snapshot cannot tell whether there were any."],
