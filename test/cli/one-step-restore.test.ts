@@ -5,9 +5,13 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
+import { restoreMember, withWarningsOnly } from "../../src/backup/restore/restore-member.ts";
+import type { NamedBySource } from "../../src/backup/restore/restore-options.ts";
+import { snapshotSource } from "../../src/backup/restore/snapshot-source.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import type { Report } from "../../src/doctor/report.ts";
+import { sleep } from "../../src/io/clock.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { dataDir } from "../../src/storage/data-dir.ts";
 import { surveyDataDir } from "../../src/storage/survey/survey.ts";
@@ -152,6 +156,28 @@ test("a refusal leaves the old data as it was", async () => {
   assert.deepEqual(readdirSync(path), ["member"]);
   await using _running = await startEtcd({ dataDir: at("running") });
   assert.match(await restore("--member=m0", `--data-dir=${at("running")}`), /a member still runs here/);
+});
+
+test("a restore stops for an etcd that has waited for the old database's lock, and would run on it after the move", async () => {
+  const path = oldData("awaited");
+  const { environment } = processContext();
+  const database = await environment.fileSystem.open(dataDir(path, "").db, "read");
+  const source = snapshotSource(environment.fileSystem, SNAPSHOT, false);
+  let waiter: Promise<void> | undefined;
+  const fill = (target: string) => {
+    waiter = (async () => {
+      while (!(await database.lock())) await sleep(environment.clock, 50);
+    })();
+    return source.fill(target);
+  };
+  const options = { name: "m0", dataDir: path, walDir: "", seats: undefined, dropsLeases: false } as NamedBySource;
+  await assert.rejects(
+    restoreMember(withWarningsOnly(environment), options, { ...source, fill }),
+    /a member still runs here/,
+  );
+  await waiter;
+  await database.close();
+  assert.deepEqual(readdirSync(path), ["member"]);
 });
 
 test("an old --wal-dir is set aside, also by the attempt after an interrupted one", async () => {

@@ -14,6 +14,7 @@ import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { isRevisionKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
@@ -42,6 +43,8 @@ import type { NamedBySource, Restored, RestoreOptions, RestoreSource, SourceFind
 
 /** The page cache size while the database is rewritten. It can be small, because the walk reads each page once. */
 const CACHE_BYTES = 32 << 20;
+/** etcd tries a locked database again every 50 ms. */
+const LOCK_WAITER_MS = 150;
 
 interface Built {
   readonly result: Omit<Restored, "aside">;
@@ -175,7 +178,9 @@ async function install(
 ): Promise<MemberDirs | undefined> {
   const { fileSystem } = environment;
   const { dataDir } = options;
-  // Check the lock again: if the directory was empty, nothing was locked, and a member may have started meanwhile.
+  // Check the lock again: if the directory was empty, nothing was locked, and a member may have started meanwhile. An
+  // etcd that waits for the lock has the old database open, and would go on with it after the move. Let it show itself.
+  if ((await fileSystem.stat(databasePath(dataDir))) !== undefined) await sleep(environment.clock, LOCK_WAITER_MS);
   await withOldDataLocked(environment, options, async () => undefined);
   return await staging.whileUnfinished(async (mark) => {
     const aside = "seats" in options ? await setOldDataAside(environment, options, mark) : undefined;
