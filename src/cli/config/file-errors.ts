@@ -5,10 +5,12 @@ import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { readErrorText } from "../../io/node/file-error.ts";
 import { NodeRandom } from "../../io/node/random.ts";
+import { readJoinPassword } from "../../server/cluster/join/grpc-cluster-admin.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { OPTIONS, settingOf } from "../../server/config/options/option-table.ts";
 import { readRootPassword } from "../../server/services/auth/required-auth.ts";
 import { tokenOptionsRefusal } from "../../server/services/auth/token-check.ts";
+import { type ClientTlsFlags, clientTls } from "../../tls/client-tls.ts";
 import { revokedSerials } from "../../tls/revocation-list.ts";
 import { listenerTls } from "../../tls/server-tls.ts";
 import { tlsSettings } from "../../tls/tls-settings.ts";
@@ -34,7 +36,10 @@ export function fileErrors(config: ServerConfig, readFile: ReadFile): string[] {
   const loads = [
     () => loadTls(config, "client"),
     () => loadTls(config, "peer"),
+    () => loadDialTls("join", { cert: config.joinCert, key: config.joinKey, cacert: config.joinCacert }),
+    () => loadDialTls("discovery", config.discovery),
     () => readRootPassword(config.authRootPasswordFile),
+    () => config.joinPasswordFile && readJoinPassword(config.joinPasswordFile),
   ];
   for (const load of loads)
     try {
@@ -56,4 +61,14 @@ function loadTls(config: ServerConfig, kind: "client" | "peer"): void {
   const settings = tlsSettings(withoutAuto, kind, platform);
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls];
   if (kind === "peer" || clientUrls.some(isSecure)) listenerTls(settings, platform, false);
+}
+
+/** A member first reads these files when it has lost its data, which is too late to find a mistake. */
+function loadDialTls(group: string, { cert, key, cacert }: Pick<ClientTlsFlags, "cert" | "key" | "cacert">): void {
+  if (cert === "" && cacert === "") return;
+  try {
+    clientTls({ cert, key: cert && key, cacert, serverName: "", insecureSkipVerify: false }, new NodeClock());
+  } catch (cause) {
+    throw new Error(`${group}-cert, ${group}-key or ${group}-cacert: ${reasonOf(cause)}`, { cause });
+  }
 }

@@ -1,7 +1,12 @@
 /** Features of the server's command line and configuration file that etcd lacks. */
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { FlagCase } from "../../../test/cli/flag-cases.ts";
+import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { runServerCommand as run } from "../../../test/support/server-command.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { OPTIONS } from "../../server/config/options/option-table.ts";
@@ -138,6 +143,31 @@ test("errors name the cause in the user's terms, and suggest the right word", ()
     assert.ok(command.kind === "exit" && command.status > 0);
     assert.match(stderr, error);
   }
+});
+
+test("--check-config loads the credentials that a member needs only to rejoin", (t) => {
+  const folder = scratchFolder(t);
+  const saved = (name: string, content: string | Uint8Array): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+  const authority = new CertificateAuthority("ca");
+  const [own, other] = [authority.issue(), authority.issue()];
+  const [cert, key, der] = [
+    saved("crt", own.cert),
+    saved("key", own.key),
+    saved("der", new X509Certificate(own.cert).raw),
+  ];
+  const errorsOf = (...args: string[]): string =>
+    run(flags("--check-config", "--join=https://127.0.0.1:1", ...args), readFileSync).stderr;
+  assert.match(errorsOf(`--join-cert=${cert}`, `--join-key=${key}`, `--join-cacert=${cert}`), /configuration is valid/);
+  assert.match(errorsOf(`--join-cert=${cert}`, `--join-key=${saved("other", other.key)}`), /join-key.*does not match/);
+  assert.match(errorsOf(`--join-cert=${der}`, `--join-key=${key}`), /join-cert.*DER/);
+  assert.match(errorsOf(`--join-cacert=${der}`), /join-cacert.*DER/);
+  assert.match(
+    errorsOf("--join-user=root", `--join-password-file=${saved("empty", "")}`),
+    /error: .*join-password-file/,
+  );
 });
 
 test("secrets reach neither the log nor the output of --check-config", () => {
