@@ -34,6 +34,22 @@ export function truncateForLog(text: string, charactersMax: number = QUOTED_CHAR
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
 }
 
+/**
+ * Prepares a user name from a refused or failed request for logging. It may be a `NAME:PASSWORD` in the wrong place.
+ * DIVERGES: etcd logs the whole name.
+ */
+export function userForLog(name: string): string {
+  return truncateForLog(name.replace(/:.+/s, ":REDACTED"));
+}
+
+/** Applies {@link userForLog} to the fields `name` and `user`, in which requests name a user. */
+export function withUserForLog<T extends object>(request: T): T {
+  const isUser = (field: string): boolean => field === "name" || field === "user";
+  return Object.fromEntries(
+    Object.entries(request).map(([field, value]) => [field, isUser(field) ? userForLog(String(value)) : value]),
+  ) as T;
+}
+
 /** A logger that discards all messages. */
 export const SILENT_LOGGER: Logger = {
   debug() {},

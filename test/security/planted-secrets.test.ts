@@ -170,6 +170,12 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
   const rootToken = tokenOf(await logIn(clientUrl, "root", PASSWORD));
   const errors = [
     await logIn(clientUrl, "root", WRONG_PASSWORD),
+    await logIn(clientUrl, `root:${PASSWORD}`, PASSWORD),
+    await send(
+      `${clientUrl}/v3/auth/user/changepw`,
+      { ...asRoot, token: rootToken },
+      JSON.stringify({ name: `root:${WRONG_PASSWORD}`, password: "new" }),
+    ),
     await send(`${clientUrl}/v3/kv/range`, { ...asRoot, token: `${rootToken}0000000000000000000000` }, GATEWAY_BODY),
   ];
 

@@ -55,6 +55,7 @@ const authServer: AuthServer = {
     if (password !== "right") throw etcdError("AuthFailed");
     return `token of ${username}`;
   },
+  hasUser: async (name) => name === "system:known",
   hashPassword: async (password) => base64(utf8(`h(${password})`)),
 };
 
@@ -254,4 +255,18 @@ test("membership changes need an administrator, and MemberList needs any user", 
   caller = undefined;
   const anonymous = await call("MemberList", rpc.MemberListRequest, {}, rpc.MemberListResponse);
   assert.equal(anonymous, "etcdserver: user name is empty");
+});
+
+test("a password change keeps an unknown NAME:PASSWORD out of the Raft log, and reaches a user with a colon", async () => {
+  const change = (name: string) =>
+    call(
+      "UserChangePassword",
+      rpc.AuthUserChangePasswordRequest,
+      { name, password: "new" },
+      rpc.AuthUserChangePasswordResponse,
+    );
+  await call("UserAdd", rpc.AuthUserAddRequest, { name: "system:known", password: "pw" }, rpc.AuthUserAddResponse);
+  assert.equal(await change("root:hunter2"), "etcdserver: user name not found");
+  assert.doesNotMatch(proposals.join(), /hunter2/);
+  assert.equal(typeof (await change("system:known")), "object");
 });

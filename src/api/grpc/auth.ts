@@ -29,6 +29,8 @@ export interface AuthServer {
   ): Promise<AuthResponse>;
   /** Verifies the password, proposes the login through Raft and returns the token. Rejects with an EtcdError. */
   login(username: string, password: string, call: ServerCall): Promise<string>;
+  /** Resolves to whether the user exists, after a linearizable read. Rejects with an EtcdError. */
+  hasUser(name: string, call: ServerCall): Promise<boolean>;
   /** Returns the password's bcrypt hash in base64. Rejects with an EtcdError. */
   hashPassword(password: string, call: ServerCall): Promise<string>;
 }
@@ -86,9 +88,13 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
     proposed(RequestField.AuthUserGet, AuthService.userGet),
     proposed(RequestField.AuthUserList, AuthService.userList),
     proposed(RequestField.AuthUserDelete, AuthService.userDelete),
-    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request, call) =>
-      request.password === "" ? request : hashed(request, call),
-    ),
+    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request, call) => {
+      // `user add` takes NAME:PASSWORD, so an unknown name here may hold a password. Keep it out of the Raft log: no
+      // user has the empty name, so the request fails in the same way.
+      const isMistaken = request.name.includes(":") && !(await server.hasUser(request.name, call));
+      const named = isMistaken ? { ...request, name: "" } : request;
+      return named.password === "" ? named : hashed(named, call);
+    }),
     proposed(RequestField.AuthUserGrantRole, AuthService.userGrantRole),
     proposed(RequestField.AuthUserRevokeRole, AuthService.userRevokeRole),
     proposed(RequestField.AuthRoleAdd, AuthService.roleAdd, async (request) => {

@@ -1,7 +1,9 @@
 /** Wraps a call for its handler, and reports the call to the observer once, when its result is known. */
+
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
+import { withUserForLog } from "../../io/logger.ts";
 import type { CallObservation, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import { CANCELED, EXPIRED } from "../http/gateway-call.ts";
@@ -122,6 +124,8 @@ export class ObservedCall extends ForwardingCall implements CallObservation {
     const { gatewayConnection } = this.inner;
     const { tls, remoteAddress } = gatewayConnection ?? this.connection;
     const head = readResponseHead(this.#method.info.name, this.#head);
+    const isUserRefused = status.code !== OK.code && /^Auth\.(User|Authenticate$)/.test(this.#method.name);
+    const details = isUserRefused && subject.details !== undefined ? withUserForLog(subject.details) : subject.details;
     this.#method.observer({
       method: this.#method.name,
       kind: subject.kind,
@@ -130,7 +134,7 @@ export class ObservedCall extends ForwardingCall implements CallObservation {
       address: remoteAddress,
       isGateway: gatewayConnection !== undefined,
       keys: accessedKeys(subject, head?.details?.succeeded),
-      details: head?.details === undefined ? subject.details : { ...subject.details, ...head.details },
+      details: head?.details === undefined ? details : { ...details, ...head.details },
       revision: head?.revision ?? 0,
       code: status.code,
       error: status.message,

@@ -9,7 +9,7 @@ import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
 import type { Authenticator, LoginServer } from "./auth/authenticator.ts";
 
-type AuthHost = Pick<Member, "proposer" | "state">;
+type AuthHost = Pick<Member, "linearizableRead" | "proposer" | "state">;
 
 export class MemberAuthServer implements AuthServer {
   readonly #member: AuthHost;
@@ -41,6 +41,11 @@ export class MemberAuthServer implements AuthServer {
 
   login(username: string, password: string, call: ServerCall): Promise<string> {
     return this.#authenticator.login(username, password, call);
+  }
+
+  async hasUser(name: string, call: ServerCall): Promise<boolean> {
+    await this.#member.linearizableRead(call);
+    return this.#member.state.auth.userRoles(name) !== undefined;
   }
 
   hashPassword(password: string, call: ServerCall): Promise<string> {

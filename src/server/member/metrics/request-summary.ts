@@ -6,7 +6,7 @@
  */
 import { unreachable } from "../../../base/assert.ts";
 import { concatBytes, latin1, totalLength } from "../../../base/bytes.ts";
-import { truncateForLog } from "../../../io/logger.ts";
+import { truncateForLog, withUserForLog } from "../../../io/logger.ts";
 import { fieldEnd, sizeOfBytesField, writeBytesFieldHeader } from "../../../proto/field.ts";
 import { InternalRaftRequest } from "../../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../../proto/message-codec.ts";
@@ -15,6 +15,8 @@ import { Reader } from "../../../proto/reader.ts";
 
 /** Fields that are never printed. */
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
+/** The requests whose `name` or `user` is a user name. */
+const ABOUT_USER = /^(auth_user_|authenticate$)/;
 
 /**
  * The maximum length of a summary.
@@ -79,8 +81,10 @@ function isZero(value: unknown): boolean {
 
 function fieldText(field: FieldInfo, value: unknown, charactersLeft: number): string {
   switch (field.kind) {
-    case "message":
-      return `${field.name}:<${fieldsText(field.message!(), value as object, charactersLeft)}> `;
+    case "message": {
+      const message = ABOUT_USER.test(field.name) ? withUserForLog(value as object) : (value as object);
+      return `${field.name}:<${fieldsText(field.message!(), message, charactersLeft)}> `;
+    }
     case "bytes":
       if (field.name === "value") return `value_size:${(value as Uint8Array).length} `;
       return `${field.name}:"${bytesText((value as Uint8Array).subarray(0, charactersLeft))}" `;

@@ -14,7 +14,7 @@ import type { AuthOutcome } from "../../../core/apply/auth-requests.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import type { AuthStore, TokenKeeper } from "../../../core/auth/auth-store.ts";
-import { type Logger, truncateForLog } from "../../../io/logger.ts";
+import { type Logger, userForLog } from "../../../io/logger.ts";
 import type { Random } from "../../../io/random.ts";
 import { SharedJobs } from "../../../io/shared-jobs.ts";
 import type { Span } from "../../../net/tracing/span.ts";
@@ -196,7 +196,7 @@ export class Authenticator {
     // Log etcd's exact log text, which differs from the client's error. Tools that detect password guessing match on
     // it.
     const reason = error.message.replace(/^etcdserver: /, "auth: ");
-    this.#logger.warn("invalid authentication was requested", { user: truncateForLog(username), error: reason });
+    this.#logger.warn("invalid authentication was requested", { user: userForLog(username), error: reason });
   }
 }
 
