@@ -180,5 +180,8 @@ export class BackedSource implements Source {
 
 function obstacleHint({ url, obstacle, ownUrl }: Lookup): string | undefined {
   if (ownUrl !== undefined) return `the backup at ${url} was not read: ${obstacle}. The cluster backs up to ${ownUrl}.`;
-  return obstacle && `the cluster's backup at ${url} was not read: ${obstacle}. Give it, or a copy, with --from.`;
+  return (
+    obstacle &&
+    `the cluster's backup at ${url} was not read: ${obstacle}. You can also give that archive, or a copy, with --from.`
+  );
 }
