@@ -62,7 +62,9 @@ test("classifyFounders() distinguishes a cluster that has run, with or without t
 
 test("classifyFounders() takes one survivor of this member's restored cluster for a rival, unless the token is new", () => {
   const find = (urls: string, token: string) => {
-    const members = [...urls].map((url, i) => createMember({ id: BigInt(10 + i), peerURLs: [url], clientURLs: ["c"] }));
+    const members = urls
+      .split("")
+      .map((url, i) => createMember({ id: BigInt(10 + i), peerURLs: [url], clientURLs: ["c"] }));
     return classifyFounders(
       { clusterId: 1n, own: createMember({ id: 7n, peerURLs: ["a"] }), token },
       new Map<string, PeerState>([
