@@ -18,7 +18,7 @@ test("0.1.0 upgrades and begins a continuous backup, and its snapshot is restore
   await checkSnapshot();
 });
 
-for (const version of ["0.2.0", "0.3.0"] as const)
+for (const version of ["0.2.0", "0.3.0", "0.6.0"] as const)
   test(`${version} upgrades and continues its backup`, options, async (t) => {
     const live = await LiveCluster.start(t, pastRelease(version));
     await live.check([await live.restorePoint(), await live.upgrade()]);
