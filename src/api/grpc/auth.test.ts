@@ -270,3 +270,28 @@ test("a password change keeps an unknown NAME:PASSWORD out of the Raft log, and 
   assert.doesNotMatch(proposals.join(), /hunter2/);
   assert.equal(typeof (await change("system:known")), "object");
 });
+
+test("no request about a user proposes an unknown NAME:PASSWORD, and each reaches a user with a colon", async () => {
+  const requests = (name: string) => [
+    () => call("UserGet", rpc.AuthUserGetRequest, { name }, rpc.AuthUserGetResponse),
+    () =>
+      call("UserGrantRole", rpc.AuthUserGrantRoleRequest, { user: name, role: "root" }, rpc.AuthUserGrantRoleResponse),
+    () => call("UserRevokeRole", rpc.AuthUserRevokeRoleRequest, { name, role: "root" }, rpc.AuthUserRevokeRoleResponse),
+    () => call("UserDelete", rpc.AuthUserDeleteRequest, { name }, rpc.AuthUserDeleteResponse),
+  ];
+  await call("UserAdd", rpc.AuthUserAddRequest, { name: "system:known", password: "pw" }, rpc.AuthUserAddResponse);
+  for (const request of requests("root:hunter2")) assert.equal(await request(), "etcdserver: user name not found");
+  assert.doesNotMatch(proposals.join(), /hunter2/);
+  for (const request of requests("system:known")) assert.equal(typeof (await request()), "object");
+});
+
+test("a caller without a login cannot tell whether a user with a colon exists", async () => {
+  await call("UserAdd", rpc.AuthUserAddRequest, { name: "system:known", password: "pw" }, rpc.AuthUserAddResponse);
+  await addRoot();
+  caller = undefined;
+  for (const name of ["system:known", "system:unknown"])
+    assert.equal(
+      await call("UserGet", rpc.AuthUserGetRequest, { name }, rpc.AuthUserGetResponse),
+      "etcdserver: user name is empty",
+    );
+});

@@ -8,6 +8,7 @@ import type { AuthResponse } from "../../core/apply/auth-requests.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { isNameTooLong } from "../../core/auth/auth-records.ts";
+import { userForLog } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { AuthenticateResponse, AuthService, type ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
@@ -67,6 +68,17 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
     hashedPassword: await server.hashPassword(request.password, call),
   });
 
+  /**
+   * `user add` takes NAME:PASSWORD, so an unknown name with a colon may hold a password. The empty name replaces it in
+   * the Raft log. No user has that, so the request fails in the same way.
+   */
+  const proposedName = async (name: string, call: ServerCall): Promise<string> =>
+    name.includes(":") && !(await server.hasUser(name, call)) ? "" : name;
+  const named = async <Q extends { name: string }>(request: Q, call: ServerCall): Promise<Q> => ({
+    ...request,
+    name: await proposedName(request.name, call),
+  });
+
   return new Map<string, GrpcMethod>([
     proposed(RequestField.AuthEnable, AuthService.authEnable),
     proposed(RequestField.AuthDisable, AuthService.authDisable),
@@ -85,18 +97,20 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
       // Keep even an unused password out of the Raft log.
       return request.options?.noPassword ? { ...request, password: "" } : hashed(request, call);
     }),
-    proposed(RequestField.AuthUserGet, AuthService.userGet),
+    proposed(RequestField.AuthUserGet, AuthService.userGet, async (request, call) => ({
+      // Callers may read their own user, and the empty name is that of a caller without a login.
+      name: (await proposedName(request.name, call)) || userForLog(request.name),
+    })),
     proposed(RequestField.AuthUserList, AuthService.userList),
-    proposed(RequestField.AuthUserDelete, AuthService.userDelete),
-    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request, call) => {
-      // `user add` takes NAME:PASSWORD, so an unknown name here may hold a password. Keep it out of the Raft log: no
-      // user has the empty name, so the request fails in the same way.
-      const isMistaken = request.name.includes(":") && !(await server.hasUser(request.name, call));
-      const named = isMistaken ? { ...request, name: "" } : request;
-      return named.password === "" ? named : hashed(named, call);
-    }),
-    proposed(RequestField.AuthUserGrantRole, AuthService.userGrantRole),
-    proposed(RequestField.AuthUserRevokeRole, AuthService.userRevokeRole),
+    proposed(RequestField.AuthUserDelete, AuthService.userDelete, named),
+    proposed(RequestField.AuthUserChangePassword, AuthService.userChangePassword, async (request, call) =>
+      named(request.password === "" ? request : await hashed(request, call), call),
+    ),
+    proposed(RequestField.AuthUserGrantRole, AuthService.userGrantRole, async (request, call) => ({
+      ...request,
+      user: await proposedName(request.user, call),
+    })),
+    proposed(RequestField.AuthUserRevokeRole, AuthService.userRevokeRole, named),
     proposed(RequestField.AuthRoleAdd, AuthService.roleAdd, async (request) => {
       refuseLongName(request.name);
       return request;
