@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
@@ -61,7 +61,10 @@ test("a printed command restores from the machine's own archive, or says what to
   });
 });
 
-test("the line that recover prints stops where the member's own archive is newer", async (t) => {
+const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
+
+/** `write` runs only the given members, until each has backed up the value. */
+async function withOwnArchives(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
   const cluster = await LocalCluster.start(3, {});
   t.after(() => cluster.close().then(() => rmSync(folder, { recursive: true, force: true })));
@@ -80,7 +83,11 @@ test("the line that recover prints stops where the member's own archive is newer
     }
     await Promise.all(members.map((member) => cluster.stopMember(member)));
   };
-  const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
+  return { folder, cluster, all, archive, dirOf, connect, write };
+}
+
+test("the line that recover prints stops where the member's own archive is newer", async (t) => {
+  const { folder, cluster, all, archive, dirOf, connect, write } = await withOwnArchives(t);
   await write([0, 1, 2], "early", 2);
   for (const member of [1, 2]) cpSync(dirOf(member), join(folder, `old-${member}`), { recursive: true });
   await write([1, 2], "late", 3);
@@ -109,30 +116,12 @@ test("the line that recover prints stops where the member's own archive is newer
 });
 
 test("the line that recover prints finds the newer archive of a member that has lost its directory", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
-  const cluster = await LocalCluster.start(3, {});
-  t.after(() => cluster.close().then(() => rmSync(folder, { recursive: true, force: true })));
-  const archive = (member: number) => join(folder, `archive-${member}`);
-  const dirOf = (member: number) => cluster.members[member]!.dataDir;
-  const connect = (member: number) => new EtcdClient({ endpoints: cluster.members[member]!.clientUrl });
-  const write = async (members: number[], value: string, revision: number) => {
-    await using client = connect(1);
-    await client.put("key", value);
-    for (const member of members) {
-      const listing = async () => (await etcdutl("backup", "list", archive(member))).stdout;
-      await until(async () => (await listing()).includes(`revision ${revision})\n`), "the upload", 60_000);
-    }
-  };
-  const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
+  const { cluster, archive, dirOf, connect, write } = await withOwnArchives(t);
   /** On its own machine, each member has its archive at the same path. */
   const on = (member: number, words: string[]) =>
     etcdutl(...words.map((word) => word.replace(/archive-\d$/, `archive-${member}`)));
-  for (const member of [0, 1, 2]) await cluster.stopMember(member);
-  await Promise.all([0, 1, 2].map((at) => cluster.startMember(at, { backupUrl: archive(at), backupIntervalMs: 100 })));
   await write([0, 1, 2], "early", 2);
-  await cluster.stopMember(0);
   await write([1, 2], "late", 3);
-  for (const member of [1, 2]) await cluster.stopMember(member);
   for (const path of [dirOf(1), dirOf(2), archive(2)]) rmSync(path, { recursive: true });
 
   const first = await etcdutl("recover", dirOf(0), "--member=m0", `--data-dir=${dirOf(0)}`, "--yes");
