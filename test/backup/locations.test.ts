@@ -64,6 +64,8 @@ test("every command that reads fails on a directory that does not exist, and cre
 });
 
 test("every command that reads fails on a bucket that does not exist", async (t) => {
+  // A restore writes to ./default.etcd, which `npm start` leaves in the checkout.
+  enterScratchFolder(t);
   const url = await new MockBucket({ intercept: () => [404, "NoSuchBucket"] }).serve(t);
   for (const command of ["list", "verify", "restore", "prune"]) {
     const { code, stderr } = await etcdutl("backup", command, url);
