@@ -115,7 +115,10 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   if (reason instanceof MemberRemovedError) {
     warnOfRemoval(config, logger);
     await server.close();
-    logger.flushSync();
+    logger.fatal("the member was removed from its cluster, and it stops", {
+      error: reason.message,
+      "next-step": removalStep(config),
+    });
     process.exit(0);
   }
   await exitIfDamaged(reason, config, platform);

@@ -3,9 +3,11 @@
  * reporting.
  */
 import { writeFileSync } from "node:fs";
+import { reasonOf } from "../base/errors/failure-reason.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
 import { allowEarlyCollections } from "../io/node/node-process-memory.ts";
-import { exitOnUncaughtException } from "./print/uncaught.ts";
+import { writeError } from "./print/output.ts";
+import { exitOnUncaughtException, stackOf } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";
 import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
 
@@ -22,7 +24,9 @@ export function prepareProcess(): void {
   optimizeSooner();
   nameProcess();
   ignoreUserSignals();
-  exitOnUncaughtException();
+  exitOnUncaughtException((error) =>
+    writeError(`${stackOf(error)}\nthe program failed and ends: ${reasonOf(error)}\n`),
+  );
 }
 
 /**

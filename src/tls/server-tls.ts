@@ -62,10 +62,12 @@ export function prepareTls(config: StandbyConfig, platform: TlsPlatform): Server
   const exposure = unusedProtection(config) ?? standbyExposure(config);
   if (exposure !== undefined) throw new TlsSettingsError(exposure);
   if (!hasNoCertificate(client)) logger.info("starting with client TLS", describeTls(client, config.cipherSuites));
+  // As in etcd, the clients' files need not exist if no listener uses them. The peers' files are also used to dial.
+  const isUsed = [...clientUrls, ...config.listenMetricsUrls].some(isSecure);
   return {
-    client: listenerTls(client, platform, false),
+    client: isUsed ? listenerTls(client, platform, false) : undefined,
     peer: listenerTls(peer, platform, !peer.files.skipClientSanVerification),
-    metrics: listenerTls(client, platform, !client.files.skipClientSanVerification),
+    metrics: isUsed ? listenerTls(client, platform, !client.files.skipClientSanVerification) : undefined,
     dialPeers: dialTls(peer, platform),
   };
 }

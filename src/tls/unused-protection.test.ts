@@ -30,16 +30,14 @@ test("a TLS setting that protects nothing is refused, also by --check-config", (
     [`--follow=https://localhost:2379 ${HTTPS} --auto-tls`, /--follow has a local URL/],
     [MUTUAL, /^--client-cert-auth protects nothing: no URL in --listen-client-urls uses https/],
     [`${MUTUAL} --listen-metrics-urls=https://0.0.0.0:2381`, /^--client-cert-auth .*no URL/],
-    [FILES, /^--cert-file .*no URL/],
-    ["--auto-tls", /^--auto-tls .*no URL/],
+    [`${FILES} --client-cert-allowed-hostname=a`, /^--client-cert-allowed-hostname .*no URL/],
+    [`${clients("https://0.0.0.0:2379,http://0.0.0.0:4001")} ${FILES} --trusted-ca-file=ca`, /admits everybody/],
     [`${HTTPS} --auto-tls --trusted-ca-file=ca`, /^--trusted-ca-file .*with --auto-tls/],
     [`${HTTPS} ${FILES} --client-cert-auth`, /Name it in --trusted-ca-file/],
     [`${HTTPS} ${FILES} --client-crl-file=crl`, /^--client-crl-file .*no CA/],
     [`${HTTPS} ${FILES} --client-cert-allowed-hostname=a`, /^--client-cert-allowed-hostname .*no CA/],
     [`${clients("https://0.0.0.0:2379,http://0.0.0.0:4001")} ${MUTUAL}`, /http:\/\/0.0.0.0:4001 admits everybody/],
     [`${HTTPS} ${MUTUAL} --listen-client-http-urls=http://10.0.0.1:4001`, /http:\/\/10.0.0.1:4001 admits everybody/],
-    [`${PEER_FILES} --peer-trusted-ca-file=ca`, /^--peer-cert-file .*no URL/],
-    ["--peer-auto-tls", /^--peer-auto-tls .*no URL/],
     [PEER_MUTUAL, /^--peer-client-cert-auth .*no URL in --listen-peer-urls/],
     [`${PEER_HTTPS},http://10.0.0.1:7001 ${PEER_MUTUAL}`, /admits everybody/],
     [`${PEER_HTTPS} --peer-auto-tls --peer-client-cert-auth`, /with --peer-auto-tls/],
@@ -74,6 +72,18 @@ test("ordinary set-ups are not refused", () => {
     "a standby of an open source": `--follow=http://10.0.0.1:2379 ${clients("http://0.0.0.0:2379")}`,
   };
   for (const [name, flags] of Object.entries(cases)) assert.equal(refusalOf(flags), undefined, name);
+});
+
+test("an unused file beside http URLs gets a warning", () => {
+  const files = ["cert-file=c", "trusted-ca-file=ca", "auto-tls"];
+  for (const flag of [...files, ...files.map((name) => `peer-${name}`), "client-crl-file=crl", "peer-crl-file=crl"]) {
+    assert.equal(refusalOf(`--${flag}`), undefined, flag);
+    const warned = runServerCommand({ args: [`--${flag}`] }).lines.filter((line) => "setting" in line);
+    assert.deepEqual(
+      warned.map(({ msg }) => msg),
+      [`--${flag.split("=")[0]} protects no listener: their URLs say http, not https`],
+    );
+  }
 });
 
 test("a standby shows its source its own certificate only if it demands certificates itself", () => {

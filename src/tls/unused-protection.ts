@@ -1,5 +1,6 @@
 /**
- * Finds TLS settings that promise a protection which the listeners would not give.
+ * Finds a check of callers that was asked for and that the listeners would not make. A certificate, CA or revocation
+ * list beside URLs that all say `http` asks for nothing: it is only an unused file.
  *
  * DIVERGES: etcd starts with such settings, at most with a warning, and then serves everybody (SECURITY.md).
  */
@@ -19,38 +20,34 @@ export function requiresClientCertificates(config: Listeners & Pick<ServerTlsCon
 
 /** Returns why the server must not start with these settings, or undefined. */
 export function unusedProtection(config: ServerTlsConfig): string | undefined {
-  const { clientTls, peerTls } = config;
+  const { clientTls, peerTls, listenPeerUrls } = config;
   const urls = clientUrlsOf(config);
-  const hasTlsUrl = [...urls, ...config.listenMetricsUrls].some(isSecure);
-  const certificate = firstSet({ "--cert-file": clientTls.certFile, "--auto-tls": clientTls.autoTls });
-  // --trusted-ca-file alone makes a listener require certificates. If only the metrics port has TLS, it protects that.
-  const isForMetrics = hasTlsUrl && !urls.some(isSecure);
+  const [clientsUseTls, peersUseTls] = [urls.some(isSecure), listenPeerUrls.some(isSecure)];
+  // A CA file alone makes a listener with TLS require certificates.
   const clientCheck = firstSet({
     "--client-cert-auth": clientTls.clientCertAuth,
     "--client-cert-allowed-hostname": clientTls.allowedHostnames,
     "allowed-cn": clientTls.allowedCNs,
-    "--client-crl-file": clientTls.crlFile,
-    "--trusted-ca-file": isForMetrics ? "" : clientTls.trustedCaFile,
-  });
-  const peerFiles = firstSet({
-    "--peer-cert-file": peerTls.certFile,
-    "--peer-auto-tls": peerTls.autoTls,
-    "--peer-trusted-ca-file": peerTls.trustedCaFile,
+    "--client-crl-file": clientsUseTls && clientTls.crlFile,
+    "--trusted-ca-file": clientsUseTls && clientTls.trustedCaFile,
   });
   // The peers' CA also verifies the peers that this member dials, so it may stand beside http during a move to TLS.
   const peerCheck = firstSet({
     "--peer-client-cert-auth": peerTls.clientCertAuth,
     "--peer-cert-allowed-cn": peerTls.allowedCNs,
     "--peer-cert-allowed-hostname": peerTls.allowedHostnames,
-    "--peer-crl-file": peerTls.crlFile,
-    "--peer-trusted-ca-file": isSelfSigned(peerTls) ? peerTls.trustedCaFile : "",
+    "--peer-crl-file": peersUseTls && peerTls.crlFile,
+    "--peer-trusted-ca-file": peersUseTls && isSelfSigned(peerTls) && peerTls.trustedCaFile,
   });
   return (
     refusal(clientCheck, gapOf(clientTls, urls, CLIENT_FLAGS)) ??
-    refusal(peerCheck, gapOf(peerTls, config.listenPeerUrls, PEER_FLAGS)) ??
-    refusal(certificate, hasTlsUrl ? undefined : noTlsUrl(CLIENT_FLAGS)) ??
-    refusal(peerFiles, config.listenPeerUrls.some(isSecure) ? undefined : noTlsUrl(PEER_FLAGS))
+    refusal(peerCheck, gapOf(peerTls, listenPeerUrls, PEER_FLAGS))
   );
+}
+
+/** True if every caller at these URLs needs a certificate, except at a local URL without TLS. */
+export function checksCallers(tls: TlsConfig, urls: readonly GoUrl[]): boolean {
+  return gapOf(tls, urls, CLIENT_FLAGS) === undefined;
 }
 
 const CLIENT_FLAGS = { urls: "--listen-client-urls", auto: "--auto-tls", cert: "--cert-file", ca: "--trusted-ca-file" };
@@ -63,15 +60,11 @@ const PEER_FLAGS: typeof CLIENT_FLAGS = {
 
 /** Returns how a stranger gets past a check of certificates at these URLs, and how to prevent that. */
 function gapOf(tls: TlsConfig, urls: readonly GoUrl[], flags: typeof CLIENT_FLAGS): string | undefined {
-  if (!urls.some(isSecure)) return noTlsUrl(flags);
+  if (!urls.some(isSecure)) return `no URL in ${flags.urls} uses https. Change them to https`;
   if (isSelfSigned(tls)) return `with ${flags.auto}, no certificate is checked. Use ${flags.cert} instead`;
   if (tls.trustedCaFile === "") return `no CA says whose certificates count. Name it in ${flags.ca}`;
   const open = urls.find((url) => !isSecure(url) && !isLocal(url));
   return open && `${open.text} admits everybody. Change that URL to https or to a loopback address`;
-}
-
-function noTlsUrl(flags: typeof CLIENT_FLAGS): string {
-  return `no URL in ${flags.urls} uses https. Change them to https`;
 }
 
 function isSelfSigned({ autoTls, certFile, keyFile }: TlsConfig): boolean {

@@ -74,11 +74,11 @@ for (const { case: flagCase, status, text, lines } of golden.refused) {
       assert.doesNotMatch(output, REWORDED);
       return;
     }
-    // Hints and warnings about settings are our additions.
-    const [first] = ours.stderr.replace(/^Did you mean.*\n/, "").split("\n", 1);
+    // Warnings about settings and the last line are our additions.
+    const [first] = ours.stderr.split("\n", 1);
     assert.equal(first!.replace(/ \([^()]*brackets[^()]*\)$/, ""), text);
     assert.deepEqual(
-      ours.lines.filter((line) => !("setting" in line)),
+      ours.lines.filter((line) => !("setting" in line) && !String(line.msg).startsWith("failed to start")),
       JSON.parse(JSON.stringify(lines).replace(NOT_LOGGED_HERE, "REDACTED")),
     );
   });

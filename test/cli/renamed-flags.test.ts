@@ -34,15 +34,14 @@ function told(outside: Partial<ServerCommandDeps>): { readonly status: number | 
 const GATE = "--experimental-initial-corrupt-check is now --feature-gates=InitialCorruptCheck=true|false";
 const DURATION = "--experimental-watch-progress-notify-interval is now --watch-progress-notify-interval";
 
-test("renamed flags on the command line are all listed at once, below etcd's error", () => {
+test("renamed flags on the command line are all listed at once, above the last line", () => {
   const flags = ["--experimental-initial-corrupt-check=true", "-experimental-watch-progress-notify-interval", "5s"];
   const { status, text } = told({ args: ["etcd", ...flags, "--experimental-enable-v2v3=x"] });
   assert.equal(status, 2);
-  assert.deepEqual(text.split("\n").slice(0, 4), [
-    "flag provided but not defined: -experimental-initial-corrupt-check",
+  assert.deepEqual(text.split("\n").slice(-4, -1), [
     GATE,
     DURATION,
-    "Usage:",
+    "failed to start: flag provided but not defined: -experimental-initial-corrupt-check",
   ]);
 });
 

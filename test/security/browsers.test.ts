@@ -1,5 +1,7 @@
-/** A web page gets in only from an origin that --cors names. */
+/** A web page gets in only from the member's own origin, or one that --cors names. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { get } from "node:http";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { startEtcd } from "../../src/server/index.ts";
@@ -61,6 +63,14 @@ for (const cors of ["http://app.example", "*"])
     });
     assert.deepEqual([response.status, response.headers["access-control-allow-origin"]], [200, cors]);
   });
+
+test("a WebSocket library may send the member's own URL as Origin", async () => {
+  await using etcd = await startEtcd();
+  const request = get(`${etcd.clientUrl}/v3/watch`, { headers: { origin: etcd.clientUrl, ...WEB_SOCKET } });
+  const [response] = await Promise.race([once(request, "upgrade"), once(request, "response")]);
+  response.socket.destroy();
+  assert.equal(response.statusCode, 101);
+});
 
 test("the gRPC proxy admits no page, and serves no heap snapshot", async (t) => {
   await using etcd = await startEtcd();

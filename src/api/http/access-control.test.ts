@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hostUrl } from "../../base/go/go-url.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { AccessControl } from "./access-control.ts";
 
@@ -19,5 +20,37 @@ test("the refusal of an origin names --cors only in a program that has that flag
   const refusal = (rules: { cors?: string[] }) =>
     new AccessControl({ ...rules, hostWhitelist: [] }, SILENT_LOGGER).refusal(request);
   assert.deepEqual(refusal({ cors: [] }), { status: 403, text: "the request's Origin is not in --cors" });
-  assert.deepEqual(refusal({}), { status: 403, text: "this server admits no request with an Origin" });
+  assert.deepEqual(refusal({}), { status: 403, text: "this server admits no other Origin than its own" });
+});
+
+test("the server's own URLs are no foreign origin, whatever Host says", () => {
+  const listenClientUrls = [hostUrl("http", "0.0.0.0:2379"), hostUrl("unix", "socket:0")];
+  const advertiseClientUrls = [hostUrl("https", "Etcd.example:443"), hostUrl("http", "[fd00::1]:2379")];
+  const access = new AccessControl(
+    { cors: [], hostWhitelist: [], listenClientUrls, advertiseClientUrls },
+    SILENT_LOGGER,
+  );
+  const admits = (origin: string, localAddress = "10.0.0.1:2379"): boolean => {
+    const headers: Record<string, string> = { origin, host: origin.replace(/.*\/\//, "") };
+    const connection = { remoteAddress: "", localAddress, tls: undefined };
+    return access.refusal({ path: "/", connection, header: (name) => headers[name] }) === undefined;
+  };
+  const own = ["https://etcd.example", "wss://etcd.example:443", "http://[fd00::1]:2379/", "http://10.0.0.1:2379"];
+  for (const origin of own) assert.ok(admits(origin), origin);
+  const nearby = ["http://etcd.example", "https://etcd.example:8443", "http://10.0.0.1", "https://10.0.0.1:2379"];
+  for (const origin of [
+    ...nearby,
+    "http://rebound.example:2379",
+    "http://localhost:2379",
+    "null",
+    "unix://socket:0",
+    "",
+  ])
+    assert.ok(!admits(origin), origin);
+  for (const loopback of ["127.0.0.1:2379", "[::1]:2379"])
+    assert.deepEqual(
+      [admits("http://localhost:2379", loopback), admits("http://localhost:3000", loopback)],
+      [true, false],
+    );
+  assert.ok(!admits("null", ""));
 });

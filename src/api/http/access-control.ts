@@ -3,15 +3,15 @@
  * Legacy paths are rewritten. On plaintext connections, hosts outside the whitelist are rejected (DNS rebinding,
  * CVE-2018-5702). Responses get CORS headers, and OPTIONS requests are handled here.
  *
- * DIVERGES: on every listener, a web page gets in only from an origin that --cors names. etcd admits all origins by
- * default, and executes the request of any other origin, too (SECURITY.md).
+ * DIVERGES: on every listener, a web page gets in only from the server's own origin or one that --cors names. etcd
+ * admits all origins by default, and executes the request of any other origin, too (SECURITY.md).
  *
  * DIVERGES: while authentication is on, etcd's gateway rejects client certificates that have a common name. This
  * gateway ignores the common name (`gateway-call.ts`), so the client is anonymous until it logs in.
  */
 import { isIp, splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import type { GoUrl } from "../../base/go/go-url.ts";
+import { type GoUrl, isLocal } from "../../base/go/go-url.ts";
 import { type Logger, truncateForLog } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-error.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -25,6 +25,10 @@ export interface AccessRules {
   /** The server's own names, at which a browser may open its pages. */
   readonly advertiseClientUrls?: readonly GoUrl[];
   readonly advertisePeerUrls?: readonly GoUrl[];
+  readonly listenClientUrls?: readonly GoUrl[];
+  readonly listenClientHttpUrls?: readonly GoUrl[];
+  readonly listenPeerUrls?: readonly GoUrl[];
+  readonly listenMetricsUrls?: readonly GoUrl[];
 }
 
 /** The parts of a request that the access checks read. */
@@ -45,16 +49,27 @@ export class AccessControl {
   readonly #origins: ReadonlySet<string> | undefined;
   readonly #originRefusal: AccessRefusal;
   readonly #ownNames: ReadonlySet<string>;
+  readonly #ownOrigins: ReadonlySet<string>;
 
   constructor(rules: AccessRules, logger: Logger) {
     this.#logger = logger;
     this.#hosts = setOf(rules.hostWhitelist);
     this.#origins = rules.cors?.includes("*") === true ? undefined : new Set(rules.cors?.flatMap(originForms));
-    const text = rules.cors ? "the request's Origin is not in --cors" : "this server admits no request with an Origin";
+    const text = rules.cors
+      ? "the request's Origin is not in --cors"
+      : "this server admits no other Origin than its own";
     this.#originRefusal = { status: 403, text };
     const advertised = [...(rules.advertiseClientUrls ?? []), ...(rules.advertisePeerUrls ?? [])];
     const names = ["localhost", ...rules.hostWhitelist, ...advertised.map(({ hostname }) => hostname)];
     this.#ownNames = new Set(names.map((name) => name.toLowerCase()));
+    const listening = [
+      rules.listenClientUrls,
+      rules.listenClientHttpUrls,
+      rules.listenPeerUrls,
+      rules.listenMetricsUrls,
+    ];
+    const own = [...advertised, ...listening.flatMap((urls) => urls ?? [])];
+    this.#ownOrigins = new Set(own.flatMap(({ scheme, host }) => webUrl(`${scheme}://${host}`)?.origin ?? []));
   }
 
   /** Wraps `next` in a handler that applies the access rules first. */
@@ -103,12 +118,28 @@ export class AccessControl {
   #pageRefusal(request: AccessRequest, isBrowser: (request: AccessRequest) => boolean): AccessRefusal | undefined {
     if (this.#origins === undefined) return undefined;
     const origin = request.header("origin");
-    if (origin !== undefined) return this.#origins.has(origin) ? undefined : this.#originRefusal;
+    if (origin !== undefined)
+      return this.#origins.has(origin) || this.#isOwn(origin, request.connection) ? undefined : this.#originRefusal;
     if (request.connection.tls !== undefined || !isBrowser(request)) return undefined;
     const authority = request.header("host") ?? "";
     const host = hostName(authority);
     const isKnown = isIp(host) || this.#ownNames.has(host) || this.#origins.has(`http://${authority}`);
     return isKnown ? undefined : this.#unknownHost(host);
+  }
+
+  /**
+   * Many WebSocket libraries send the URL that they dial as Origin. No foreign page is served from there. The address
+   * that accepted the connection stands for a listen URL such as 0.0.0.0. Host proves nothing: a page can rebind it.
+   */
+  #isOwn(origin: string, { localAddress, tls }: ConnectionInfo): boolean {
+    const claimed = webUrl(origin)?.origin;
+    if (claimed === undefined) return false;
+    if (this.#ownOrigins.has(claimed)) return true;
+    const local = webUrl(`${tls === undefined ? "http" : "https"}://${localAddress}`);
+    if (local === undefined) return false;
+    if (claimed === local.origin) return true;
+    local.hostname = "localhost";
+    return claimed === local.origin && isLocal({ scheme: "http", hostname: hostName(localAddress) });
   }
 
   #unknownHost(host: string): AccessRefusal {
@@ -130,6 +161,12 @@ export class AccessControl {
 /** Browsers send an origin in lower case, and without its scheme's default port. WebSocket libraries may keep both. */
 function originForms(origin: string): string[] {
   return [origin, origin.toLowerCase().replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2")];
+}
+
+/** Parses an http or https URL. ws and wss count as those. */
+function webUrl(text: string): URL | undefined {
+  const url = URL.parse(text.replace(/^ws/i, "http"));
+  return url?.protocol.startsWith("http") === true && url.origin !== "null" ? url : undefined;
 }
 
 /** Some programs send a browser's User-Agent, and others Accept-Language, but hardly any both. */

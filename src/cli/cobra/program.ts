@@ -52,7 +52,9 @@ export async function runProgram(spec: ProgramSpec, args: readonly string[], out
     const reason = found.refusal ?? `unknown command ${goQuote(stray)} for "${command.path}"`;
     output.stderr(`Error: ${reason}\nRun '${command.path} --help' for usage.\n`);
     if (spec.repeatsUsageError === true && found.refusal !== undefined) output.stderr(`Error: ${reason}\n`);
-    return reportExit(new CommandExit(ExitCode.Error, undefined, commandHint(command, stray)), output);
+    reportExit(new CommandExit(ExitCode.Error, undefined, commandHint(command, stray)), output);
+    if (spec.echoesUsageError === true) output.stderr(`${reason}\n`);
+    return ExitCode.Error;
   }
   const refuse = (reason: string, hint?: string): number => {
     output.stderr(`Error: ${reason}\n${usageText(command)}\n`);
@@ -108,7 +110,9 @@ export async function runInvocation(invocation: Invocation, output: ProgramOutpu
   } catch (error) {
     if (!(error instanceof CommandExit)) throw error;
     const hint = error.hint ?? (await invocation.command.program.explain?.(error.reason));
-    return reportExit(new CommandExit(error.code, error.reason, hint), output);
+    reportExit(new CommandExit(error.code, error.reason, hint), output);
+    if (invocation.command.program.echoesUsageError === true && hint !== undefined) output.stderr(`${error.message}\n`);
+    return error.code;
   }
 }
 

@@ -1,47 +1,57 @@
 /**
- * Finds security settings that the server would ignore: a misplaced or misspelled key of the configuration file, a
- * misspelled variable, or a flag or variable beside a file. Other ignored settings only cause a warning.
+ * Finds security settings that the server would ignore, and whose effect nothing else has: a misplaced or misspelled
+ * key of the configuration file, a misspelled variable, or a flag or variable beside a file.
  *
  * DIVERGES: etcd starts without the protection (SECURITY.md).
  */
-import { closestNames, editDistance } from "../../base/text/closest-names.ts";
+import { inspect } from "node:util";
+import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
 import { settingOf, type TableOption } from "../../server/config/options/option-table.ts";
+import { checksCallers, clientUrlsOf } from "../../tls/unused-protection.ts";
 import type { ConfigDraft } from "./config-draft.ts";
-import { FILE_OPTIONS, keyOf } from "./config-file-keys.ts";
-import { isOff, type SettingWarning } from "./setting-warnings.ts";
-
-/** The fields of the options without which a server admits more callers or exposes more data. */
-const PROTECTION =
-  /^((client|peer)Tls\.(certFile|autoTls|clientCertAuth|trustedCaFile|crlFile|allowed\w+)|authRootPasswordFile|backupRecipients)$/;
-const TYPOS_MAX = 2;
+import type { IgnoredSetting } from "./ignored-settings.ts";
+import { isOff } from "./setting-warnings.ts";
 
 /** Returns the reason to refuse the start, if a protection was asked for in vain and is not in effect anyway. */
-export function ignoredProtection(warnings: readonly SettingWarning[], draft: ConfigDraft): string | undefined {
-  const isLacking = (option: TableOption): boolean => PROTECTION.test(option.field) && isOff(settingOf(draft, option));
-  const found = warnings.find(({ ignored = {} }) => pathsSet(ignored).flatMap(meantOptions).some(isLacking));
+export function ignoredProtection(ignored: readonly IgnoredSetting[], draft: ConfigDraft): string | undefined {
+  const found = ignored.find(({ options, value }) =>
+    options
+      // A key at the top level can have slipped out of the other section only if that side has TLS.
+      .filter((option, rank) => rank === 0 || urlsOf(option, draft).some(isSecure))
+      .some((option) => isLacking(option, value, draft)),
+  );
   return found && `a security setting protects nothing. ${found.message}`;
 }
 
-/** Returns the dotted paths of the values that turn something on. */
-function pathsSet(value: unknown, path: string = ""): string[] {
-  if (typeof value === "object" && value !== null && !Array.isArray(value))
-    return Object.entries(value).flatMap(([key, each]) => pathsSet(each, path === "" ? key : `${path}.${key}`));
-  return isOff(value) || /^(false|f|no|off)$/i.test(String(value)) ? [] : [path];
+function urlsOf({ field }: TableOption, draft: ConfigDraft): readonly GoUrl[] {
+  return /peer/i.test(field) ? draft.listenPeerUrls : clientUrlsOf(draft);
 }
 
-/** Returns the options that a flag, a variable or a path in the file may stand for. */
-function meantOptions(path: string): TableOption[] {
-  const parts = path.toLowerCase().replaceAll("_", "-").split(".");
-  const name = parts.pop()!.replace(/^(-+|etcd-)/, "");
-  const isPeer = parts.some((section) => section.includes("peer"));
-  const spellings = (option: TableOption): string[] =>
-    isPeer && !option.field.startsWith("peerTls.") ? [] : [option.name, keyOf(option).split(".").at(-1)!.toLowerCase()];
-  // ca-file is etcd 3.3's name for trusted-ca-file.
-  const typed = name.replace(/^(peer-)?ca-file$/, "$1trusted-ca-file");
-  const [meant] = closestNames(typed, FILE_OPTIONS.flatMap(spellings));
-  if (meant === undefined || editDistance(typed, meant) > TYPOS_MAX) return [];
-  const options = FILE_OPTIONS.filter((option) => spellings(option).includes(meant));
-  // A key that has lost its indentation may come from either section. A flag or variable has only one meaning.
-  const isAmbiguous = parts.length === 0 && !/^(-|ETCD_)/.test(path);
-  return isAmbiguous ? options : options.slice(0, 1);
+/** True if the server admits more callers, or exposes more data, than it would with this value of the option. */
+function isLacking(option: TableOption, value: unknown, draft: ConfigDraft): boolean {
+  const tls = option.field.startsWith("peerTls.") ? draft.peerTls : draft.clientTls;
+  const urls = urlsOf(option, draft);
+  const [hasTls, isUnset] = [urls.some(isSecure), isOff(settingOf(draft, option))];
+  switch (option.field.replace(/^(client|peer)Tls\./, "")) {
+    case "clientCertAuth":
+      return isUnset && !checksCallers(tls, urls);
+    case "trustedCaFile":
+    case "crlFile":
+      return isUnset && hasTls;
+    case "certFile":
+    case "autoTls":
+      return hasTls && tls.certFile === "" && !tls.autoTls;
+    case "listenClientUrls":
+    case "listenClientHttpUrls":
+    case "listenPeerUrls":
+      return !hasTls && /\b(https|unixs):/.test(inspect(value));
+    case "backupRecipients":
+      return isUnset && draft.backupUrl !== "";
+    case "allowedCNs":
+    case "allowedHostnames":
+    case "authRootPasswordFile":
+      return isUnset;
+    default:
+      return false;
+  }
 }

@@ -129,7 +129,7 @@ test("errors name the cause in the user's terms, and suggest the right word", ()
     [flags("version"), /"etcd --version"/],
     [flags("snapshot", "save"), /"etcdctl snapshot"/],
     ...["Restart=always", "User=etcd", "Nice=-10", "EnvironmentFile=/etc/etcd.conf", "[Install]"].map(
-      (line): (typeof cases)[number] => [flags(line), /valid flag\n.*systemd unit, remove the backslash.*\n$/],
+      (line): (typeof cases)[number] => [flags(line), /valid flag\. .*systemd unit, remove the backslash.*\n$/],
     ),
     [flags("ETCD_NAME=a"), /Set an environment variable before/],
     [flags(" ", "--name=a"), /A backslash continues/],

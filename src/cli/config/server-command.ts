@@ -32,6 +32,7 @@ import { draftFromFile } from "./config-file.ts";
 import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
 import { ignoredProtection } from "./ignored-protection.ts";
+import { ignoredSettings } from "./ignored-settings.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { rotationWarnings, validateLogging } from "./validate-logging.ts";
@@ -86,7 +87,9 @@ export function serverCommand(deps: ServerCommandDeps): ServerCommand {
   }
   if (parsed.kind === "refused") {
     const names = deps.args.map((arg) => arg.replace(/^--?/, "").replace(/=.*/s, ""));
-    deps.stderr([redactUrls(parsed.reason), ...renamedFlags(names), ...flagHints(parsed.name), USAGE, ""].join("\n"));
+    const reason = redactUrls(parsed.reason);
+    const hints = [...renamedFlags(names), ...flagHints(parsed.name)];
+    deps.stderr([reason, USAGE, ...hints, `failed to start: ${terminalText(reason)}`, ""].join("\n"));
     return exit(EXIT_REFUSED_FLAGS);
   }
   const isCheck = flags.bool("check-config");
@@ -106,10 +109,8 @@ function silentLogger(): LoggerResult {
 }
 
 function rejectStrayArgument(context: Context, index: number): ServerCommand {
-  const refused = refuse(context, undefined, `${goQuote(redactArguments(context.args)[index]!)} is not a valid flag`);
-  const hint = wordHint(context.args, index);
-  if (hint !== undefined) context.stderr(`${hint}\n`);
-  return refused;
+  const reason = `${goQuote(redactArguments(context.args)[index]!)} is not a valid flag`;
+  return refuse(context, undefined, reason, { step: wordHint(context.args, index) });
 }
 
 /** Prints the warnings and errors of `--check-config`. The exit status is 1 if there are any. */
@@ -134,16 +135,21 @@ function refuse(
   context: Context,
   logger: ServerLogger | undefined,
   reason: string,
-  advertiseMissing = false,
+  { advertiseMissing = false, step }: { advertiseMissing?: boolean; step?: string | undefined } = {},
 ): ServerCommand {
-  if (context.isCheck) return verdict(context, [reason]);
+  if (context.isCheck) return verdict(context, [step === undefined ? reason : `${reason}. ${step}`]);
   const log = (logger ?? earlyLog(context)).with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(context.args) });
   logWarnings(context, log);
   log.warn("failed to verify flags", { error: redactUrls(reason) });
   if (advertiseMissing) log.warn("advertise client URLs are not set", { error: reason });
-  log.flushSync();
+  logCause(log, reason, step);
   return exit(EXIT_REFUSED_CONFIG);
+}
+
+/** The last line of a refusal. etcd's own lines are warnings, which --log-level may hide. */
+function logCause(log: ServerLogger, reason: string, step?: string): void {
+  log.fatal("failed to start: the settings are invalid", { error: redactUrls(reason), "next-step": step });
 }
 
 function earlyLog(context: Context): ServerLogger {
@@ -238,11 +244,14 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
   const checks = logger.with({ caller: "embed/config.ts" });
   for (const { message, fields } of validation.warnings) checks.warn(message, fields);
   const { result } = validation;
-  // As in etcd, an invalid configuration file is reported on stderr, not in the log that the file configures.
-  if (!result.ok && path !== undefined) {
+  const refuseSettings = (reason: string, advertiseMissing = false): ServerCommand => {
+    if (path === undefined) return refuse(context, logger, reason, { advertiseMissing });
+    // As in etcd, an invalid configuration file is reported on stderr. The log that it configures gets the cause too.
+    if (logging.logging.outputs.some((output) => output !== "stderr")) logCause(logger, reason);
     logger.flushSync();
-    return refuse(context, undefined, result.reason, result.advertiseMissing);
-  }
+    return refuse(context, undefined, reason, { advertiseMissing });
+  };
+  if (!result.ok && path !== undefined) return refuseSettings(result.reason, result.advertiseMissing);
   const main = logger.with({ caller: "etcdmain/config.ts" });
   if (path !== undefined) {
     main.info(
@@ -251,9 +260,9 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
     );
   }
   for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
-  if (!result.ok) return refuse(context, logger, result.reason, result.advertiseMissing);
-  const ignored = ignoredProtection(context.warnings, draft);
-  if (ignored !== undefined) return refuse(context, path === undefined ? logger : undefined, ignored);
+  if (!result.ok) return refuseSettings(result.reason, result.advertiseMissing);
+  const ignored = ignoredProtection(ignoredSettings(context.warnings), draft);
+  if (ignored !== undefined) return refuseSettings(ignored);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(context.args) });
   const config = withDefaultHost(result.config, context.defaultHost(), log);

@@ -2,9 +2,10 @@
  * Finds settings that have no effect or look mistyped. These warnings fail `--check-config`, and prevent startup
  * only if a protection is lost (`ignored-protection.ts`).
  */
-import { urlTexts } from "../../base/go/go-url.ts";
+import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
+import { clientUrlsOf } from "../../tls/unused-protection.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
 import { successorOf } from "../flags/renamed-flags.ts";
@@ -84,6 +85,8 @@ export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) 
     if (isOff(value) || value === embeddedDefault(option)) return [];
     const needed = OPTIONS.find(({ name }) => name === option.needs);
     if (needed !== undefined && isOff(settingOf(draft, needed))) return noEffect(setting, `it needs ${nameOf(needed)}`);
+    if (isUnusedFile(option.field, draft))
+      return { setting, message: `${setting} protects no listener: their URLs say http, not https` };
     const reason = unusedReason(option.name, draft) ?? unusedTlsReason(option.name, draft);
     return reason === undefined ? [] : noEffect(setting, reason);
   });
@@ -127,6 +130,13 @@ function unusedReason(name: string, draft: ConfigDraft): string | undefined {
     default:
       return undefined;
   }
+}
+
+/** True for a certificate, CA or revocation list of listeners of which none has TLS. */
+function isUnusedFile(field: string, draft: ConfigDraft): boolean {
+  const [, side] = /^(client|peer)Tls\.(certFile|autoTls|trustedCaFile|crlFile)$/.exec(field) ?? [];
+  const urls = side === "peer" ? draft.listenPeerUrls : [...clientUrlsOf(draft), ...draft.listenMetricsUrls];
+  return side !== undefined && !urls.some(isSecure);
 }
 
 /** Returns why a TLS option has no effect, for the options that exist in both a client and a `peer-` variant. */

@@ -5,6 +5,7 @@ import { CONSOLE_FLAGS } from "../console-flags.ts";
 export const DEV_PROGRAM: ProgramSpec = {
   use: "etcd",
   short: "etcd server",
+  echoesUsageError: true,
   commands: [
     {
       use: "dev",

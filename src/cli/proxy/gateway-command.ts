@@ -82,9 +82,8 @@ const refusal = (text: string): ProxyStartError => new ProxyStartError("stdout",
 async function startGateway(flags: FlagSet, proxyContext: ProxyContext, logger: ServerLogger): Promise<void> {
   logger.with({ caller: "etcdmain/gateway.go" }).info("Running: ", { args: proxyContext.commandLine.map(redactUrls) });
   const trustedCaFile = flags.text("trusted-ca-file");
-  // DIVERGES: etcd starts, although the flag suggests that the gateway checks certificates.
   if (trustedCaFile !== "" && flags.text("discovery-srv") === "")
-    throw refusal("--trusted-ca-file protects nothing without --discovery-srv: the gateway passes TLS through\n");
+    logger.warn("--trusted-ca-file has no effect without --discovery-srv: the gateway passes TLS through");
   const { endpoints, records: discovered } = await proxyEndpoints(flags, trustedCaFile, proxyContext, logger);
   const records = discovered.length > 0 ? discovered : endpoints.map(withoutScheme).map(recordOf);
   const listenAddress = flags.text("listen-addr");

@@ -108,9 +108,8 @@ export function clusterTls(
   if ((certFile === "") !== (keyFile === ""))
     throw new TlsSettingsError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   requireReadable([certFile, keyFile, files.trustedCaFile]);
-  // DIVERGES: etcd starts, and sends everything to the cluster without TLS.
   if (!isEmpty(files) && endpoints.length > 0 && endpoints.every((each) => endpointAddress(each).tls === "never"))
-    throw new TlsSettingsError("--cacert, --cert and --key protect nothing: no URL in --endpoints uses https");
+    platform.logger.warn("--cacert, --cert and --key have no effect: no URL in --endpoints uses https");
   if (certFile !== "") requireNoCommonName(certFile);
   const options = withCurrentContext(dialTls(clusterSettings(files, skipsVerification), platform));
   return { options, text: isRequested ? tlsText(files) : undefined };

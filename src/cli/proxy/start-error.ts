@@ -31,6 +31,9 @@ export async function startOrExit(
     await start;
   } catch (error) {
     if (error instanceof CommandExit) throw error;
+    // The log is on stderr, and must end with the cause too.
+    if (error instanceof ProxyStartError && error.output === "stdout")
+      logger.fatal("failed to start", { error: error.message.trimEnd() });
     logger.flushSync();
     if (error instanceof ProxyStartError) proxyContext[error.output](error.message);
     else proxyContext.stderr(`${reasonOf(error)}\n`);
