@@ -8,10 +8,6 @@ updates:
     groups:
       development:
         dependency-type: development
-    ignore:
-      # The types are those of the oldest supported Node.js.
-      - dependency-name: "@types/node"
-        update-types: ["version-update:semver-major"]
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/setup]
     schedule:

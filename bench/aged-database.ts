@@ -2,7 +2,7 @@
  * Maintenance of a fragmented database, compared with etcd. Keys were overwritten and compacted, so neighbouring leaves
  * of the tree are scattered over the file.
  *
- *   node --import tsx bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--cpus 0.25]
+ *   node bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--cpus 0.25]
  *                                            [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
  *
  * An empty --etcd measures only etcd-ts. Value sizes range from 0.5 to 1.5 times --value. Prints the median seconds and

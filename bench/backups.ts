@@ -2,7 +2,7 @@
  * Put latency while a backup is saved and restored on the member's own disk. Control plane hosts do that. Each server
  * is measured with its own tools, and etcd-ts also with etcd's.
  *
- *   node --import tsx bench/backups.ts [--megabytes 1000] [--rounds 5] [--ours DIST]...
+ *   node bench/backups.ts [--megabytes 1000] [--rounds 5] [--ours DIST]...
  *
  * Needs dist/ (npm run build), the reference programs, and disk space for one database per server and two more. Prints
  * the median and the range of the rounds. Linux.

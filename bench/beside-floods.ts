@@ -2,7 +2,7 @@
  * Latency of single requests while other clients flood the server, compared with etcd. API servers cause such floods
  * after a restart; floods.ts defines them.
  *
- *   node --import tsx bench/beside-floods.ts [--ours dist/cli/etcd.js]... [--etcd PATH] [--only PART-OF-A-NAME]
+ *   node bench/beside-floods.ts [--ours dist/cli/etcd.js]... [--etcd PATH] [--only PART-OF-A-NAME]
  *
  * Prints the flood's rounds per second, the cores that the server uses, and the median milliseconds of each request.
  * Needs dist/ (npm run build). Linux.

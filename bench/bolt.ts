@@ -1,7 +1,7 @@
 /**
  * Throughput and CPU time of the storage engine alone.
  *
- *   node --import tsx bench/bolt.ts [values=300] [count=200000] [directory]
+ *   node bench/bolt.ts [values=300] [count=200000] [directory]
  *
  * Keys are 17 bytes, like etcd's revisions. Each commit holds 2000 puts and is durable. CPU time per operation is
  * printed for the main thread and for the process.

@@ -17,7 +17,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { NamespaceNetwork } from "../test/real/member-network.ts";
 import type { Kind } from "../test/real/process-cluster.ts";
-import { otherNodes } from "../test/real/programs.ts";
 import { temporaryFolder } from "../test/real/reference.ts";
 import { ApiServers } from "./busy/api-servers.ts";
 import { BusyCluster, kindsOf, type Return, returnText } from "./busy/busy-cluster.ts";
@@ -35,7 +34,7 @@ const { values: options } = parseArgs({
     only: { type: "string" },
     others: { type: "string", default: "etcd-ts" },
     "skip-wipe": { type: "boolean", default: false },
-    node: { type: "string", default: otherNodes().at(-1) ?? process.execPath },
+    node: { type: "string", default: process.execPath },
     dist: { type: "string", default: "dist" },
     logs: { type: "string" },
   },

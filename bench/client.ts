@@ -3,7 +3,7 @@
  * the same message codecs, and npm `etcd3` if it is installed. The clients take turns against one server in a separate
  * process.
  *
- *     node --import tsx bench/client.ts [--endpoint HOST:PORT] [--seconds S] [--callers N] [--etcd3 FOLDER]
+ *     node bench/client.ts [--endpoint HOST:PORT] [--seconds S] [--callers N] [--etcd3 FOLDER]
  *
  * FOLDER is where `npm install etcd3` was run. Without an endpoint it starts our server. Prints the median of three
  * rounds, and the CPU time that a call costs the client's process.
@@ -36,7 +36,7 @@ process.send(etcd.port);
 `;
 
 async function startServer(): Promise<{ endpoint: string; stop: () => void }> {
-  const args = ["--import", "tsx", "--input-type=module", "--eval", SERVER];
+  const args = ["--input-type=module", "--eval", SERVER];
   const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
   const [port] = (await once(child, "message")) as [number];
   return { endpoint: `127.0.0.1:${port}`, stop: () => child.send("stop") };

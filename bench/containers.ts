@@ -2,7 +2,7 @@
  * Memory use of members in small containers, compared with etcd. Shows how much each step needs, and at which step the
  * kernel kills a member.
  *
- *   node --import tsx bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real]
+ *   node bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real]
  *                                         [--keys 100000]
  *
  * Prints the most memory of any member in each step, in MiB, without the pages of files, then the step's seconds and

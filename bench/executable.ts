@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { buildExecutable } from "../scripts/release/executable.ts";
-import { releaseNode } from "../scripts/release/release-node.ts";
+import { releaseNode } from "../test/real/programs.ts";
 import { mustRun, temporaryFolder } from "../test/real/reference.ts";
 import { freePort } from "../test/support/free-port.ts";
 import { median, spread } from "./figures.ts";

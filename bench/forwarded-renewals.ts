@@ -2,7 +2,7 @@
  * Lease renewals per second through a follower, compared with etcd. Measured on an idle cluster, and while 100 clients
  * put 100 kB values at the leader (ADR 0051).
  *
- *   node --import tsx bench/forwarded-renewals.ts [--ours dist/cli/etcd.js]...
+ *   node bench/forwarded-renewals.ts [--ours dist/cli/etcd.js]...
  *
  * Each of 1000 leases is renewed again as soon as its response arrives, on one shared stream or on one stream per
  * lease. Needs dist/ and the reference programs.

@@ -1,7 +1,7 @@
 /**
  * Whether background jobs finish under full write load, compared with etcd.
  *
- *   node --import tsx bench/full-load.ts [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
+ *   node bench/full-load.ts [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
  *
  * Each job starts after 300,000 puts to a new member. Prints the job's seconds, and meanwhile the puts per second and
  * the longest wait of one more writer. An empty --etcd measures only etcd-ts. Needs dist/ (npm run build) and etcd's

@@ -2,7 +2,7 @@
  * Memory use of a member whose clients make it hold memory, compared with etcd. The member runs in a container. Also
  * shows whether another client is still served (ADR 0053).
  *
- *   node --import tsx bench/hoarding.ts [--ours dist/cli/etcd.js]... [--megabytes 1024] [--only REGEX] [--no-etcd]
+ *   node bench/hoarding.ts [--ours dist/cli/etcd.js]... [--megabytes 1024] [--only REGEX] [--no-etcd]
  *
  * Each client asks for twice the container's memory. Needs dist/, the reference programs, root and control groups of
  * version 1. The variants were written against etcd-ts, and some do not apply to etcd.

@@ -19,7 +19,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { reasonOf } from "../src/base/errors/failure-reason.ts";
 import type { Kind } from "../test/real/process-cluster.ts";
-import { otherNodes } from "../test/real/programs.ts";
 import { temporaryFolder } from "../test/real/reference.ts";
 import { ApiServers } from "./busy/api-servers.ts";
 import { BusyCluster, kindsOf, type Return, returnText } from "./busy/busy-cluster.ts";
@@ -35,7 +34,7 @@ const { values: options } = parseArgs({
     "away-seconds": { type: "string", default: "5" },
     "patience-seconds": { type: "string", default: "240" },
     only: { type: "string" },
-    node: { type: "string", default: otherNodes().at(-1) ?? process.execPath },
+    node: { type: "string", default: process.execPath },
     dist: { type: "string", default: "dist" },
     logs: { type: "string" },
   },

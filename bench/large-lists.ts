@@ -1,7 +1,7 @@
 /**
  * A member's memory while five clients each list 200 MB at once. Covers several value sizes and kinds of list.
  *
- *   node --import tsx bench/large-lists.ts [--only REGEX] [--ours DIST]...
+ *   node bench/large-lists.ts [--only REGEX] [--ours DIST]...
  *
  * Needs dist/ (npm run build) and the reference programs; etcd alone takes 4 GiB. Each server writes its own data, with
  * scattered keys, and serves the first kind of list. It is restarted for each other kind. The clients are the official

@@ -2,7 +2,7 @@
  * Requests for a few keys with large values, compared with etcd. Helm releases and custom resource definitions are such
  * values.
  *
- *   node --import tsx bench/large-values.ts [--keys 400] [--value 500000] [--ours dist/cli/etcd.js] [--etcd PATH]
+ *   node bench/large-values.ts [--keys 400] [--value 500000] [--ours dist/cli/etcd.js] [--etcd PATH]
  *                                           [PART-OF-A-NAME]
  *
  * See `single-requests.ts` for what it prints. Needs dist/ (npm run build). Linux.

@@ -2,7 +2,7 @@
  * How many watches, connections, streams and large calls a member serves in a container. etcd is measured with the same
  * limit (ADR 0053).
  *
- *   node --import tsx bench/many-clients.ts [--megabytes 128,256,512] [--only REGEX] [--ours dist/cli/etcd.js]...
+ *   node bench/many-clients.ts [--megabytes 128,256,512] [--only REGEX] [--ours dist/cli/etcd.js]...
  *
  * Each load grows until the server is killed or accepts no more, or up to a count that depends on the memory limit. A
  * cell shows how many were served, how many of those were lost, and the anonymous memory. Needs dist/, the reference

@@ -1,7 +1,7 @@
 /**
  * How long clients wait when many connect to a busy member at once, compared with etcd.
  *
- *   node --import tsx bench/many-connections.ts [--ours dist/cli/etcd.js]... [--etcd PATH]
+ *   node bench/many-connections.ts [--ours dist/cli/etcd.js]... [--etcd PATH]
  *
  * Prints the seconds until each of 1000 new clients has read a key, and the revisions per second meanwhile.
  * Needs dist/ (npm run build) and etcd's `benchmark`. Linux.

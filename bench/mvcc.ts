@@ -1,7 +1,7 @@
 /**
  * CPU time of the MVCC store and request execution, without disk or network. The backend is a Map.
  *
- *     node --import tsx bench/mvcc.ts [keys]
+ *     node bench/mvcc.ts [keys]
  *
  * Prints microseconds per operation (median of seven rounds).
  */

@@ -1,7 +1,7 @@
 /**
  * Microseconds per message of the generated protobuf codecs.
  *
- *   node --import tsx bench/proto.ts
+ *   node bench/proto.ts
  *
  * The target is 0.8 us to decode and encode a PutRequest with a 16-byte key and a 256-byte value.
  */

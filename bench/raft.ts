@@ -2,7 +2,7 @@
  * The cost of Raft alone per batch of 50 proposals of 100 bytes. Measured from the proposal until the committed entries
  * are returned, with MemoryStorage and no disk or network.
  *
- *   node --import tsx bench/raft.ts [seconds per case]
+ *   node bench/raft.ts [seconds per case]
  */
 import {
   type Config,

@@ -2,7 +2,7 @@
  * Reads of a fragmented database that is larger than our page cache, compared with etcd. Keys are not written in key
  * order, so neighbours in a list lie far apart in the file, as in any long-lived store.
  *
- *   node --import tsx bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js]
+ *   node bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js]
  *                                              [--etcd PATH]
  *
  * An empty --etcd measures only etcd-ts. Value sizes range from 0.5 to 1.5 times --value. Prints the median seconds and

@@ -2,7 +2,7 @@
  * Event-loop delay and put latency during operations on 1,000,000 keys, compared with etcd. The keys are listed,
  * compacted, hashed, snapshotted, defragmented and deleted.
  *
- *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl]
+ *   node bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl]
  *                                     [--etcd PATH] [--only REGEX]
  *
  * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the

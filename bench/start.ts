@@ -1,7 +1,7 @@
 /**
  * The start time of an embedded member. Calls `startEtcd()` of the built package, each round in a new process.
  *
- *     npm run build && node --import tsx bench/start.ts [--rounds 7]
+ *     npm run build && node bench/start.ts [--rounds 7]
  *
  * Prints medians and ranges in milliseconds: the import, the first start (V8 compiles most of the server in it), and
  * the later ones with a new temporary folder and with one that holds data. Bar: a start in less than 100 ms.

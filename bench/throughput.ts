@@ -2,7 +2,7 @@
  * Request rate and CPU time of one member under etcd's `benchmark`. Prints them as ratios to the first server, with
  * their error.
  *
- *   node --import tsx bench/throughput.ts [--ours dist/cli/etcd.js]... [--starts 5] [--only REGEX] [--no-etcd]
+ *   node bench/throughput.ts [--ours dist/cli/etcd.js]... [--starts 5] [--only REGEX] [--no-etcd]
  *
  * In each start all servers are new. They take turns in three rounds of each workload, and the median round counts. So
  * a ratio includes V8's warm-up, and depends on the workloads before it. The table has geometric means over the starts.

@@ -2,7 +2,7 @@
  * Speed of our command-line tools compared with etcd's. The two take turns at one `etcdctl get`, and at saving and
  * restoring a snapshot of a large database. Needs etcd's programs (see test/real/reference.ts) and a build.
  *
- *     node --import tsx bench/tools.ts [--megabytes 1024] [--rounds 3] [--server real|ours] [--folder DIR]
+ *     node bench/tools.ts [--megabytes 1024] [--rounds 3] [--server real|ours] [--folder DIR]
  *
  * Prints a table: median wall seconds, the ratio to etcd's, and peak resident memory (the kernel's high-water mark,
  * polled every 20 ms). Targets: a get in at most 0.15 s; save and restore at no less than half of etcd's speed, in less

@@ -1,7 +1,7 @@
 /**
  * CPU time and throughput of unary calls through the transport.
  *
- *   node --import tsx bench/transport.ts [seconds]
+ *   node bench/transport.ts [seconds]
  *
  * The server runs in this process and the client in a child, so that only the server's CPU time is counted. The handler
  * echoes 150 bytes.
@@ -74,7 +74,6 @@ async function serve(seconds: number): Promise<void> {
   console.log("client    handler    conns callers    calls/s  server us/call  client us/call   p50 us   p99 us");
   for (const shape of SHAPES) {
     const child = fork(fileURLToPath(import.meta.url), {
-      execArgv: ["--import", "tsx"],
       env: { ...process.env, BENCH_CLIENT: "1" },
     });
     await reply(child, "ready");

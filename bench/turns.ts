@@ -2,7 +2,7 @@
  * The longest event-loop iterations during requests for very many keys, leases or watches. Prints the p99.9 and maximum
  * of the loop thread's CPU time between two ticks of a 1 ms timer, which hardly depends on other load on the machine.
  *
- *   node --import tsx bench/turns.ts [--keys 200000] [--leases 100000] [--watches 50000] [--port 23690]
+ *   node bench/turns.ts [--keys 200000] [--leases 100000] [--watches 50000] [--port 23690]
  *                                    [PART-OF-A-NAME]
  *
  * Needs dist/ (npm run build). Linux.

@@ -26,9 +26,7 @@ export async function writeDuring(server: Server, load: SteadyLoad, until: () =>
   const writer = fork(
     new URL("./steady-writer.ts", import.meta.url),
     [String(server.port), String(load.putsPerSecond), String(load.valueBytes), join(work, "synced")],
-    {
-      execArgv: ["--import", "tsx"],
-    },
+    {},
   );
   await once(writer, "message");
   const result = once(writer, "message") as Promise<[Written]>;

@@ -2,7 +2,7 @@
  * A cluster overloaded with large puts, compared with etcd. Shows how many succeed, and how long another client of the
  * same member waits (ADR 0052).
  *
- *   node --import tsx bench/write-overload.ts [--ours dist/cli/etcd.js]... [--only REGEX] [--no-etcd]
+ *   node bench/write-overload.ts [--ours dist/cli/etcd.js]... [--only REGEX] [--no-etcd]
  *
  * For a slow network, run it in a network namespace whose loopback has a rate (`tc`). Needs dist/ and the reference
  * programs.

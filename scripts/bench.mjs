@@ -39,7 +39,7 @@ async function run(benchmark, args) {
   if (!(await installPrograms(groups))) console.error("continuing, but a comparison with a missing program will fail");
   refreshDist({ quick: false });
   const options = header.includes("--expose-gc") ? ["--expose-gc"] : [];
-  runOrExit(process.execPath, [...options, "--import", "tsx", join("bench", benchmark.path), ...args]);
+  runOrExit(process.execPath, [...options, join("bench", benchmark.path), ...args]);
 }
 
 const [name = "--help", ...args] = process.argv.slice(2);

@@ -49,7 +49,7 @@ bundle(
 );
 bundle(
   PROGRAMS.map((name) => `cli/${name}=src/cli/launch.ts`),
-  AS_COMMONJS,
+  [...AS_COMMONJS, "--inject:./scripts/node-version.mjs"],
 );
 for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
 writeFileSync(join(dist, "cli/COMMIT"), `${sourceCommit(root)}\n`);
@@ -96,7 +96,7 @@ function bundle(entries, options) {
     ...entries,
     "--bundle",
     "--platform=node",
-    "--target=node20.19",
+    "--target=node26.15",
     "--packages=external",
     // Bundled, because `require` cannot load it.
     "--alias:cborg=./node_modules/cborg/cborg.js",
@@ -115,7 +115,7 @@ async function compileAhead(name) {
   // flags.
   const env = Object.fromEntries(Object.entries(process.env).filter(([variable]) => !/^(ETCD|NODE_OPTIONS$)/.test(variable)));
   try {
-    await execute(process.execPath, ["--import", "tsx", "scripts/compile-ahead.ts", name, folder], { cwd: root, env, timeout: 60_000, killSignal: "SIGKILL" });
+    await execute(process.execPath, ["scripts/compile-ahead.ts", name, folder], { cwd: root, env, timeout: 60_000, killSignal: "SIGKILL" });
   } catch (error) {
     console.warn(`${name} was not compiled in advance and will start more slowly: ${error.message}`);
   } finally {

@@ -36,7 +36,7 @@ async function bundleSdk([name, exports]) {
     outfile: `dist/sdk/${basename(name)}.js`,
     bundle: true,
     platform: "node",
-    target: "node20.19",
+    target: "node26.15",
     format: "cjs",
     minifyWhitespace: true,
     minifySyntax: true,

@@ -1,7 +1,7 @@
 /**
  * Runs a typical workload on a built bundle in this process, and saves V8's code cache next to the bundle (ADR 0041).
  *
- *     node --import tsx scripts/compile-ahead.ts server/index|cli/etcd|cli/etcdctl[-full]|cli/etcdutl FOLDER
+ *     node scripts/compile-ahead.ts server/index|cli/etcd|cli/etcdctl[-full]|cli/etcdutl FOLDER
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";

@@ -6,7 +6,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { root, runOrExit } from "./repository.mjs";
 
-const PACKAGES = ["typedoc@0.28.20", "typescript@5.9.3"];
+const PACKAGES = ["typedoc@0.28.20", "typescript@6.0.3"];
 const home = join(
   process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"),
   "etcd-ts-docs",

@@ -32,9 +32,8 @@ export function buildTests() {
 
 /** Installs groups of test/real/programs.ts (by default all) and puts them in the PATH. False if one is missing. */
 export async function installPrograms(groups = []) {
-  const args = ["--import", "tsx", "scripts/install-programs.ts", ...groups];
+  const args = ["scripts/install-programs.ts", ...groups];
   const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" });
-  const { tsImport } = await import("tsx/esm/api");
-  (await tsImport("../test/real/programs.ts", import.meta.url)).exposePrograms();
+  (await import("../test/real/programs.ts")).exposePrograms();
   return status === 0;
 }

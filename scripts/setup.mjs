@@ -1,15 +1,11 @@
 // Installs the pinned dependencies if the installed ones differ from package-lock.json. A second call costs nothing.
+import "./node-version.mjs";
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-// The bundles load ES modules with require().
-if (!process.features.require_module) {
-  console.error(`etcd-ts needs Node.js 20 from 20.19, or 22.12 or newer; this is ${process.version}`);
-  process.exit(1);
-}
 const lock = join(root, "package-lock.json");
 const installed = join(root, "node_modules", ".package-lock.json");
 // The compiler is absent if only the runtime dependencies were installed.

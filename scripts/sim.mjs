@@ -1,5 +1,4 @@
-// Runs long simulations (test/sim/run.ts). The sources are bundled into one file, which starts at once and runs a fifth
-// faster than through tsx.
+// Runs long simulations (test/sim/run.ts). The sources are bundled into one file, which starts at once.
 //   npm run sim -- --seed N --hours H --members 3
 import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";

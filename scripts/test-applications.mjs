@@ -12,4 +12,4 @@ if (!(await installPrograms([...APPLICATION_GROUPS]))) process.exit(1);
 refreshDist({ quick: true });
 process.env = testEnvironment();
 // Runs without --test, which buffers a file's output.
-runOrExit(process.execPath, ["--import=tsx", "--test-reporter=spec", "test/applications/patroni.test.ts"]);
+runOrExit(process.execPath, ["--test-reporter=spec", "test/applications/patroni.test.ts"]);

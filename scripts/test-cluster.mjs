@@ -33,14 +33,7 @@ async function runTests(args) {
   const flags = Object.entries(values).map(([name, value]) => `--${name}=${value}`);
   // Runs without --test, which buffers a file's output. The first file that fails ends the run.
   for (const file of files)
-    runOrExit("setpriv", [
-      "--pdeathsig=TERM",
-      process.execPath,
-      "--import=tsx",
-      "--test-reporter=spec",
-      ...flags,
-      file,
-    ]);
+    runOrExit("setpriv", ["--pdeathsig=TERM", process.execPath, "--test-reporter=spec", ...flags, file]);
 }
 
 const COMMANDS = {

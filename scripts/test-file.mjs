@@ -14,4 +14,4 @@ if (!file.endsWith(".test.ts") || !existsSync(file) || options.some((option) => 
 }
 refreshDist({ quick: true });
 process.env = testEnvironment();
-runOrExit(process.execPath, ["--import", "tsx", "--test", "--test-reporter=spec", ...options, file]);
+runOrExit(process.execPath, ["--test", "--test-reporter=spec", ...options, file]);

@@ -23,4 +23,4 @@ if (process.platform !== "linux" || process.arch !== "x64") refuse("test:release
 if (!(await installPrograms(["etcd", "kubernetes", ...RELEASE_GROUPS]))) process.exit(1);
 process.env = testEnvironment();
 const files = ["test/release/artifacts.test.ts", "test/release/arm64.test.ts"];
-runOrExit(process.execPath, ["--import=tsx", "--test", "--test-concurrency=1", "--test-reporter=spec", ...files]);
+runOrExit(process.execPath, ["--test", "--test-concurrency=1", "--test-reporter=spec", ...files]);

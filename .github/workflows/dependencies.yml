@@ -17,6 +17,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: npm run setup
-      - run: node --import tsx scripts/release/check-node.ts
+      - run: node scripts/release/check-node.ts

@@ -9,7 +9,7 @@ export function compileAhead(node: string, bundle: `cli/${string}`): void {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-"));
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
   try {
-    execFileSync(node, ["--import", "tsx", "scripts/compile-ahead.ts", bundle, folder], {
+    execFileSync(node, ["scripts/compile-ahead.ts", bundle, folder], {
       cwd: repository,
       env,
       stdio: "pipe",

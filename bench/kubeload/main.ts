@@ -16,7 +16,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
+import { REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
 import { quantile, recordFigures } from "../figures.ts";
 import { compileAhead } from "./compile-ahead.ts";
@@ -40,7 +40,7 @@ const { values: options } = parseArgs({
     gets: { type: "string", default: "50" },
     "idle-seconds": { type: "string", default: "10" },
     rounds: { type: "string", default: "3" },
-    node: { type: "string", multiple: true, default: [...otherNodes().slice(-1), process.execPath] },
+    node: { type: "string", multiple: true, default: [process.execPath] },
     "skip-cold": { type: "boolean", default: false },
     chart: { type: "string" },
     baseline: { type: "string" },

@@ -25,7 +25,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
-import { cache, otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
+import { REFERENCE_FOLDER, releaseNode } from "../../test/real/programs.ts";
 import { readRepositoryFile, repository } from "../../test/support/repository.ts";
 import { compileAhead } from "../kubeload/compile-ahead.ts";
 import { CHART_PATH, comparable, type Result, type Run, renderChart, renderPage } from "./render.ts";
@@ -71,7 +71,7 @@ function describeRun(node: string): Run {
 }
 
 async function measure(sections: readonly Section[]): Promise<void> {
-  const node = otherNodes().find((path) => path.startsWith(cache("nodes/26")));
+  const node = releaseNode();
   if (node === undefined) refuse("Node 26 is not installed: npm run setup:real -- node-26");
   const run = describeRun(node);
   const expectedMinutes = sections.reduce((sum, { expectedSeconds }) => sum + expectedSeconds, 0) / 60;

@@ -30,7 +30,7 @@ export async function runSection(
   writeFileSync(samplesFile, "");
   const log = openSync(logFile, "w");
   const path = `${dirname(node)}${delimiter}${process.env["PATH"]}`;
-  const child = spawn(node, ["--import", "tsx", join("bench", file), ...args], {
+  const child = spawn(node, [join("bench", file), ...args], {
     cwd: repository,
     env: { ...process.env, PATH: path, TMPDIR: folder, BENCH_FIGURES: samplesFile },
     stdio: ["ignore", log, log],

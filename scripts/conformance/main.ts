@@ -57,7 +57,7 @@ async function main(): Promise<number> {
 
   exposePrograms();
   const groups = ["kubernetes", "kubernetes-1.38", ...(values.etcd ? ["etcd"] : [])];
-  node("--import", "tsx", "scripts/install-programs.ts", ...groups);
+  node("scripts/install-programs.ts", ...groups);
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-conformance-"));
   const ginkgo = new Ginkgo(join(folder, "specs"));
   const chosen = ginkgo.list().filter(({ name }) => pattern.test(name));

@@ -92,7 +92,7 @@ async function main(): Promise<number> {
 
   exposePrograms();
   const groups = new Set(["namespaces", ...chosen.flatMap(([, suite]) => suite.programs)]);
-  node("--import", "tsx", "scripts/install-programs.ts", ...groups);
+  node("scripts/install-programs.ts", ...groups);
   const programs = chosen.flatMap(([name, suite]) =>
     suite.packages.map((goPackage) => ({ suite: name, goPackage, program: testProgram(suite, goPackage) })),
   );

@@ -3,10 +3,11 @@ import { execFileSync } from "node:child_process";
 import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { releaseNode } from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
 import { licensesText, listComponents, readManifest, sbomText } from "./components.ts";
 import { buildExecutable, PROGRAM_NAMES } from "./executable.ts";
-import { releaseNode, sha256Of, verifyNode } from "./release-node.ts";
+import { sha256Of, verifyNode } from "./release-node.ts";
 import { ARCHITECTURES, downloadTarget, nativeTarget } from "./target.ts";
 
 const DOCUMENTS = ["README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", "contrib"];

@@ -40,7 +40,7 @@ process.env["SOURCE_COMMIT"] = commit;
 mkdirSync(out, { recursive: true });
 // Written last, so that a failed build does not look complete.
 rmSync(join(out, "SHA256SUMS"), { force: true });
-execFileSync(process.execPath, ["--import", "tsx", "scripts/install-programs.ts", "node-26"], {
+execFileSync(process.execPath, ["scripts/install-programs.ts", "node-26"], {
   cwd: repository,
   stdio: ["ignore", 2, 2],
 });

@@ -1,7 +1,7 @@
 /** The Node.js that the executable embeds. test/real/programs.ts pins its version, and this file its contents. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { otherNodes, type Packages, PROGRAMS } from "../../test/real/programs.ts";
+import { type Packages, PROGRAMS } from "../../test/real/programs.ts";
 
 export const RELEASE_NODE_VERSION: string = (PROGRAMS["node-26"] as Packages).packages[0]!.split("@")[1]!;
 
@@ -24,9 +24,4 @@ export function verifyNode({ arch, node }: Record<"arch" | "node", string>): voi
       `for Node.js ${RELEASE_NODE_VERSION} on ${arch}. If you raised the version, see ` +
       `"Updating Node.js" in docs/internals/executable.md. Otherwise do not use this file.`,
   );
-}
-
-/** The path of the pinned Node.js, or undefined if it is not installed. */
-export function releaseNode(): string | undefined {
-  return otherNodes().find((path) => path.includes("/26/node_modules/"));
 }

@@ -17,16 +17,13 @@ import type { ServerLogger } from "./log/zap-logger.ts";
 const HEAP_PER_DATABASE = 5;
 const HEAP_SIZE_OPTION = /max[-_](old[-_]space|heap)[-_]size/;
 
-type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
-
 /**
- * Re-executes the program (execve, Node 22.15 and later) with a larger heap if the database may need more than the
+ * Re-executes the program (execve) with a larger heap if the database may need more than the
  * current limit. Does nothing if the user has set a heap size.
  */
 export function restartWithLargerHeap(database: string, logger?: ServerLogger): void {
-  const { execve } = process as { execve?: Execve };
   const { execArgv, env, execPath, argv } = process;
-  if (execve === undefined || HEAP_SIZE_OPTION.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
+  if (HEAP_SIZE_OPTION.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
   const databaseBytes = sizeOf(database);
   const heapBytes = getHeapStatistics().heap_size_limit;
   const largerBytes = memoryLimit() / 2;
@@ -41,11 +38,11 @@ export function restartWithLargerHeap(database: string, logger?: ServerLogger): 
   const option = `--max-old-space-size=${largerMegabytes}`;
   // The single executable takes Node's options only from the environment.
   if (isSingleExecutable())
-    execve(execPath, [process.argv0, ...argv.slice(2)], {
+    process.execve!(execPath, [process.argv0, ...argv.slice(2)], {
       ...env,
       NODE_OPTIONS: `${env.NODE_OPTIONS ?? ""} ${option}`,
     });
-  execve(execPath, [execPath, ...execArgv, option, ...argv.slice(1)], env);
+  process.execve!(execPath, [execPath, ...execArgv, option, ...argv.slice(1)], env);
 }
 
 /** Returns the file's size, or 0 if stat fails. The code that opens the file next reports that error, with advice. */

@@ -9,7 +9,7 @@ import { allowEarlyCollections } from "../io/node/node-process-memory.ts";
 import { writeError } from "./print/output.ts";
 import { exitOnUncaughtException, stackOf } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";
-import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
+import { limitYoungGeneration, paceCollections } from "./v8-flags.ts";
 
 const HEAP_CHECK_INTERVAL_MS = 1000;
 
@@ -21,7 +21,6 @@ export function prepareProcess(): void {
     limitYoungGeneration();
   }, HEAP_CHECK_INTERVAL_MS).unref();
   allowEarlyCollections();
-  optimizeSooner();
   nameProcess();
   ignoreUserSignals();
   exitOnUncaughtException((error) =>

@@ -26,8 +26,8 @@ function churn(survivors: number): number {
 test("the semi-space stops growing at 16 MiB with a small heap, and grows further with a large heap", () => {
   const smallMiB = churn(50_000);
   assert.ok(smallMiB <= 16, `${smallMiB} MiB`);
-  // Before Node 24, and on small machines, V8's own limit is 16 MiB.
-  const allowsMore = Number.parseInt(process.versions.node, 10) >= 24 && getHeapStatistics().heap_size_limit > 4e9;
+  // On small machines, V8's own limit is 16 MiB.
+  const allowsMore = getHeapStatistics().heap_size_limit > 4e9;
   const expectedMiB = allowsMore ? 32 : smallMiB;
   const largeMiB = churn(2_000_000);
   assert.ok(largeMiB >= expectedMiB, `${largeMiB} MiB`);

@@ -2,25 +2,13 @@
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.ts";
 
-/** Only Node 20's V8 has --interrupt-budget. Later versions use other flags, and print an error for this one. */
-const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");
-/** V8's default for how much bytecode a function executes between checks on whether to optimize it. */
-const DEFAULT_INTERRUPT_BUDGET = 67_584;
 const DEFAULT_GROWTH_FACTOR = 2;
-/** V8's optimizing compilers, except those that Node's command line turns off. Node 24 has turned Maglev on. */
-const COMPILERS: readonly string[] = (
-  Number.parseInt(process.versions.node, 10) >= 24 ? ["turbofan", "maglev"] : ["turbofan"]
-).filter((name) => !process.execArgv.includes(`--no-${name}`));
+/** V8's optimizing compilers, except those that Node's command line turns off. */
+const COMPILERS: readonly string[] = ["turbofan", "maglev"].filter(
+  (name) => !process.execArgv.includes(`--no-${name}`),
+);
 
 let growthFactor = DEFAULT_GROWTH_FACTOR;
-
-/**
- * Halves the interrupt budget on Node 20. It has no fast mid-tier compiler, so the many small functions of a request
- * would stay unoptimized for thousands of calls.
- */
-export function optimizeSooner(): void {
-  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET / 2}`);
-}
 
 /**
  * Stops or resumes the optimization of functions. Code that is already optimized stays in use, and a function that
@@ -41,7 +29,7 @@ export function paceCollections(memoryBytes: number): void {
 }
 
 /**
- * Caps the growth of V8's young generation. Under sustained load V8 keeps doubling it, on Node 26 up to 64 MiB. That
+ * Caps the growth of V8's young generation. Under sustained load V8 keeps doubling it, up to 64 MiB. That
  * maximum is fixed when Node starts, but the growth factor can be set to 1. Call this regularly.
  */
 export function limitYoungGeneration(): void {
@@ -62,7 +50,6 @@ function setGrowthFactor(factor: number): void {
  * stored under the same flags that a starting process has (ADR 0041).
  */
 export function restoreFlags(): void {
-  if (HAS_INTERRUPT_BUDGET) setFlagsFromString(`--interrupt-budget=${DEFAULT_INTERRUPT_BUDGET}`);
   setFlagsFromString("--heap-growing-percent=0");
   setFlagsFromString(`--semi-space-growth-factor=${DEFAULT_GROWTH_FACTOR}`);
 }

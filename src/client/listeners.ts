@@ -9,13 +9,9 @@ import type { EventEmitter } from "node:events";
  * Thrown in place, it would interrupt the parsing of the server's data, and other calls on the connection would lose
  * their responses.
  */
-export function emitSafely<Events extends Record<keyof Events, unknown[]>, Name extends keyof Events & string>(
-  emitter: EventEmitter<Events>,
-  name: Name,
-  ...args: Events[Name]
-): void {
+export function emitSafely(emitter: EventEmitter, name: string, args: readonly unknown[]): void {
   try {
-    (emitter as unknown as EventEmitter).emit(name, ...args);
+    emitter.emit(name, ...args);
   } catch (error) {
     queueMicrotask(() => {
       throw error;
@@ -50,29 +46,6 @@ export function forgetAborted(signal: AbortSignal | undefined, onAbort: () => vo
   // A leftover listener would keep a signal from AbortSignal.any() alive for as long as its source signals.
   ABORT_CALLBACKS.delete(signal);
   signal.removeEventListener("abort", runAbortCallbacks);
-}
-
-/**
- * Calls `use` with a signal that fires when any of `signals` does. AbortSignal.any() is avoided because Node 20 retains
- * memory for each derived signal while its sources live: a program that took one lock per second with a shared signal
- * grew by tens of megabytes a day.
- */
-export async function withAnyOf<T>(
-  signals: readonly (AbortSignal | undefined)[],
-  use: (any: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const any = new AbortController();
-  const taken = signals.map((signal) => {
-    const onAbort = (): void => any.abort(signal?.reason);
-    if (signal?.aborted === true) onAbort();
-    else whenAborted(signal, onAbort);
-    return { signal, onAbort };
-  });
-  try {
-    return await use(any.signal);
-  } finally {
-    for (const { signal, onAbort } of taken) forgetAborted(signal, onAbort);
-  }
 }
 
 function runAbortCallbacks(this: AbortSignal): void {

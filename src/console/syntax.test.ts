@@ -21,14 +21,14 @@ test("formatting YAML keeps scalars, quotes, comments, anchors, tags and documen
   assert.deepEqual(formatted("# only\n", "yaml"), { text: "# only\n" });
 });
 
-test("formatting preserves the data of arbitrary documents", () => {
+test("formatting preserves the data of arbitrary documents", async () => {
   const property = fc.property(fc.jsonValue(), (value) => {
     assert.deepEqual(formatted(JSON.stringify(value), "json"), { text: JSON.stringify(value, undefined, 2) });
     const yaml = stringify(value, { indent: 5 });
     const result = formatted(yaml, "yaml");
     assert.deepEqual("text" in result ? parse(result.text) : result, parse(yaml));
   });
-  fc.assert(property, { seed: 85, numRuns: 200 });
+  await fc.assert(property, { seed: 85, numRuns: 200 });
 });
 
 test("invalid text is reported and not formatted", () => {

@@ -19,10 +19,7 @@ export interface Clock {
    * long jobs yield, once per turn.
    */
   nextTurn(callback: () => void): void;
-  /**
-   * Returns the number of I/O events that the event loop has handled so far, or Infinity if the runtime does not count
-   * them.
-   */
+  /** Returns the number of I/O events that the event loop has handled so far. */
   ioEvents(): number;
 }
 

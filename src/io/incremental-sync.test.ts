@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { type Deferred, deferred } from "../base/deferred.ts";
 import { IncrementalSync } from "./incremental-sync.ts";
 
 /** Creates an IncrementalSync with a step of ten bytes, whose syncs the test completes by hand. */
-function heldSyncs(): { syncs: IncrementalSync; started: Deferred<void>[] } {
-  const started: Deferred<void>[] = [];
+function heldSyncs(): { syncs: IncrementalSync; started: PromiseWithResolvers<void>[] } {
+  const started: PromiseWithResolvers<void>[] = [];
   const sync = (): Promise<void> => {
-    started.push(deferred());
+    started.push(Promise.withResolvers<void>());
     return started.at(-1)!.promise;
   };
   return { syncs: new IncrementalSync(sync, 10), started };

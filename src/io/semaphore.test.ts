@@ -3,13 +3,14 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../test/support/fake-call.ts";
 import type { QueuedCaller } from "../base/cancellation.ts";
-import { type Deferred, deferred } from "../base/deferred.ts";
 import { Semaphore } from "./semaphore.ts";
 
 function jobsOf(semaphore: Semaphore) {
-  const started = new Map<string, Deferred<string>>();
+  const started = new Map<string, PromiseWithResolvers<string>>();
   const run = (name: string, call?: QueuedCaller): Promise<string> =>
-    semaphore.run(() => started.set(name, deferred()).get(name)!.promise, call).catch((error: Error) => error.message);
+    semaphore
+      .run(() => started.set(name, Promise.withResolvers()).get(name)!.promise, call)
+      .catch((error: Error) => error.message);
   return { started, run };
 }
 

@@ -3,14 +3,13 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FakeCall } from "../../test/support/fake-call.ts";
 import type { Cancellable } from "../base/cancellation.ts";
-import { type Deferred, deferred } from "../base/deferred.ts";
 import { SharedJobs } from "./shared-jobs.ts";
 
 function sharedJobs() {
   const jobs = new SharedJobs<string>();
-  const started: (Deferred<string> & { callers: Cancellable })[] = [];
+  const started: (PromiseWithResolvers<string> & { callers: Cancellable })[] = [];
   const start = (callers: Cancellable): Promise<string> => {
-    started.push({ ...deferred<string>(), callers });
+    started.push({ ...Promise.withResolvers<string>(), callers });
     return started.at(-1)!.promise;
   };
   const run = (key: string, call?: FakeCall): Promise<string> =>

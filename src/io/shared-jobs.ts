@@ -3,12 +3,11 @@
  * have cancelled.
  */
 import { type QueuedCaller, whenCancelled } from "../base/cancellation.ts";
-import { type Deferred, deferred } from "../base/deferred.ts";
 import { etcdError } from "../base/errors/etcd-error.ts";
 
 interface Job<T> extends QueuedCaller {
   cancelled: boolean;
-  readonly outcomes: Set<Deferred<T>>;
+  readonly outcomes: Set<PromiseWithResolvers<T>>;
 }
 
 export class SharedJobs<T> {
@@ -21,7 +20,7 @@ export class SharedJobs<T> {
   async run(key: string, start: (callers: QueuedCaller) => Promise<T>, caller?: QueuedCaller): Promise<T> {
     if (caller?.cancelled) throw etcdError("Canceled");
     const job = this.#jobs.get(key) ?? this.#start(key, start, caller);
-    const outcome = deferred<T>();
+    const outcome = Promise.withResolvers<T>();
     job.outcomes.add(outcome);
     const leave = (): void => {
       outcome.reject(etcdError("Canceled"));
@@ -41,7 +40,7 @@ export class SharedJobs<T> {
 
   #start(key: string, start: (callers: QueuedCaller) => Promise<T>, first: QueuedCaller | undefined): Job<T> {
     const job: Job<T> = { cancelled: false, onCancel: undefined, connection: first?.connection, outcomes: new Set() };
-    const end = (settle: (outcome: Deferred<T>) => void): void => {
+    const end = (settle: (outcome: PromiseWithResolvers<T>) => void): void => {
       this.#forget(key, job);
       for (const outcome of job.outcomes) settle(outcome);
     };

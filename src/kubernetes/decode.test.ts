@@ -91,7 +91,7 @@ test("JSON and YAML output has sorted fields, exact integers and no control char
   );
 });
 
-test("toYaml() and toJson() lay out any document as the libraries do", () => {
+test("toYaml() and toJson() lay out any document as the libraries do", async () => {
   const words = ["a", "e1", "E-2", "Null", "a b", "a: b", "a\nb", "a\n\n  b\n\n", "#", "", "k".repeat(1025), "x/y.z-"];
   const word = fc.constantFrom(...words);
   const { value } = fc.letrec<{ value: Document }>((tie) => ({
@@ -105,7 +105,7 @@ test("toYaml() and toJson() lay out any document as the libraries do", () => {
   const options = { compat: "yaml-1.1", sortMapEntries: true, indentSeq: false, lineWidth: 0 } as const;
   const sorted = (_: string, item: Document): unknown =>
     isJsonObject(item) ? Object.fromEntries(Object.entries(item).sort(([a], [b]) => (a < b ? -1 : 1))) : item;
-  fc.assert(
+  await fc.assert(
     fc.property(value, (document) => {
       assert.equal(toYaml(document), stringify(document, { ...options, doubleQuotedAsJSON: true }));
       assert.equal(toJson(document), `${JSON.stringify(document, sorted, 4)}\n`);

@@ -46,8 +46,8 @@ test("base64 matches Node's, and decodes both alphabets with full padding or non
   assert.deepEqual(base64Bytes("Y\nWFhYQ"), Uint8Array.of(97, 97, 97, 97));
 });
 
-test("the end of a long base64 text is accepted or rejected as it would be on its own", () => {
-  fc.assert(
+test("the end of a long base64 text is accepted or rejected as it would be on its own", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(..."AQRw+/-_==\n !Ł".split("")), { maxLength: 8 }), (characters) => {
       const end = characters.join("");
       const alone = base64Bytes(end);

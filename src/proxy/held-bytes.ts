@@ -1,6 +1,6 @@
 /**
  * The memory that the proxy holds for a client while it waits for the cluster, charged to the memory budget for all
- * clients (ADR 0053). The fixed sizes were measured on Node 20, and the numbers of copies are estimates.
+ * clients (ADR 0053). The fixed sizes were measured, and the numbers of copies are estimates.
  */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 import type { WatchCreateRequest } from "../proto/generated/rpc.ts";

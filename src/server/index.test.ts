@@ -195,11 +195,8 @@ test("a member with relative directories goes on when its program changes the wo
   }
 });
 
-const [major, minor] = process.versions.node.split(".").map(Number) as [number, number];
-const canReusePort = process.platform === "linux" && (major > 22 || (major === 22 && minor >= 12));
-
 test("with --socket-reuse-port a member listens where another one still does", {
-  skip: !canReusePort && "needs Linux and Node 22.12",
+  skip: process.platform !== "linux" && "needs Linux",
 }, async () => {
   const config = { socketReusePort: true };
   await using first = await startEtcd({ config });

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
 import { test } from "node:test";
 import { crc32c } from "./crc32c.ts";
 
@@ -12,14 +11,6 @@ function bitwise(bytes: Uint8Array, seed = 0): number {
   }
   return ~crc >>> 0;
 }
-
-test("the CRC32C addon loads, so that the comparison below covers it", () => {
-  const loaded = Object.keys(createRequire(import.meta.url).cache);
-  assert.ok(
-    loaded.some((path) => /crc32.*\.node$/.test(path)),
-    "@node-rs/crc32 did not load",
-  );
-});
 
 test("crc32c() matches the definition for short and long inputs, with and without a seed", () => {
   assert.equal(bitwise(new TextEncoder().encode("123456789")), 0xe3069283);

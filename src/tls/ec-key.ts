@@ -1,7 +1,7 @@
 /**
  * Generates EC keys, and avoids a deadlock in Node. A generated KeyObject shares a lock with the job that generated it.
  * If the garbage collector frees that job while the key is being read (`asymmetricKeyDetails`, `export`, `sign`), the
- * thread deadlocks. In Node 20 this hit one in a hundred starts with --auto-tls. A key that is exported and imported
+ * thread deadlocks. This has hit one in a hundred starts with --auto-tls. A key that is exported and imported
  * again shares no lock.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from "node:crypto";

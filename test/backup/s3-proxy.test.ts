@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { syncBuiltinESMExports } from "node:module";
 import { type TestContext, test } from "node:test";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { checkStore } from "../../src/backup/check/store-check.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
@@ -18,7 +19,6 @@ const OPTIONS = { skip: process.platform !== "linux" && "needs a second loopback
 
 async function problems(url: string, env: NodeJS.ProcessEnv): Promise<string> {
   useTestCredentials();
-  delete process.env.NODE_EXTRA_CA_CERTS;
   Object.assign(process.env, env);
   return (await checkStore(url)).steps.flatMap(({ problem }) => problem ?? []).join();
 }
@@ -96,7 +96,9 @@ test("ca-file replaces the default authorities for the store, but not for STS an
   const caFile = write("own.crt", own.cert);
   const store = createTlsServer(pair(own), new MockBucket().listener);
   const url = `s3://bucket?endpoint=https://${HOST}:${await listenOnLoopback(t, store, HOST)}&ca-file=${caFile}`;
-  const env = { NODE_EXTRA_CA_CERTS: write("default.crt", common.cert) };
+  const defaults = getCACertificates();
+  setDefaultCACertificates([common.cert]);
+  t.after(() => setDefaultCACertificates(defaults));
 
   for (const authority of [common, own]) {
     let [tunnels, logins] = [0, 0];
@@ -113,7 +115,6 @@ test("ca-file replaces the default authorities for the store, but not for STS an
       );
     });
     const found = await problems(url, {
-      ...env,
       HTTPS_PROXY: `https://127.0.0.1:${await listenOnLoopback(t, proxy)}`,
       AWS_ENDPOINT_URL_STS: `https://127.0.0.1:${await listenOnLoopback(t, sts)}`,
       AWS_ACCESS_KEY_ID: "",
@@ -125,7 +126,7 @@ test("ca-file replaces the default authorities for the store, but not for STS an
 
   const impostor = createTlsServer(pair(common), new MockBucket().listener);
   const other = `s3://bucket?endpoint=https://127.0.0.1:${await listenOnLoopback(t, impostor)}&ca-file=${caFile}`;
-  assert.match(await problems(other, env), /unable to verify/);
+  assert.match(await problems(other, {}), /unable to verify/);
 });
 
 test("in FIPS mode each object and part carries its SHA-256 in place of the MD5", async (t) => {

@@ -12,7 +12,6 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { deferred } from "../../src/base/deferred.ts";
 import { type EtcdErrorName, etcdError } from "../../src/base/errors/etcd-error.ts";
 import type { GrpcMethod, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
 import type { Event } from "../../src/proto/generated/kv.ts";
@@ -236,7 +235,7 @@ test("lease keep-alive keeps renewing while its output is not read, and buffers 
   skip,
 }, async (t) => {
   const replies = 60_000;
-  const renewed = deferred<void>();
+  const renewed = Promise.withResolvers<void>();
   const open = (call: ServerCall): void => {
     call.onMessage = () => {
       call.onMessage = () => {
@@ -259,7 +258,7 @@ test("lease keep-alive keeps renewing while its output is not read, and buffers 
 
 for (const command of ["lock door", "elect office me"])
   test(`${command} keeps its lease while its output is not read`, { skip }, async (t) => {
-    const renewed = deferred<void>();
+    const renewed = Promise.withResolvers<void>();
     // Larger than a pipe's buffer.
     const own = { key: utf8("key"), value: new Uint8Array(2 << 20), createRevision: header.revision };
     let isPrinting = false;
@@ -302,7 +301,7 @@ test("make-mirror keeps mirroring while its output is not read", { skip }, async
     const wait = setTimeout;
     const report = (callback) => wait(() => (callback(), writeSync(2, ".")), 10);
     globalThis.setTimeout = (callback, ms) => (ms > 25_000 ? report(callback) : wait(callback, ms));`;
-  const watched = deferred<ServerCall>();
+  const watched = Promise.withResolvers<ServerCall>();
   const open = (call: ServerCall): void => {
     call.send(WatchResponse.encode({ created: true }));
     watched.resolve(call);

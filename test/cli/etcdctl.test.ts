@@ -8,7 +8,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, open, readFile, writeFile } from "node:fs/promises";
-import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
+import { connect as connectHttp2, createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
@@ -108,7 +108,7 @@ for (const status of [0, 7]) {
 async function interruptedAt(method: string, isAnswered: boolean, args: readonly string[]): Promise<Ended> {
   const upstream = connectHttp2(etcd.clientUrl);
   let isFirst = true;
-  const server = createHttp2Server().on("stream", async (stream, headers) => {
+  const server = createHttp2Server().on("stream", async (stream: ServerHttp2Stream, headers) => {
     stream.on("error", () => undefined);
     if (isFirst && headers[":path"] === `/etcdserverpb.KV/${method}`) {
       isFirst = false;

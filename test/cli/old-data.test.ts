@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, statSync } from "node:fs";
-import { connect, createServer } from "node:http2";
+import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -75,7 +75,7 @@ test("behind a proxy, a snapshot of a member that is cut off is no success", { s
   const sessions = new Map([a, b, c].map((url) => [url, connect(url).on("error", () => undefined)]));
   let calls = 0;
   let snapshotUrl = a;
-  const proxy = createServer().on("stream", (stream, headers) => {
+  const proxy = createServer().on("stream", (stream: ServerHttp2Stream, headers) => {
     const url = headers[":path"]!.endsWith("/Snapshot") ? snapshotUrl : [a, b][calls++ % 2]!;
     const upstream = sessions.get(url)!.request(headers);
     let trailers = {};

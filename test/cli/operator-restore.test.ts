@@ -97,9 +97,7 @@ test("packed backups work like plain ones, whatever their names", async () => {
     gzipSync(snapshot),
     zip({ "/etc/cluster.rkestate": Buffer.from("{}"), "backup/": Buffer.alloc(0), "backup/s": snapshot }),
   ];
-  const { zstdCompressSync } = zlib as { zstdCompressSync?: typeof gzipSync };
-  if (zstdCompressSync !== undefined) packed.push(zstdCompressSync(snapshot));
-  else assert.match(await etcdutl("hashkv", saved(Buffer.from("28b52ffd00", "hex"))), /^1 .*zstd.*\nHint: .*zstd -d/);
+  packed.push(zlib.zstdCompressSync(snapshot));
   for (const path of packed.map(saved)) {
     for (const command of [["snapshot", "status"], ["hashkv"]])
       assert.equal(await etcdutl(...command, path), await etcdutl(...command, saved(snapshot)));

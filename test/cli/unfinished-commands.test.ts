@@ -260,7 +260,7 @@ test("backup run fails if the store refuses to remove expired snapshots, unless 
 
 test("a command whose work is never resumed fails", () => {
   const script = `import { runProcess } from "./src/cli/etcdctl/etcdctl-process.ts"; runProcess([], () => new Promise(() => {}));`;
-  const args = ["--import=tsx", "--input-type=module", "--eval", script];
+  const args = ["--input-type=module", "--eval", script];
   const { stderr, status } = spawnSync(process.execPath, args, { cwd: repository, encoding: "utf8" });
   assert.match(stderr, /^Error: the command stopped before it finished$/m);
   assert.equal(status, 1);

@@ -74,7 +74,7 @@ for (const [i, { title, code }] of [...ofClient, ...ofServer].entries()) {
       (imports + source)
         .replace(/"etcd-ts\/(client|server)"/g, (_, name: string) => JSON.stringify(moduleOf(name)))
         .replaceAll(DEFAULT_ENDPOINT, etcd.clientUrl),
-      { loader: "ts", format: "esm", target: "node20" },
+      { loader: "ts", format: "esm", target: "node26" },
     );
     const path = join(folder, `example-${i}.mjs`);
     writeFileSync(path, compiled);

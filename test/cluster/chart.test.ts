@@ -101,7 +101,7 @@ step("install", 3, async () => {
     (await node.run("kubectl exec etcd-0 -- etcdctl --user= put a b")).stderr,
     /user name is empty|permission denied/,
   );
-  writer = node.spawn(["node", "--import", "tsx", "test/cluster/chart-writer.ts"], { cwd: "/opt/repository" });
+  writer = node.spawn(["node", "test/cluster/chart-writer.ts"], { cwd: "/opt/repository" });
   writer.stderr!.pipe(process.stderr);
   reports = createInterface(writer.stdout!)[Symbol.asyncIterator]();
 });

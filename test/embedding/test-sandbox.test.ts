@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
-import { compileFunction, createContext, runInContext } from "node:vm";
+import { compileFunction, createContext } from "node:vm";
 import type * as Client from "../../src/client/index.ts";
 import type * as Server from "../../src/server/index.ts";
 import { repository } from "../support/repository.ts";
@@ -26,8 +26,6 @@ function loadInSandbox(name: "client" | "server", replaced: object = {}): unknow
   const timers = { setTimeout, clearTimeout, setImmediate, queueMicrotask };
   const others = { process, Buffer, URL, TextEncoder, TextDecoder, AbortController, AbortSignal };
   const parsingContext = createContext({ ...timers, ...others, ...replaced });
-  // As Jest does, because Node 20 defines the symbol only in its own context.
-  runInContext('Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose")', parsingContext);
   const path = join(repository, "dist", name, "index.js");
   const module = { exports: {} };
   const run = compileFunction(readFileSync(path, "utf8"), ["require", "module", "__filename"], { parsingContext });

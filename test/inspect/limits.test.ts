@@ -111,10 +111,7 @@ test("the largest Helm release Secret and a schema of 3 MiB are within the limit
     const diff = valueDiff({ before, after }, {});
     console.log(diff.before.language, diff.before.text.slice(-10), diff.after.language, diff.after.text.length);`;
   const path = file(jsonValue("CustomResourceDefinition/a", {}, { spec }));
-  assert.equal(
-    await capped(["--import=tsx", "--input-type=module", "-e", script, path]),
-    `yaml type: bool text ${3 * lists + 3}\n`,
-  );
+  assert.equal(await capped(["--input-type=module", "-e", script, path]), `yaml type: bool text ${3 * lists + 3}\n`);
 });
 
 test("import reads a YAML export of the values with the most lines and the longest comment", async () => {

@@ -204,9 +204,9 @@ test("each chunk of an unread HTTP/1.1 body is accounted", async (t) => {
     `POST /v3/kv/put HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n${"1\r\n \r\n".repeat(10_000)}`,
   );
   await untilSteady(counted);
-  // Node 26 joins the chunks of one read.
+  // Node joins the chunks of one read.
   const { bytes } = await counted();
-  assert.ok(bytes > (parseInt(process.versions.node, 10) < 24 ? 2_000_000 : 10_000), `${bytes} bytes`);
+  assert.ok(bytes > 10_000, `${bytes} bytes`);
   socket.destroy();
   await until(async () => (await counted()).bytes === 0);
 });

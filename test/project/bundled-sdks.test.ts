@@ -89,19 +89,3 @@ test("no program or declaration of the package imports an SDK by its name", () =
     .filter((path) => /"@(aws-sdk|azure|smithy)\//.test(readRepositoryFile(`dist/${path}`)));
   assert.deepEqual(importing, []);
 });
-
-test("engines admits only the releases of Node that can require() ES modules", () => {
-  const { engines } = JSON.parse(readRepositoryFile("package.json")) as { engines: { node: string } };
-  assert.deepEqual([engines.node, locked[""]?.engines?.node], Array(2).fill("^20.19.0 || >=22.12.0"));
-});
-
-test("every package that users install admits Node 20.19", () => {
-  const admits = (range: string): boolean => {
-    const [, major, minor = 0] = /^>= ?(\d+)(?:\.(\d+))?(?:\.0)?$/.exec(range) ?? [];
-    return Number(major) * 1000 + Number(minor) <= 20_019;
-  };
-  const refusing = Object.entries(locked).filter(
-    ([path, { dev, engines }]) => path !== "" && !dev && !admits(engines?.node ?? ">=0"),
-  );
-  assert.deepEqual(refusing, []);
-});

@@ -48,14 +48,14 @@ test("the list of benchmarks leaves out their libraries and child processes", ()
 });
 
 test("a mistyped name or a failed installation is an error", () => {
-  const install = ["--import", "tsx", "scripts/install-programs.ts"];
+  const install = ["scripts/install-programs.ts"];
   for (const [args, message] of [
     [["scripts/bench.mjs", "nonesuch"], /unknown benchmark "nonesuch"/],
     [["scripts/test.mjs", "nonesuch"], /no test file .* matches "nonesuch"/],
     [["scripts/test.mjs", "--background=nonesuch"], /takes "all" or "none"/],
     [["scripts/test-file.mjs", "nonesuch.test.ts"], /expected one existing file/],
-    [["--import", "tsx", "scripts/test-cluster.mjs", "nonesuch"], /"nonesuch" .* matches no test file/],
-    [["--import", "tsx", "scripts/test-cluster.mjs"], /this machine cannot run a node: \w/],
+    [["scripts/test-cluster.mjs", "nonesuch"], /"nonesuch" .* matches no test file/],
+    [["scripts/test-cluster.mjs"], /this machine cannot run a node: \w/],
     [["scripts/test.mjs", "cluster/kubeadm"], /no test file of the quick or long tier/],
     [[...install, "nonesuch"], /unknown group "nonesuch"/],
     [[...install, "raft-source"], /cannot install raft-source: .*\bgo\b/],

@@ -18,7 +18,7 @@ test("the build tools are installed in production mode too, and where only the o
   const link = { resolved: "compiler", link: true, dev: true };
   const packages = { "": project, compiler: { ...compiler, dev: true }, "node_modules/typescript": link };
   write("package-lock.json", { name: "clone", version: "1.0.0", lockfileVersion: 3, requires: true, packages });
-  cpSync("scripts/setup.mjs", join(root, "scripts/setup.mjs"));
+  for (const file of ["scripts/setup.mjs", "scripts/node-version.mjs"]) cpSync(file, join(root, file));
   const run = (program: string, args: readonly string[]): void => {
     const ran = spawnSync(program, args, {
       cwd: root,

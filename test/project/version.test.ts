@@ -58,11 +58,7 @@ test("the release command refuses wrong arguments", () => {
   ] as const) {
     // With an empty PATH, nothing can be built.
     const options = { cwd: repository, encoding: "utf8", env: { PATH: "" } } as const;
-    const { status, stderr } = spawnSync(
-      process.execPath,
-      ["--import=tsx", "scripts/release/main.ts", ...args],
-      options,
-    );
+    const { status, stderr } = spawnSync(process.execPath, ["scripts/release/main.ts", ...args], options);
     assert.match(stderr, message);
     assert.equal(status, 1);
   }

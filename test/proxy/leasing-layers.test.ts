@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
-import { deferred } from "../../src/base/deferred.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
@@ -107,7 +106,7 @@ test("the owners of all keys in a range are asked to release them together befor
   const names = Array.from({ length: 20 }, (_, i) => `many${i}`);
   // If the owners were asked one at a time, they would own the first keys again before the last was released.
   let asked = 0;
-  const together = deferred();
+  const together = Promise.withResolvers<void>();
   const txnGate = async (): Promise<void> => {
     if (++asked === names.length) together.resolve();
     await together.promise;

@@ -1,7 +1,7 @@
 /**
  * Writes random interaction scripts with our output as the expected one, for etcd-io/raft's own runner to check:
  *
- *   node --import tsx test/raft/random-scripts.ts DIR [count] [first seed]
+ *   node test/raft/random-scripts.ts DIR [count] [first seed]
  *
  * DIR is the testdata directory of a copy of etcd-io/raft v3.7.0 in which election timeouts are not random
  * (globalRand.Intn returns 0); `go test -run TestInteraction .` there then compares every log line, message and Ready.

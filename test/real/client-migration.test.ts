@@ -24,7 +24,7 @@ test("a program prints the same output with etcd3 and with this client", { skip,
     const [, after] = /^```ts\n([\s\S]*?)^```$/m.exec(section)!;
     symlinkSync(packages, join(folder.path, "node_modules"));
     const client = JSON.stringify(join(repository, "dist/client/index.js"));
-    const compiled = transformSync(after!, { loader: "ts", format: "esm", target: "node20" }).code;
+    const compiled = transformSync(after!, { loader: "ts", format: "esm", target: "node26" }).code;
     const programs = { etcd3: before!, ours: compiled.replaceAll('"etcd-ts/client"', client) };
     const printed = Object.entries(programs).map(([name, code]) => {
       const path = join(folder.path, `${name}.mjs`);

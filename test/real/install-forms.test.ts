@@ -23,7 +23,14 @@ function machine(t: TestContext): { clone: string; shell: (line: string) => Spaw
   const { path, remove } = temporaryFolder("install");
   t.after(remove);
   const clone = join(path, "clone");
-  for (const file of [".gitignore", ".npmrc", "scripts/npm-prepare.mjs", "scripts/setup.mjs", "scripts/repository.mjs"])
+  for (const file of [
+    ".gitignore",
+    ".npmrc",
+    "scripts/npm-prepare.mjs",
+    "scripts/node-version.mjs",
+    "scripts/setup.mjs",
+    "scripts/repository.mjs",
+  ])
     cpSync(join(repository, file), join(clone, file));
   const manifest = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as object;
   for (const [file, content] of Object.entries({

@@ -46,9 +46,6 @@ const { EtcdError } = require("etcd-ts/client");
 import("etcd-ts/client").then((client) => console.log("hello", client.EtcdError === EtcdError));
 `;
 
-/** Other versions of Node to try: paths of programs, with colons between them. */
-const OTHER_NODES = (process.env.ETCD_TS_NODES ?? "").split(":").filter((path) => path !== "");
-
 const skip = existsSync(join(repository, "dist/cli/etcd.js")) ? false : "dist/ is not built";
 
 test("the packed package works in an empty folder", { skip, timeout: 300_000 }, () => {
@@ -88,12 +85,11 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
     writeFileSync(join(folder.path, "both.cjs"), BOTH_KINDS_PROGRAM);
     // Jest's require() takes no ES modules either.
     const runs = [["user.mjs"], ["user.cjs"], ["--no-experimental-require-module", "user.cjs"], ["both.cjs"]];
-    for (const node of [process.execPath, ...OTHER_NODES])
-      for (const args of runs) {
-        const ran = spawnSync(node, args, { cwd: folder.path, encoding: "utf8" });
-        // Not even a warning.
-        assert.deepEqual([ran.stderr, ran.stdout, ran.status], ["", "hello true\n", 0], `${node} ${args.join(" ")}`);
-      }
+    for (const args of runs) {
+      const ran = spawnSync(process.execPath, args, { cwd: folder.path, encoding: "utf8" });
+      // Not even a warning.
+      assert.deepEqual([ran.stderr, ran.stdout, ran.status], ["", "hello true\n", 0], args.join(" "));
+    }
 
     writeFileSync(join(folder.path, "user.ts"), USER_PROGRAM);
     writeFileSync(join(folder.path, "user.cts"), COMMONJS_PROGRAM.replace(/const (.*) = require\((.*)\);/g, importOf));

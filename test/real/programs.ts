@@ -159,9 +159,6 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     packages: ["kubernetes-server=1.34.0"],
   },
   coredns: { from: "conda-forge", folder: cache("coredns"), packages: ["coredns=1.8.4"] },
-  "node-20": { from: "npm", folder: cache("nodes/20"), packages: [`${NODE_PACKAGE}@20.19.6`] },
-  "node-22": { from: "npm", folder: cache("nodes/22"), packages: [`${NODE_PACKAGE}@22.24.0`] },
-  "node-24": { from: "npm", folder: cache("nodes/24"), packages: [`${NODE_PACKAGE}@24.24.0`] },
   "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
   azurite: { from: "npm", folder: cache("azurite"), packages: ["azurite@3.38.0"] },
   etcd3: { from: "npm", folder: cache("etcd3"), packages: ["etcd3@1.1.2"] },
@@ -192,7 +189,6 @@ export function exposePrograms(): void {
   ];
   env["PATH"] = [...new Set(path)].join(delimiter);
   env["ETCD_TS_ETCD3"] ??= cache("etcd3");
-  env["ETCD_TS_NODES"] ??= otherNodes().join(delimiter);
   // All Go builds use the same settings, so that they share Go's build cache.
   env["CGO_ENABLED"] = "0";
   if (!env["GOFLAGS"]?.includes("-trimpath")) env["GOFLAGS"] = `${env["GOFLAGS"] ?? ""} -trimpath -buildvcs=false`;
@@ -206,11 +202,9 @@ export function goEnvironment(module: string): NodeJS.ProcessEnv {
   return module.startsWith("tools/etcd") ? { ...process.env, GOTOOLCHAIN: "go1.26.10" } : process.env;
 }
 
-/** The installed Node.js programs of the table, oldest first. */
-export function otherNodes(): string[] {
-  return Object.values(PROGRAMS)
-    .flatMap((group) => (group.from === "npm" ? [join(group.folder, "node_modules", NODE_PACKAGE, "bin/node")] : []))
-    .filter(existsSync);
+/** The pinned Node.js, which the executable embeds, or undefined if it is not installed. */
+export function releaseNode(): string | undefined {
+  return [cache(`nodes/26/node_modules/${NODE_PACKAGE}/bin/node`)].find(existsSync);
 }
 
 /** The path of a program in the PATH. */

@@ -1,5 +1,5 @@
 /**
- * Records what real etcdctl prints for the scenario against real etcd: `node --import tsx test/real/record-etcdctl.ts`.
+ * Records what real etcdctl prints for the scenario against real etcd: `node test/real/record-etcdctl.ts`.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * Runs the cases of test/cli/flag-cases.ts with a real etcd and writes test/golden/flags.golden.json:
  *
- *   ETCD_TS_REFERENCE=<folder with the program etcd> node --import tsx test/real/record-flags.ts
+ *   ETCD_TS_REFERENCE=<folder with the program etcd> node test/real/record-flags.ts
  *
  * For a refused case it records the exit status, the first line that is not JSON (without Go-specific parts), and the
  * log lines without time and caller. For an accepted case it records the fields of "starting an etcd server", and then

@@ -2,7 +2,7 @@
  * Records test/golden/membership-auth.golden.json: what a real etcd wrote while its members, alarms and auth data
  * changed.
  *
- * usage: node --import tsx test/real/record-membership-auth.ts
+ * usage: node test/real/record-membership-auth.ts
  * Needs etcd, etcdctl and bbolt in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  *
  * The file holds the WAL entries of the first member in order (type 0 = InternalRaftRequest, 1 = ConfChange), the small

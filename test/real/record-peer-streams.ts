@@ -2,7 +2,7 @@
  * Records test/golden/peer-streams.golden.json: the peer traffic of real members while a leader is elected, keys are
  * written and a new learner receives a snapshot. A proxy in front of each member's peer listener captures the bytes.
  *
- * usage: node --import tsx test/real/record-peer-streams.ts
+ * usage: node test/real/record-peer-streams.ts
  * Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  *
  * The file holds request and response heads as text, and the bodies of streams and posts in hex. Streams are stored
@@ -42,11 +42,11 @@ async function proxy(name: string, target: number): Promise<number> {
     const behind = connect(target, "127.0.0.1");
     const connection: Connection = { to: name, sent: [], received: [] };
     connections.push(connection);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       connection.sent.push(chunk);
       behind.write(chunk);
     });
-    behind.on("data", (chunk) => {
+    behind.on("data", (chunk: Buffer) => {
       connection.received.push(chunk);
       socket.write(chunk);
     });

@@ -1,5 +1,5 @@
 /**
- * Records test/golden/permission-matrix.golden.json from the real etcd: `node --import tsx
+ * Records test/golden/permission-matrix.golden.json from the real etcd: `node
  * test/real/record-permission-matrix.ts`.
  */
 import { writeFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
  * Runs the cases of test/cli/proxy-cases.ts with a real etcd and writes test/golden/proxy.golden.json:
  *
- *   ETCD_TS_REFERENCE=<folder with the program etcd> node --import tsx test/real/record-proxy.ts
+ *   ETCD_TS_REFERENCE=<folder with the program etcd> node test/real/record-proxy.ts
  *
  * Of each it keeps the exit status, stdout, the text on stderr that is no log line, and the log lines without time and
  * caller. The resolver of the machine, which Go names in its texts, is left out.

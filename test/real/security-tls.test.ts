@@ -131,7 +131,7 @@ interface Node {
   readonly log: string;
 }
 
-const OURS = [process.execPath, "--import", "tsx", join(repository, "src/cli/etcd.ts")];
+const OURS = [process.execPath, join(repository, "src/cli/etcd.ts")];
 
 async function plan(name: string, kind: "ours" | "real", prefix: string): Promise<Node> {
   const client = `http://127.0.0.1:${await freePort()}`;

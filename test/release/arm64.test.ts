@@ -78,9 +78,8 @@ test("arm64 serves puts and a watch, restarts after a stop and a kill, and loads
   ask(member, "user", "add", "root:secret");
   ask(member, "auth", "enable");
   assert.equal(ask(member, "--user=root:secret", "put", "a", "b"), "OK\n");
-  // Without an add-on the member would fall back to JavaScript.
   const maps = readFileSync(`/proc/${member.process.pid}/maps`, "utf8");
-  for (const addon of ["crc32", "bcrypt", "ffi-rs"]) assert.ok(maps.includes(`memfd:${addon}.linux-arm64`), addon);
+  for (const addon of ["bcrypt", "ffi-rs"]) assert.ok(maps.includes(`memfd:${addon}.linux-arm64`), addon);
 });
 
 for (const [writer, reader] of [

@@ -55,7 +55,6 @@ for (const [processor, arch] of [
     const sbom = readFileSync(join(unpacked.directory, "sbom.cdx.json"), "utf8");
     assert.deepEqual(sbom.match(/(?<="name": "@(?:node-rs|yuuang)\/)[\w-]+-linux[\w-]+/g), [
       `bcrypt-linux-${arch}-gnu`,
-      `crc32-linux-${arch}-gnu`,
       `ffi-rs-linux-${arch}-gnu`,
     ]);
   });

@@ -7,7 +7,6 @@
  * over between lives.
  */
 
-import { deferred } from "../../src/base/deferred.ts";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
@@ -272,7 +271,7 @@ export class SimulatedNode {
       closed: closing.signal,
     };
     const environment = options.ports?.environment(usual) ?? usual;
-    const first = deferred<RunningMember>();
+    const first = Promise.withResolvers<RunningMember>();
     let hasStarted = false;
     this.lives++;
     this.startedMs = this.#world.now();
@@ -283,7 +282,7 @@ export class SimulatedNode {
       this.onEnd?.(this.end);
     };
     const launch = async (plan: LaunchPlan): Promise<MemberRun> => {
-      const ended = deferred<Error>();
+      const ended = Promise.withResolvers<Error>();
       this.#onMemberEnd = (reason) => {
         this.end = reason;
         if (options.ports === undefined) this.onEnd?.(reason);

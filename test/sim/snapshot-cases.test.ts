@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { deferred } from "../../src/base/deferred.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { Bucket } from "../../src/core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
@@ -309,7 +308,7 @@ test("a downgrade is validated against the snapshot that arrived while it waited
 
 test("a stop waits for a snapshot that is being saved", async (t) => {
   const { cluster, leader } = await clusterOf(1, 1, { snapshotCount: 5 });
-  const saved = deferred<void>();
+  const saved = Promise.withResolvers<void>();
   const save = t.mock.method(leader.running!.member.snapshotFiles, "save", () => saved.promise);
   for (let i = 0; i < 6; i++) await put(cluster, leader, "key", "value");
   assert.ok(await cluster.runUntil(() => save.mock.callCount() > 0, 5000));

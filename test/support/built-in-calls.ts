@@ -1,5 +1,5 @@
 /**
- * Counts the work done inside the built-in methods of arrays, maps and sets. Node 20's mocks cannot do that: they
+ * Counts the work done inside the built-in methods of arrays, maps and sets. Node's mocks cannot do that: they
  * reject arrays, and do not restore methods with symbol keys.
  */
 

@@ -74,7 +74,7 @@ export class CutProxy {
 }
 
 /**
- * Resets a connection. One that is shutting down is closed instead: Node 20 would never release it, and the process
+ * Resets a connection. One that is shutting down is closed instead: Node might never release it, and the process
  * would spin on exit.
  */
 export function breakOff(socket: Socket): void {

@@ -1,7 +1,7 @@
 // Tests read files of these modules and compile nothing. Do not run `go mod tidy`, which would remove both.
 module etcd-ts/tools/kubernetes-1.36
 
-go 1.26.0
+go 1.27.0
 
 require (
 	k8s.io/api v0.36.0

@@ -5,10 +5,10 @@ runs:
   steps:
     - uses: actions/setup-node@v4
       with:
-        node-version: 20
+        node-version: 26
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache-dependency-path: tools/*/go.sum
     - uses: mamba-org/setup-micromamba@v2
       with:

@@ -28,8 +28,8 @@ function scanAll(text: string, chunkBytes: number): { values: string[]; end: str
   }
 }
 
-test("the scanner finds a stream's values wherever the chunk boundaries are", () => {
-  fc.assert(
+test("the scanner finds a stream's values wherever the chunk boundaries are", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.json(), fc.constantFrom("12", "-0.5e+7", "true", "null", '"\\u00e4\\n"')), { maxLength: 4 }),
       fc.integer({ min: 1, max: 9 }),
@@ -40,9 +40,9 @@ test("the scanner finds a stream's values wherever the chunk boundaries are", ()
   );
 });
 
-test("the scanner accepts exactly what JSON.parse accepts", () => {
+test("the scanner accepts exactly what JSON.parse accepts", async () => {
   const alphabet = ["{", "}", "[", "]", ":", ",", '"', "a", "\\", "1", "0", "-", ".", "e", "true", "null", " "];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...alphabet), { minLength: 1, maxLength: 8 }), (parts) => {
       const text = parts.join("");
       let isJson = true;

@@ -64,7 +64,7 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
 
 /**
  * Encrypts or decrypts bytes through age's streams. Given an array, age would use `Response`, which loads Node's HTTP
- * client. On Node 20 and 22, that ends a process without WebAssembly, as under `--jitless`.
+ * client.
  */
 export async function throughStream(
   bytes: Uint8Array,

@@ -15,7 +15,7 @@ const FACTS: RevisionFacts = {
 };
 const revisions = fc.oneof(fc.nat(10), fc.integer({ min: 0, max: 1e13 }));
 
-test("a restore either compacts the revision at which a watcher resumes, or names an amount that does", () => {
+test("a restore either compacts the revision at which a watcher resumes, or names an amount that does", async () => {
   const facts = fc.record({
     latest: revisions,
     localSeen: revisions,
@@ -23,7 +23,7 @@ test("a restore either compacts the revision at which a watcher resumes, or name
     peers: fc.constantFrom("none" as const, "told" as const, "independent" as const),
     nowMs: fc.constantFrom(0, NOW_MS, 8e15),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(facts, (some) => {
       const { amount, needed } = chooseBump({ ...some, sourceSeen: some.latest });
       const revision = some.latest + (needed ?? amount);
@@ -34,8 +34,8 @@ test("a restore either compacts the revision at which a watcher resumes, or name
   );
 });
 
-test("independent members get the same amount whatever their clocks and old data are", () => {
-  fc.assert(
+test("independent members get the same amount whatever their clocks and old data are", async () => {
+  await fc.assert(
     fc.property(revisions, fc.nat(), (localSeen, ms) => {
       assert.equal(chooseBump({ ...FACTS, peers: "independent", localSeen, nowMs: NOW_MS + ms }).amount, 1e9);
     }),

@@ -5,7 +5,7 @@
 
 import { Agent, type ClientRequest } from "node:http";
 import type { Socket } from "node:net";
-import tls, { type ConnectionOptions, connect, createSecureContext } from "node:tls";
+import { type ConnectionOptions, connect, createSecureContext, getCACertificates } from "node:tls";
 import type { AgentConnectOpts } from "agent-base";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -36,7 +36,7 @@ export async function s3Agents(
   env: NodeJS.ProcessEnv,
 ): Promise<{ readonly store: Agents; readonly credentials: Agents }> {
   const ca = caFile ? readAuthorities(caFile) : undefined;
-  const others = ca ? { secureContext: createSecureContext({ ca: [...defaultAuthorities(env), ca] }) } : {};
+  const others = ca ? { secureContext: createSecureContext({ ca: [...getCACertificates(), ca] }) } : {};
   const isDirect = exclusions(env.NO_PROXY || env.no_proxy || "", { loopbackBits: 32 });
   const agents = async (target: Trust): Promise<Agents> => ({
     httpsAgent:
@@ -144,16 +144,5 @@ function readAuthorities(path: string): string {
     return pem;
   } catch (error) {
     throw new ToolError(`cannot use the CA file ${path}: ${reasonOf(error)}`);
-  }
-}
-
-/** Returns the CAs that Node trusts without a `ca` option. Before Node 22.15, only the bundled CAs can be listed. */
-function defaultAuthorities({ NODE_EXTRA_CA_CERTS: extraFile }: NodeJS.ProcessEnv): string[] {
-  const listed = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? [...tls.rootCertificates];
-  try {
-    return extraFile ? [...listed, readAuthorities(extraFile)] : listed;
-  } catch {
-    // Ignore an unusable NODE_EXTRA_CA_CERTS. Node has already warned about it, and ignores it too.
-    return listed;
   }
 }

@@ -101,7 +101,7 @@ class WriterThread {
       if ("warning" in message) process.emitWarning(message.warning, message.type, message.code);
       else this.#settle(message);
     });
-    worker.on("error", (error) => {
+    worker.on("error", (error: Error) => {
       reason = error.message;
     });
     worker.on("exit", () => {
@@ -126,12 +126,10 @@ class WriterThread {
 function workerSource(): string {
   const sea = process.getBuiltinModule("node:sea");
   if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
-  const here = fileURLToPath(import.meta.url);
-  // The sources were compiled file by file rather than bundled, as for the tests.
-  if (here.endsWith("worker-writer.js"))
-    return `import(${JSON.stringify(import.meta.url.replace(/worker-writer\.js$/, "worker.js"))});`;
+  // The sources run file by file rather than bundled, as in the tests.
+  const worker = import.meta.url.replace(/worker-writer(\.[jt]s)$/, "worker$1");
+  if (worker !== import.meta.url) return `import(${JSON.stringify(worker)});`;
   // `createRequire` is not imported, because webpack would remove an imported `createRequire()`.
-  const modules = process.getBuiltinModule("node:module").createRequire(here);
-  const names = here.endsWith(".ts") ? ["tsx/cjs", "./worker.ts"] : [`../${BUNDLE}`];
-  return names.map((name) => `require(${JSON.stringify(modules.resolve(name))});`).join("");
+  const modules = process.getBuiltinModule("node:module").createRequire(fileURLToPath(import.meta.url));
+  return `require(${JSON.stringify(modules.resolve(`../${BUNDLE}`))});`;
 }

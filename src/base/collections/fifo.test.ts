@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { Fifo } from "./fifo.ts";
 
-test("Fifo returns items in insertion order for any mix of pushes and shifts", () => {
-  fc.assert(
+test("Fifo returns items in insertion order for any mix of pushes and shifts", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 200 }), (pushes) => {
       const fifo = new Fifo<number>();
       const twin: number[] = [];

@@ -3,9 +3,9 @@ import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { SlicedSort } from "./sliced-sort.ts";
 
-test("SlicedSort produces the same order as a stable sort", () => {
+test("SlicedSort produces the same order as a stable sort", async () => {
   const numbers = fc.array(fc.nat({ max: 50 }), { maxLength: 6000 });
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, fc.integer({ min: 1, max: 3000 }), (values, moves) => {
       const sort = new SlicedSort(values.length, (a, b) => values[a]! - values[b]!);
       for (let i = 0; !sort.step(moves); i++) assert.ok(i < 200_000);

@@ -15,10 +15,10 @@ test("seven control characters have letter escapes, and quotes and backslashes a
   assert.deepEqual([goQuote(text), goQuoteBytes(utf8(text))], [quoted, quoted]);
 });
 
-test("goQuoteBytes() agrees with goQuote() of the decoded text", () => {
+test("goQuoteBytes() agrees with goQuote() of the decoded text", async () => {
   const characters = fc.oneof(fc.string({ unit: "binary" }), fc.constant("\ufeff")).map(utf8);
   const mixed = fc.array(fc.oneof(characters, fc.uint8Array())).map(concatBytes);
-  fc.assert(fc.property(mixed, (bytes) => assert.equal(goQuoteBytes(bytes), goQuote(rawText(bytes)))));
+  await fc.assert(fc.property(mixed, (bytes) => assert.equal(goQuoteBytes(bytes), goQuote(rawText(bytes)))));
 });
 
 test("the one-byte fast path of goQuote() agrees with the general path", () => {

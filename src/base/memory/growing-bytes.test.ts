@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 
-test("GrowingBytes holds the appended bytes minus the dropped ones, and changes neither earlier views nor a chunk's buffer", () => {
-  fc.assert(
+test("GrowingBytes holds the appended bytes minus the dropped ones, and changes neither earlier views nor a chunk's buffer", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.uint8Array(), fc.nat(12)), { size: "medium" }),
       fc.nat(100),

@@ -61,8 +61,8 @@ test("undefined fields are left out, and __proto__ is a plain key", () => {
   assert.equal(stringifyBigJson(result.value), '{"__proto__":{"polluted":true}}');
 });
 
-test("any text that JSON.parse accepts is parsed to the same value", () => {
-  fc.assert(
+test("any text that JSON.parse accepts is parsed to the same value", async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 4 }), (text) => {
       assert.deepEqual(JSON.parse(stringifyBigJson(parsed(text) as JsonValue)), JSON.parse(text));
     }),
@@ -70,7 +70,7 @@ test("any text that JSON.parse accepts is parsed to the same value", () => {
   );
 });
 
-test("any text that JSON.parse rejects is rejected", () => {
+test("any text that JSON.parse rejects is rejected", async () => {
   const bad = [
     "",
     " ",
@@ -105,7 +105,7 @@ test("any text that JSON.parse rejects is rejected", () => {
     assert.throws(() => JSON.parse(text), `JSON.parse takes ${text}`);
     assert.equal(parseBigJson(text).ok, false, text);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.json({ maxDepth: 2 }),
       fc.nat(),

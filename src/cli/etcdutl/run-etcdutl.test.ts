@@ -71,7 +71,7 @@ test("paths that are not UTF-8 keep their bytes", { skip: process.platform !== "
   // Use a shell, because Node cannot pass arguments that are not UTF-8 to a child process.
   const script = `name="$1/$(printf '\\377')"; shift; cp "\${name%/*}/snapshot.db" "$name.db" &&
     "$@" snapshot restore "$name.db" --data-dir "$name" && "$@" defrag --data-dir "$name" && test -f "$name/member/snap/db"`;
-  await promisify(execFile)("sh", ["-c", script, "sh", folder, process.execPath, "--import", "tsx", main]);
+  await promisify(execFile)("sh", ["-c", script, "sh", folder, process.execPath, main]);
 });
 
 test("status and hashkv match the server's revision and hash, and leave the file unchanged", async () => {

@@ -13,11 +13,6 @@ const MFD_CLOEXEC = 1;
 /** RTLD_LAZY and RTLD_NODELETE. The add-on of ffi-rs crashes if it is unloaded when a worker thread exits. */
 const DLOPEN_FLAGS = 0x1001;
 
-/** The part of `node:ffi` that is used here. */
-interface Ffi {
-  dlopen(library: string, signatures: object): { functions: { memfd_create(name: string, flags: number): number } };
-}
-
 const libraries = new Map<string, unknown>();
 
 export const EMBEDDED_FILES: EmbeddedFiles = {
@@ -47,7 +42,7 @@ function library(name: string): unknown {
  * read-only or mounted noexec.
  */
 function loadAddon(name: string): unknown {
-  const ffi = process.getBuiltinModule("node:ffi") as Ffi;
+  const ffi = process.getBuiltinModule("node:ffi");
   const libc = ffi.dlopen("libc.so.6", { memfd_create: { arguments: ["string", "u32"], return: "i32" } });
   // The descriptor is never closed: if another add-on reused its number, dlopen(3) would see the same path and return
   // this add-on.

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { servedClient } from "../../../test/support/served-client.ts";
-import { deferred } from "../../base/deferred.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { KeyAccess } from "../kv/key-access.ts";
 
@@ -12,7 +11,7 @@ const { etcd, client } = await servedClient();
 
 /** Resolves when the next watch is requested. That watch starts only after `meanwhile` has run. */
 function nextWatch(t: TestContext, meanwhile?: () => Promise<unknown>): Promise<void> {
-  const asked = deferred<void>();
+  const asked = Promise.withResolvers<void>();
   const { mock } = t.mock.method(
     KeyAccess.prototype,
     "watch",

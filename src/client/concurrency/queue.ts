@@ -17,7 +17,7 @@ import { toBytes } from "../kv/key-value.ts";
 import { op } from "../kv/operation.ts";
 import { compare } from "../kv/transaction.ts";
 import type { Lease } from "../lease/lease.ts";
-import { forgetAborted, whenAborted, withAnyOf } from "../listeners.ts";
+import { forgetAborted, whenAborted } from "../listeners.ts";
 
 /** How long to keep waiting for a transaction's response after the caller has aborted. */
 const GRACE_MS = 2000;
@@ -102,7 +102,8 @@ export class Queue {
    */
   async waitForHead(key: QueueKey, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     try {
-      const keyExists = await withAnyOf([signal, lease.signal], (stop) => this.#waitForPredecessors(key, stop));
+      const stop = AbortSignal.any(signal === undefined ? [lease.signal] : [signal, lease.signal]);
+      const keyExists = await this.#waitForPredecessors(key, stop);
       if (!keyExists) throw leaseLostError(lease);
       // A lease is "uncertain" once its TTL has passed without a renewal. A lock's holder is notified only at the
       // moment when that happens, so a lease that is already uncertain must be renewed before the lock is handed out.

@@ -1,7 +1,7 @@
 /** Tests round-robin, failover, the retry policy, and tokens that the server no longer knows. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer as createHttp2Server } from "node:http2";
+import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -312,7 +312,7 @@ test("a call authenticated by certificate is retried if users changed meanwhile"
   let calls = 0;
   const { code, message } = ETCD_ERRORS.AuthOldRevision;
   const server = createHttp2Server();
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     const headers = { ":status": 200, "content-type": "application/grpc" };
     if (calls++ === 0) {
       stream.respond({ ...headers, "grpc-status": code, "grpc-message": message }, { endStream: true });

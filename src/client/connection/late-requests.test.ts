@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { until } from "../../../test/support/until.ts";
-import { deferred } from "../../base/deferred.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { Queue } from "../concurrency/queue.ts";
@@ -74,7 +73,7 @@ test("a proclamation that arrives late does not replace a later one, and those o
 
 test("a proclamation does not overtake an earlier one when one between them is aborted", async (t) => {
   await using leadership = await client.election("bench").campaign("one");
-  const { promise: way, resolve: arrive } = deferred<void>();
+  const { promise: way, resolve: arrive } = Promise.withResolvers<void>();
   const { mock } = t.mock.method(Transaction.prototype, "commit");
   mock.mockImplementationOnce(function (this: Transaction) {
     return way.then(() => commit.call(this));

@@ -2,7 +2,7 @@
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import { abortedError, EtcdError, timeoutError } from "../errors.ts";
-import { forgetAborted, whenAborted, withAnyOf } from "../listeners.ts";
+import { forgetAborted, whenAborted } from "../listeners.ts";
 import type { CallOptions } from "./call-options.ts";
 
 const ATTEMPTS_MAX = 20;
@@ -53,7 +53,7 @@ export async function withTimeout<T>(
   checkedNumber("timeoutMs", timeoutMs);
   const timeout = AbortSignal.timeout(Math.max(0, Math.min(Math.ceil(timeoutMs), TIMER_MS_MAX)));
   try {
-    return await withAnyOf([signal, timeout], use);
+    return await use(signal === undefined ? timeout : AbortSignal.any([signal, timeout]));
   } catch (error) {
     const isLate =
       error instanceof EtcdError && error.kind === "Aborted" && timeout.aborted && signal?.aborted !== true;

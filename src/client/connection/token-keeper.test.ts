@@ -17,7 +17,6 @@ import { freePort } from "../../../test/support/free-port.ts";
 import { withoutLongTimers } from "../../../test/support/long-timers.ts";
 import { until } from "../../../test/support/until.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { deferred } from "../../base/deferred.ts";
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -351,7 +350,7 @@ test("entries() moves away from a member that knows no token", async (t) => {
 test("renewals move from an unresponsive member to one where their unused token has expired", async (t) => {
   let logins = 0;
   const login = (call: ServerCall): void => call.reply(AuthenticateResponse.encode({ token: `token.${logins++}` }));
-  const asked = deferred<void>();
+  const asked = Promise.withResolvers<void>();
   const silent = await played(t, {
     [AuthService.authenticate.path]: { kind: "unary", handle: (call) => void (logins === 0 && login(call)) },
     [LeaseService.leaseKeepAlive.path]: { kind: "stream", clientStreams: true, open: () => asked.resolve() },

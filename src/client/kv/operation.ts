@@ -106,8 +106,6 @@ const SORT_TARGETS: Readonly<Record<SortKey, SortTarget>> = {
 
 export function rangeRequest(prefix: KeyPrefix, selector: KeySelector, options: RangeOptions = {}): Init<RangeRequest> {
   const { sort } = options;
-  // Avoid spreading the range. Node 20 creates a new hidden class for each field after a leading spread, on every call,
-  // which costs a microsecond or more.
   const { key, rangeEnd } = prefix.range(selector);
   return {
     key,

@@ -25,7 +25,7 @@ function scan(
   }
 }
 
-test("pages cover exactly the keys of the range", () => {
+test("pages cover exactly the keys of the range", async () => {
   const key = fc.string({
     unit: fc.constantFrom("\0", "\x01", "a", "\xff", "a".repeat(511)),
     minLength: 1,
@@ -40,7 +40,7 @@ test("pages cover exactly the keys of the range", () => {
       assert.deepEqual(scan(keys, { end, limit, weight: 2000 }).read, expected);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test("the server counts each key a few times, not once for each page", () => {

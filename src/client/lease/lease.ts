@@ -180,7 +180,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
       if (sentMs >= untilMs) this.#renewalCallbacks.delete(placeName);
       callback();
     }
-    emitSafely(this, "renewed", ttlSeconds);
+    this.#emit("renewed", ttlSeconds);
   }
 
   /** @internal The time until which the lease is certainly alive, on the keeper's clock. */
@@ -192,7 +192,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   checkTime(nowMs: number): void {
     if (this.#reportedUncertain || this.isEnded || nowMs < this.#certainUntilMs) return;
     this.#reportedUncertain = true;
-    emitSafely(this, "uncertain");
+    this.#emit("uncertain");
     for (const lose of this.holders) lose();
   }
 
@@ -202,6 +202,10 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.#error = error;
     this.#lost.abort(error);
     for (const lose of this.holders) lose();
-    emitSafely(this, "lost", error);
+    this.#emit("lost", error);
+  }
+
+  #emit<Name extends keyof LeaseEventMap>(name: Name, ...args: LeaseEventMap[Name]): void {
+    emitSafely(this, name, args);
   }
 }

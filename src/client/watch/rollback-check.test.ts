@@ -2,17 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { HandClock } from "../../../test/support/fake-call.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { RangeResponse } from "../../proto/generated/rpc.ts";
 import { RollbackCheck } from "./rollback-check.ts";
 
 function setUp() {
   const clock = new HandClock();
-  const reads: Deferred<RangeResponse>[] = [];
+  const reads: PromiseWithResolvers<RangeResponse>[] = [];
   const told: string[] = [];
   const check = new RollbackCheck<string>({
     clock,
-    range: () => reads[reads.push(deferred()) - 1]!.promise,
+    range: () => reads[reads.push(Promise.withResolvers()) - 1]!.promise,
     onRollback: (watch) => void told.push(watch),
   });
   const resume = (watch: string, seen: number, created: number, knownRevision = seen): void =>

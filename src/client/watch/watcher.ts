@@ -5,7 +5,6 @@
  * Invariant: every event below `nextRevision` has been delivered or queued, and no event at or above it has.
  */
 import { EventEmitter } from "node:events";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { queueMicrotask } from "../../io/clock.ts";
 import { type Event, EventType } from "../../proto/generated/kv.ts";
 import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../proto/generated/rpc.ts";
@@ -56,7 +55,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   /** The highest revision in any create response. */
   #knownRevision: number;
   #fragments: Event[] | undefined;
-  #established: Deferred<number>;
+  #established: PromiseWithResolvers<number>;
   /** True once {@link established} has been accessed. */
   #isAwaited: boolean;
   /** The error that ended the watch, if any. */
@@ -83,7 +82,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#createdRevision = 0;
     this.#knownRevision = 0;
     this.#fragments = undefined;
-    this.#established = deferred();
+    this.#established = Promise.withResolvers();
     this.#isAwaited = false;
     this.#error = undefined;
     // Awaiting `established` is optional, so its rejection must not count as unhandled.
@@ -171,10 +170,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   #emitBatch(events: readonly WatchEvent[]): void {
     // Events that were queued when the watch ended are still emitted. But stop as soon as a listener cancels the watch.
     const wasEnded = this.isEnded;
-    emitSafely(this, "batch", { header: this.#header, events });
+    this.#emit("batch", { header: this.#header, events });
     for (const event of events) {
-      if (this.isEnded === wasEnded) emitSafely(this, "event", event);
-      if (this.isEnded === wasEnded) emitSafely(this, event.type, event);
+      if (this.isEnded === wasEnded) this.#emit("event", event);
+      if (this.isEnded === wasEnded) this.#emit(event.type, event);
     }
   }
 
@@ -201,7 +200,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     this.#carrier.remove(this);
     this.#revision = this.#knownRevision = rollback.createdRevision;
     this.#nextRevision = nextRevision;
-    emitSafely(this, "compacted", nextRevision);
+    this.#emit("compacted", nextRevision);
     if (!this.isEnded) this.#carrier.add(this);
   }
 
@@ -217,14 +216,14 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       this.#revision = revision;
     }
     this.#established.resolve(revision);
-    emitSafely(this, "connected", this.#nextRevision);
+    this.#emit("connected", this.#nextRevision);
   }
 
   /** @internal Called when the stream broke and will be reopened. */
   onDisconnected(error: EtcdError): void {
     // Drop a partly received response. The server resends all of it on the new stream.
     this.#fragments = undefined;
-    emitSafely(this, "disconnected", error);
+    this.#emit("disconnected", error);
   }
 
   /** @internal Handles a response with events, or a progress notification. */
@@ -270,7 +269,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     if (this.isEnded || revision + 1 < this.#nextRevision) return;
     this.#revision = revision;
     this.#nextRevision = revision + 1;
-    emitSafely(this, "progress", revision);
+    this.#emit("progress", revision);
   }
 
   /** @internal Called when the server cancels the watch. Returns true if the stream should create it again. */
@@ -278,7 +277,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     if (response.compactRevision !== 0) {
       if (this.#options.onCompaction === "skip") {
         this.#nextRevision = response.compactRevision;
-        emitSafely(this, "compacted", response.compactRevision);
+        this.#emit("compacted", response.compactRevision);
         return !this.isEnded;
       }
       this.fail(new WatchCompactedError(response.compactRevision));
@@ -322,8 +321,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     const error = this.#error;
     // Emitting "error" without a listener throws. That is intended if the failure would otherwise go unnoticed.
     if (error !== undefined && (this.listenerCount("error") > 0 || this.#wouldGoUnnoticed(error)))
-      emitSafely(this, "error", asEtcdError(error));
-    emitSafely(this, "end");
+      this.#emit("error", asEtcdError(error));
+    this.#emit("end");
   }
 
   /**
@@ -334,6 +333,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     const isIntended = kind === "Aborted" || kind === "ClientClosed";
     const isRejected = this.#isAwaited && this.#createdRevision === 0;
     return this.#emits && !this.#queue.isRead && !isIntended && !isRejected;
+  }
+
+  #emit<Name extends keyof WatcherEventMap>(name: Name, ...args: WatcherEventMap[Name]): void {
+    emitSafely(this, name, args);
   }
 }
 

@@ -42,8 +42,8 @@ const anyKeys = fc
   .uniqueArray(anyKey, { maxLength: 128, size: "max", selector: String })
   .map((keys) => keys.sort(compareBytes));
 
-test("lastAtOrBelow() matches a linear search from any start position, in at most twice the steps of a binary search", () => {
-  fc.assert(
+test("lastAtOrBelow() matches a linear search from any start position, in at most twice the steps of a binary search", async () => {
+  await fc.assert(
     fc.property(anyKeys, anyKey, fc.integer({ min: 0, max: 100 }), (keys, key, percent) => {
       const page = pageOf(keys);
       const expected = keys.findLastIndex((each) => compareBytes(each, key) <= 0);
@@ -54,8 +54,8 @@ test("lastAtOrBelow() matches a linear search from any start position, in at mos
   );
 });
 
-test("positionInChild() is between 0 and 1 for any key", () => {
-  fc.assert(
+test("positionInChild() is between 0 and 1 for any key", async () => {
+  await fc.assert(
     fc.property(anyKeys, anyKey, (keys, key) => {
       const page = pageOf(keys);
       for (let i = 0; i < keys.length; i++) {

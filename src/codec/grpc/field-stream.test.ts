@@ -13,7 +13,7 @@ function enveloped(message: Uint8Array): Uint8Array {
   return bytes;
 }
 
-test("FieldStream yields the same fields however the body is split into chunks", () => {
+test("FieldStream yields the same fields however the body is split into chunks", async () => {
   const messages = fc.array(
     fc.record({ remainingBytes: fc.nat(2 ** 30), blob: fc.uint8Array({ maxLength: 300, size: "max" }) }),
   );
@@ -35,7 +35,7 @@ test("FieldStream yields the same fields however the body is split into chunks",
       assert.deepEqual(found, expected);
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test("FieldStream rejects a compressed message, a fixed-size field and a field that overruns its message", () => {

@@ -38,9 +38,9 @@ function envelope(message: Uint8Array): Uint8Array {
   return out;
 }
 
-test("MessageReader returns the same messages however the bytes are split into frames", () => {
+test("MessageReader returns the same messages however the bytes are split into frames", async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 70 }), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 60 })), (list, cuts) => {
       const bytes = Buffer.concat(list.map(envelope));
       const sink = new Messages();
@@ -140,8 +140,8 @@ test("parseTimeout() accepts every unit, and rejects invalid values with grpc-go
   assert.equal(ms("-1S"), 'strconv.ParseUint: parsing "-1": invalid syntax');
 });
 
-test("a formatted timeout has at most nine characters, and is rounded up by less than one unit", () => {
-  fc.assert(
+test("a formatted timeout has at most nine characters, and is rounded up by less than one unit", async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 1e-6, max: 1e15, noNaN: true }), (timeoutMs) => {
       const text = formatTimeout(timeoutMs);
       assert.ok(text.length <= 9);
@@ -158,8 +158,8 @@ test("a formatted timeout has at most nine characters, and is rounded up by less
   assert.equal(formatTimeout(5000), "5000000u");
 });
 
-test("status messages survive percent-encoding and are printable ASCII on the wire", () => {
-  fc.assert(
+test("status messages survive percent-encoding and are printable ASCII on the wire", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "grapheme" }), (message) => {
       const wire = encodeStatusMessage(message);
       assert.match(wire, /^[ -~]*$/);
@@ -171,8 +171,8 @@ test("status messages survive percent-encoding and are printable ASCII on the wi
   assert.equal(decodeStatusMessage("%zz%41"), "%zzA");
 });
 
-test("binary headers must be base64, padded or not", () => {
-  fc.assert(
+test("binary headers must be base64, padded or not", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (raw) => {
       const base64 = Buffer.from(raw).toString("base64");
       assert.equal(binaryHeaderError("x-bin", base64), undefined);

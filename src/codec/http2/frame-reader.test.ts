@@ -50,11 +50,11 @@ function naive(bytes: Uint8Array): string[] {
   return out;
 }
 
-test("FrameReader delivers the same frames however the bytes are split into chunks", () => {
+test("FrameReader delivers the same frames however the bytes are split into chunks", async () => {
   const anyFrame = fc
     .tuple(fc.nat({ max: 12 }), fc.nat({ max: 255 }), fc.nat({ max: 0x7fffffff }), fc.uint8Array({ maxLength: 50 }))
     .map(([type, flags, streamId, payload]) => frame(type, flags, streamId, payload));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyFrame, { maxLength: 20 }), fc.array(fc.integer({ min: 1, max: 40 })), (frames, cuts) => {
       const bytes = Buffer.concat(frames);
       const collector = new Collector();
@@ -92,14 +92,14 @@ test("an oversized frame is rejected from its header alone, even if the header i
   }
 });
 
-test("arbitrary input yields frames or a rejection, and at most one maximum-size frame is buffered", () => {
+test("arbitrary input yields frames or a rejection, and at most one maximum-size frame is buffered", async () => {
   // Nearly every random length is rejected. So these parts declare a length near the limit, and have that many bytes.
   const framed = fc
     .uint8Array({ minLength: 6, maxLength: 6 + 66 })
     .map((rest) => Uint8Array.of(0, 0, rest.length - 6, ...rest));
   const part = fc.oneof({ weight: 10, arbitrary: framed }, fc.uint8Array({ maxLength: 300 }));
   let frames = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 40 }), fc.integer({ min: 1, max: 300 }), (parts, size) => {
       const all = Buffer.concat(parts);
       const chunks: Uint8Array[] = [];

@@ -113,7 +113,7 @@ test("HpackEncoder writes the requests of RFC 7541 C.4 byte for byte", () => {
   });
 });
 
-test("every one of the 256 byte values survives Huffman coding, alone and in any mixture", () => {
+test("every one of the 256 byte values survives Huffman coding, alone and in any mixture", async () => {
   const round = (text: string): string => {
     const coded = new Uint8Array(huffmanLength(text));
     assert.equal(huffmanEncode(text, coded, 0), coded.length);
@@ -122,7 +122,7 @@ test("every one of the 256 byte values survives Huffman coding, alone and in any
     return Buffer.from(out.subarray(0, length)).toString("latin1");
   };
   for (let i = 0; i < 256; i++) assert.equal(round(String.fromCharCode(i)), String.fromCharCode(i));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (raw) => {
       const text = Buffer.from(raw).toString("latin1");
       assert.equal(round(text), text);
@@ -152,8 +152,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ tableBytes: fc.constantFrom(0, 40, 100, 300, 4096, 65536) }) },
 );
 
-test("header lists round-trip through HpackEncoder and HpackDecoder, across evictions and table size changes", () => {
-  fc.assert(
+test("header lists round-trip through HpackEncoder and HpackDecoder, across evictions and table size changes", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const encoder = new HpackEncoder(4096);
       const decoder = new HpackDecoder(4096);
@@ -170,9 +170,9 @@ test("header lists round-trip through HpackEncoder and HpackDecoder, across evic
   );
 });
 
-test("a prepared block decodes to the same list after other blocks have changed the table", () => {
+test("a prepared block decodes to the same list after other blocks have changed the table", async () => {
   const prepared = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(prepared, fc.array(fc.array(field, { maxLength: 6 }), { maxLength: 60 }), (picks, others) => {
       const encoder = new HpackEncoder(400);
       const decoder = new HpackDecoder(4096);
@@ -266,7 +266,7 @@ test("thousands of references to one large entry (an HPACK bomb) yield no more t
   assert.ok(fields.length <= (2 * 65536) / 933);
 });
 
-test("random and mutated blocks never throw, and never grow the table beyond its limit", () => {
+test("random and mutated blocks never throw, and never grow the table beyond its limit", async () => {
   const good = VECTORS.flatMap((v) => v.blocks.map((hex) => [...bytes(hex)]));
   const mutated = fc
     .tuple(fc.constantFrom(...good), fc.array(fc.tuple(fc.nat({ max: 200 }), fc.nat({ max: 255 })), { maxLength: 4 }))
@@ -275,7 +275,7 @@ test("random and mutated blocks never throw, and never grow the table beyond its
       for (const [at, value] of changes) out[at % out.length] = value;
       return out;
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(mutated, fc.uint8Array({ maxLength: 120 })), { maxLength: 20 }), (blocks) => {
       const decoder = new HpackDecoder(512);
       for (const block of blocks) {

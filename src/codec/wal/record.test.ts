@@ -101,8 +101,8 @@ describe("RecordEncoder", () => {
     );
   });
 
-  it("matches the reference encoder, and the decoder reads its output in slices of any size", () => {
-    fc.assert(
+  it("matches the reference encoder, and the decoder reads its output in slices of any size", async () => {
+    await fc.assert(
       fc.property(
         fc.array(item, { maxLength: 30 }),
         fc.array(fc.nat(700), { minLength: 1, maxLength: 5 }),
@@ -173,7 +173,7 @@ describe("RecordEncoder", () => {
 });
 
 describe("RecordDecoder", () => {
-  it("neither hangs nor throws on arbitrary input, and never reports a record beyond its end", () => {
+  it("neither hangs nor throws on arbitrary input, and never reports a record beyond its end", async () => {
     // Random bytes already fail at the first frame length. A valid WAL with a few corrupt bytes, truncated anywhere,
     // reaches the later checks.
     const damaged = fc
@@ -195,7 +195,7 @@ describe("RecordDecoder", () => {
       });
     let records = 0;
     const reasons = new Set<string | undefined>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 2000 }), damaged), fc.nat(100), (file, slice) => {
         const read = decodeAll(file, () => slice);
         assert.ok(read.offset <= file.length);

@@ -8,8 +8,8 @@ import { AuthUserAddRequest, PutRequest } from "../../proto/generated/rpc.ts";
 import { allocate } from "../../proto/slab.ts";
 import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-request.ts";
 
-test("an embedded request equals the generated encoding and reads back the same", () => {
-  fc.assert(
+test("an embedded request equals the generated encoding and reads back the same", async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 40 }),
       fc.uint8Array({ maxLength: 300 }),

@@ -106,7 +106,7 @@ function holds({ key, rangeEnd }: Range, candidate: Uint8Array): boolean {
   return (rangeEnd.length === 1 && rangeEnd[0] === 0) || compareBytes(candidate, rangeEnd) < 0;
 }
 
-test("PermittedRanges agrees with a check of every key", () => {
+test("PermittedRanges agrees with a check of every key", async () => {
   const key = fc.constantFrom(...KEYS);
   const anyRange = fc
     .record({ key, rangeEnd: fc.oneof(key, fc.constantFrom(new Uint8Array(0), Uint8Array.of(0))) })
@@ -114,7 +114,7 @@ test("PermittedRanges agrees with a check of every key", () => {
   // Probes up to one byte longer than the keys. If two sets of ranges differ, they differ on one of these.
   const candidates = [...keysUpTo(4), BEYOND];
   let covered = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyRange, { maxLength: 6 }), anyRange, (granted, asked) => {
       const expected = candidates.every((c) => !holds(asked, c) || granted.some((each) => holds(each, c)));
       if (expected) covered++;
@@ -138,13 +138,13 @@ test("the ranges of a user with two roles of 100,000 permissions each are built 
   assert.ok(cpuMs() - startMs < 5000);
 });
 
-test("KeyIntervals covers a key exactly when one of its intervals does", () => {
+test("KeyIntervals covers a key exactly when one of its intervals does", async () => {
   const name = fc.string({ unit: fc.constantFrom("a", "b", "c", "\0"), maxLength: 3 });
   const range = fc.tuple(
     name.map((text) => `a${text}`),
     fc.oneof(fc.constant(""), name),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 12 }), fc.array(name), (ranges, names) => {
       const intervals = new KeyIntervals();
       for (const [begin, end] of ranges) intervals.add(begin, end || undefined);

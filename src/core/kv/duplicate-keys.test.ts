@@ -40,9 +40,9 @@ function anyOps(depth: number): fc.Arbitrary<RequestOp[]> {
   return fc.array(fc.oneof(...kinds), { maxLength: 3 });
 }
 
-test("hasDuplicateKey() agrees with a comparison of all pairs", () => {
+test("hasDuplicateKey() agrees with a comparison of all pairs", async () => {
   let duplicates = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyOps(3), (ops) => {
       const expected = naive(ops);
       assert.equal(hasDuplicateKey(ops), expected);

@@ -1,7 +1,7 @@
 /**
  * Compares the store and request execution with a naive reference model over 100,000 random operations. Every response
  * must match byte for byte, and every event field for field.
- * Replay: SEED=<number> node --import tsx --test src/core/kv/kv-model.test.ts
+ * Replay: SEED=<number> node --test src/core/kv/kv-model.test.ts
  */
 
 import assert from "node:assert/strict";

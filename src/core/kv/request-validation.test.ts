@@ -74,7 +74,7 @@ test("a put needs a key, and cannot both set and ignore its value or lease", () 
   );
 });
 
-test("validating an encoded put gives the same result as validating the decoded put", () => {
+test("validating an encoded put gives the same result as validating the decoded put", async () => {
   const puts = fc.record({
     key: fc.uint8Array({ maxLength: 3 }),
     value: fc.uint8Array({ maxLength: 200 }),
@@ -83,7 +83,7 @@ test("validating an encoded put gives the same result as validating the decoded 
     ignoreValue: fc.boolean(),
     ignoreLease: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(puts, fc.boolean(), (fields, extra) => {
       const request = PutRequest.create(fields);
       // Append an unknown field.

@@ -10,7 +10,7 @@ export const FAILURE_TAG = 0x1a;
 /** Tag of the nested transaction in a RequestOp. */
 const REQUEST_TXN_TAG = 0x22;
 
-/** Heap size of one decoded operation or compare, measured on Node 20. */
+/** Heap size of one decoded operation or compare, as measured. */
 const OPERATION_BYTES = 336;
 
 /** The memory of a decoded transaction, excluding its keys and values, which are views into the message. */

@@ -28,7 +28,7 @@ function checkedSort(values: readonly Buffer[], sign: 1 | -1 = 1, wanted = value
 const valuesOf = (count: number, textOf: (i: number) => string): Buffer[] =>
   Array.from({ length: count }, (_, i) => Buffer.from(textOf(i)));
 
-test("values are sorted correctly wherever they differ or end, and equal values keep their order", () => {
+test("values are sorted correctly wherever they differ or end, and equal values keep their order", async () => {
   // Lengths around the sizes of the first two sort windows.
   const length = fc.constantFrom(1, 15, 16, 17, 63, 64, 65, 1024);
   const run = fc.tuple(length, fc.constantFrom(0, 1, 255)).map(([bytes, byte]) => Buffer.alloc(bytes, byte));
@@ -37,7 +37,7 @@ test("values are sorted correctly wherever they differ or end, and equal values 
   const sorts = fc.property(values, fc.constantFrom(1, -1), fc.nat(), (all, sign, some) => {
     for (const wanted of [1, 1 + (some % all.length), all.length]) checkedSort(all, sign, wanted);
   });
-  fc.assert(sorts, { numRuns: 300 });
+  await fc.assert(sorts, { numRuns: 300 });
 });
 
 test("values that are equal, or differ only at their end, are read once and not kept in memory", () => {

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
 
-test("DueHeap returns the timers in order after any sequence of reschedules and removals", () => {
-  fc.assert(
+test("DueHeap returns the timers in order after any sequence of reschedules and removals", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.integer({ min: -1, max: 30 })), { maxLength: 200 }), (moves) => {
       const heap = new DueHeap<number>();
       const timers = Array.from({ length: 21 }, (_, i) => new DueTimer(i));

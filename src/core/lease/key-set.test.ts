@@ -45,11 +45,11 @@ function compare(random: SeededRandom, keyOf: (i: number) => string, keys: numbe
 }
 
 for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
-  test(`a KeySet and KeyLeases hold the same ${shape} keys as a Map, and iterators and snapshots survive changes`, () => {
+  test(`a KeySet and KeyLeases hold the same ${shape} keys as a Map, and iterators and snapshots survive changes`, async () => {
     const property = fc.property(fc.noShrink(fc.integer()), (seed) => {
       for (const keys of [10, 30, 1500]) compare(new SeededRandom(seed), keyOf, keys);
     });
-    fc.assert(property, { numRuns: 1 });
+    await fc.assert(property, { numRuns: 1 });
   });
 }
 

@@ -23,8 +23,8 @@ const step = fc.oneof(
   fc.record({ do: fc.constant("reopen" as const) }),
 );
 
-test("the lessor agrees with a naive list of leases", () => {
-  fc.assert(
+test("the lessor agrees with a naive list of leases", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const backend = new MemoryBackend();
       let lessor = new Lessor({ backend, minTtlSeconds: 2 });
@@ -149,6 +149,6 @@ test("the lessor agrees with a naive list of leases", () => {
       for (const l of twin) lessor.revoke(l.id);
       assert.equal(waiting, 0);
     }),
-    { numRuns: 400, includeErrorInReport: true },
+    { numRuns: 400 },
   );
 });

@@ -163,13 +163,13 @@ class Comparison {
 }
 
 for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
-  test(`the index agrees with its reference on ${shape} keys, also when revisions exceed 32 bits`, () => {
+  test(`the index agrees with its reference on ${shape} keys, also when revisions exceed 32 bits`, async () => {
     const property = fc.property(fc.noShrink(fc.integer()), (seed) => {
       for (const firstRevision of [2, 2 ** 31 - 3000, 2 ** 52]) {
         const comparison = new Comparison(new SeededRandom(seed + (firstRevision % 97)), keyOf, firstRevision);
         for (let round = 0; round < ROUNDS; round++) comparison.round();
       }
     });
-    fc.assert(property, { numRuns: 1 });
+    await fc.assert(property, { numRuns: 1 });
   });
 }

@@ -54,9 +54,9 @@ const changes = fc.array(fc.record({ key: fc.integer({ min: 0, max: 1500 }), put
 /** Deletes enough adjacent keys to empty whole blocks. */
 const neighboursGone = Array.from({ length: 500 }, (_, i) => ({ key: 1000 + i, put: false }));
 
-test("collect() and count() agree with a naive reference at every revision, whole and in slices", () => {
-  fc.assert(
-    fc.property(changes, fc.integer({ min: 1, max: 700 }), fc.infiniteStream(fc.nat()), (ops, slice, random) => {
+test("collect() and count() agree with a naive reference at every revision, whole and in slices", async () => {
+  await fc.assert(
+    fc.property(changes, fc.integer({ min: 1, max: 700 }), fc.iterator(fc.nat()), (ops, slice, random) => {
       const index = new KeyIndex();
       const twin = new Twin();
       let revision = 1;
@@ -91,9 +91,9 @@ test("collect() and count() agree with a naive reference at every revision, whol
   );
 });
 
-test("a sliced scan finds the keys of its revision in order, however many keys are added between slices", () => {
+test("a sliced scan finds the keys of its revision in order, however many keys are added between slices", async () => {
   const batches = fc.array(fc.array(fc.nat(99_999), { maxLength: 300 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, batches, fc.integer({ min: 1, max: 700 }), (before, meanwhile, slice) => {
       const index = new KeyIndex();
       let revision = 1;

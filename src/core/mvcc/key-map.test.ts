@@ -3,12 +3,12 @@ import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { KeyMap, shardOf } from "./key-map.ts";
 
-test("a KeyMap has the same contents as a Map", () => {
+test("a KeyMap has the same contents as a Map", async () => {
   const changes = fc.array(fc.record({ key: fc.nat(230), value: fc.option(fc.nat()) }), {
     maxLength: 500,
     size: "medium",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (all) => {
       const [map, twin] = [new KeyMap<number>(), new Map<string, number>()];
       for (const { key, value } of all) {

@@ -25,10 +25,10 @@ const kvs = fc.record({
   lease: fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })),
 });
 
-test("encoded entries equal those of the generated codec, and are read back", () => {
+test("encoded entries equal those of the generated codec, and are read back", async () => {
   const slab = new ByteSlab();
   const reader = new KeyValueReader();
-  fc.assert(
+  await fc.assert(
     fc.property(kvs, fc.boolean(), (kv, inSlab) => {
       const { key, createRevision, modRevision, version, value, lease } = kv;
       const from = inSlab ? slab : undefined;
@@ -52,13 +52,13 @@ test("encoded entries equal those of the generated codec, and are read back", ()
   );
 });
 
-test("random bytes never make the reader crash or read past their end", () => {
+test("random bytes never make the reader crash or read past their end", async () => {
   const reader = new KeyValueReader();
   // Uniformly random bytes rarely form an entry with a key or value, so prefer tags, short lengths and long varints.
   const likely = fc.oneof(fc.constantFrom(0x0a, 0x10, 0x18, 0x20, 0x2a, 0x30), fc.nat(3), fc.constantFrom(0x80, 0xff));
   const nearlyEntries = fc.array(likely, { maxLength: 6 }).map((bytes) => Uint8Array.from(bytes));
   let entries = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 60 }), nearlyEntries), (bytes) => {
       if (!reader.parse(bytes)) return;
       if (reader.keyEnd + reader.valueEnd > 0) entries++;
@@ -80,8 +80,8 @@ test("a stored tombstone has only the key, and a delete event also has the revis
   }
 });
 
-test("revision keys keep the order of revisions and are read back", () => {
-  fc.assert(
+test("revision keys keep the order of revisions and are read back", async () => {
+  await fc.assert(
     fc.property(revisions, revisions, revisions, revisions, (mainA, subA, mainB, subB) => {
       const a = revisionKey(mainA, subA);
       assert.deepEqual([mainOf(a), subOf(a), isTombstoneKey(a), isRevisionKey(a)], [mainA, subA, false, true]);

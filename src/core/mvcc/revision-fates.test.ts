@@ -28,7 +28,7 @@ test("only sub revision 0 of the last four million revisions up to the target is
   }
 });
 
-test("a recorded fate matches what the compacted index says about the revision", () => {
+test("a recorded fate matches what the compacted index says about the revision", async () => {
   const change = fc.record({ isDeletion: fc.boolean(), isSameTransaction: fc.boolean() });
   const property = fc.property(fc.array(change, { maxLength: 20 }), fc.nat(22), (changes, target) => {
     const revisions = oneKey();
@@ -47,7 +47,7 @@ test("a recorded fate matches what the compacted index says about the revision",
       assert.equal(fates.of(main, sub), sub === 0 ? expected : Fate.Unknown, `${main}.${sub}`);
     }
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test("only the newest revisions of a long history are recorded", () => {

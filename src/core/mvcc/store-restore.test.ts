@@ -69,9 +69,9 @@ test("a restored index counts correctly at every revision and accepts new keys, 
   assert.deepEqual([index.check(), index.size, index.liveKeys], [undefined, KEYS + 4, twin.size + 4]);
 });
 
-test("RevisionLeases returns the lease that each revision was added with", () => {
+test("RevisionLeases returns the lease that each revision was added with", async () => {
   const anyLease = fc.oneof(fc.constantFrom(0n, -1n, 2n ** 31n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyLease, { maxLength: 100 }), fc.constantFrom(2, 2 ** 31 - 5), (added, first) => {
       const leases = new RevisionLeases();
       for (const [i, lease] of added.entries()) leases.add(first + (i >>> 2), i & 3, lease);

@@ -65,8 +65,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constant("snapshotStable" as const) }),
 );
 
-test("UnstableLog behaves like a map from index to term", () => {
-  fc.assert(
+test("UnstableLog behaves like a map from index to term", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const log = new UnstableLog(5, SILENT_RAFT_LOGGER);
       const naive = new NaiveUnstable(5);

@@ -59,7 +59,7 @@ test("resource names escape control characters and invalid UTF-8, and stay disti
   assert.deepEqual(["/\x1b\xff/", "/\\xff/", "/\xc3\xa9/"].map(prefixText), ["/\\x1b\\xff/", "/\\\\xff/", "/é/"]);
 });
 
-test("the counts equal a scan after any puts, deletions, staged writes, compactions and restarts", () => {
+test("the counts equal a scan after any puts, deletions, staged writes, compactions and restarts", async () => {
   const key = fc
     .tuple(fc.constantFrom("/a/", "/a/b/", "/registry/pods/", "/registry/x.io/y/", "x", "\xff/"), fc.nat(3))
     .map((parts) => parts.join(""));
@@ -82,7 +82,7 @@ test("the counts equal a scan after any puts, deletions, staged writes, compacti
       assertUsageEqualsScan(store);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 test("resources beyond the limit are counted as (other), and never in two places", () => {
@@ -160,7 +160,7 @@ test("a hundred API servers with thirty resources each are all tracked individua
   assert.equal(usage.other.liveKeys, 0);
 });
 
-test("the counts equal a scan while keys move to a new root during writes, compactions and restarts", () => {
+test("the counts equal a scan while keys move to a new root during writes, compactions and restarts", async () => {
   const root = fc.constantFrom("/registry/", "/registry/prod/", "/registry/prod/eu/");
   const key = fc.tuple(root, fc.constantFrom(LANDMARK, "leases/n/a", "a.io/w/n/a", "pods/n/a")).map((p) => p.join(""));
   const kind = fc.constantFrom("put", "put", "put", "delete", "step", "step", "staged", "compact", "restart");
@@ -189,6 +189,6 @@ test("the counts equal a scan while keys move to a new root during writes, compa
       if (move !== undefined && move.cursor !== move.root) pausedMoves++;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 25 });
+  await fc.assert(property, { seed: 1, numRuns: 25 });
   assert.ok(pausedMoves > 0);
 });

@@ -7,8 +7,8 @@ import { IntervalTree } from "./interval-tree.ts";
 const point = fc.string({ unit: fc.constantFrom("a", "b", "c", "\xff", "\x00"), maxLength: 3 });
 const end = fc.oneof({ weight: 6, arbitrary: point }, { weight: 1, arbitrary: fc.constant(END_OF_KEYS) });
 
-test("IntervalTree agrees with a list of intervals, through inserts and removals", () => {
-  fc.assert(
+test("IntervalTree agrees with a list of intervals, through inserts and removals", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ start: point, end, remove: fc.boolean(), at: point }), { maxLength: 120 }),
       (steps) => {

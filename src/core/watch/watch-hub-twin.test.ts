@@ -154,8 +154,10 @@ class Reader implements WatchSignals {
         // A progress response: all events up to the header's revision must have been delivered before it.
         for (const s of response.watchId === -1 ? this.live.values() : [seen!]) {
           if (!s.created) continue;
-          const due = s.expected(this.history.all).filter((e) => e.modRevision <= response.headerRevision);
-          assert.ok(s.events.length >= due.length, "progress is not ahead of events");
+          const due: number = s
+            .expected(this.history.all)
+            .filter((e) => e.modRevision <= response.headerRevision).length;
+          assert.ok(s.events.length >= due, "progress is not ahead of events");
         }
         continue;
       }
@@ -182,8 +184,8 @@ class Reader implements WatchSignals {
   }
 }
 
-test("every watcher sees exactly its changes, in order and in whole revisions, despite slow readers, compactions and snapshots", () => {
-  fc.assert(
+test("every watcher sees exactly its changes, in order and in whole revisions, despite slow readers, compactions and snapshots", async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 20, maxLength: 250 }),
       fc.integer({ min: 300, max: 3000 }),
@@ -291,6 +293,6 @@ test("every watcher sees exactly its changes, in order and in whole revisions, d
         assert.equal(hub.watcherCount, 0);
       },
     ),
-    { numRuns: Number(process.env.RUNS ?? 600), includeErrorInReport: true },
+    { numRuns: Number(process.env.RUNS ?? 600) },
   );
 });

@@ -50,8 +50,8 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constant("stall" as const) }) },
 );
 
-test("watchers of the store get every change, with previous values unless those are compacted", () => {
-  fc.assert(
+test("watchers of the store get every change, with previous values unless those are compacted", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 120 }), (steps) => {
       const backend = new MemoryBackend();
       const store = new Store({ backend, leases: new MapLeases(), crc32c });
@@ -150,7 +150,7 @@ test("watchers of the store get every change, with previous values unless those 
         }
       }
     }),
-    { numRuns: 300, includeErrorInReport: true },
+    { numRuns: 300 },
   );
 });
 

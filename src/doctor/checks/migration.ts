@@ -227,7 +227,7 @@ export function* checkKeySizes({ survey }: MigrationFacts): MigrationResults {
   }
   if (secure.length > 0) yield { invisible: "the certificates of other clients, and CAs that no port sends" };
   yield* obstacle("rsa-key-short", evidence, {
-    summary: `etcd-ts refuses RSA keys below ${RSA_BITS_MIN} bits from Node 24 on`,
+    summary: `etcd-ts refuses RSA keys below ${RSA_BITS_MIN} bits`,
     text: "Replace these certificates first.",
   });
 }

@@ -4,7 +4,7 @@
  */
 import { unrelatedWrites } from "./gaps.ts";
 import { containersOf } from "./stored-object.ts";
-import { groupBy, isContainer, isIrreplaceable, type Lifetime, type Timeline } from "./timeline.ts";
+import { isContainer, isIrreplaceable, type Lifetime, type Timeline } from "./timeline.ts";
 
 export interface Deletion {
   readonly root: Lifetime;
@@ -32,9 +32,9 @@ export class Deletions {
   constructor(timeline: Timeline) {
     const lifetimes = withContainerStarts(timeline);
     this.timeline = { ...timeline, lifetimes };
-    this.#byKey = groupBy(lifetimes, ({ key }) => key);
-    this.#byUid = groupBy(lifetimes, ({ uid }) => uid);
-    const claims = groupBy(lifetimes, ({ volumeKey }) => volumeKey);
+    this.#byKey = Map.groupBy(lifetimes, ({ key }) => key);
+    this.#byUid = Map.groupBy(lifetimes, ({ uid }) => uid);
+    const claims = Map.groupBy(lifetimes, ({ volumeKey }) => volumeKey);
     for (const each of lifetimes) {
       const holders = [...this.#holdersOf(each), ...(claims.get(each.key) ?? [])];
       for (const holder of holders) if (isCause(holder, each)) this.#link(holder, each);
@@ -103,7 +103,10 @@ export class Deletions {
    */
   #suspectHiddenDependents(): void {
     const unobserved = this.timeline.lifetimes.filter((each) => !each.isObserved && each.path?.namespace !== undefined);
-    for (const objects of groupBy(unobserved, ({ path, end }) => `${end} ${path!.root}${path!.namespace}`).values()) {
+    for (const objects of Map.groupBy(
+      unobserved,
+      ({ path, end }) => `${end} ${path!.root}${path!.namespace}`,
+    ).values()) {
       const hidden = objects.filter(({ isEncrypted, isTransient }) => isEncrypted && !isTransient);
       for (const owner of hidden.length > 0 ? objects : []) {
         if (owner.uid !== "" && owner.isMissing && owner.path!.resource.includes("."))
@@ -143,7 +146,7 @@ function withContainerStarts(timeline: Timeline): readonly Lifetime[] {
   const isUnmarked = (each: Lifetime): boolean => isContainer(each) && each.isObserved && each.start === each.end;
   if (!timeline.lifetimes.some(isUnmarked)) return timeline.lifetimes;
   const pairs = timeline.lifetimes.flatMap((each) => Array.from(containersOf(each).values(), (key) => ({ key, each })));
-  const contents = groupBy(pairs, ({ key }) => key);
+  const contents = Map.groupBy(pairs, ({ key }) => key);
   return timeline.lifetimes.map((container) => {
     if (!isUnmarked(container)) return container;
     let { start } = container;

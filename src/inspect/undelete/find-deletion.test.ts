@@ -52,8 +52,8 @@ const loops = (gapMax: number): fc.Arbitrary<Lifetime[]> =>
     });
   });
 
-test("a loop at any pace is restored whole, or is one of the readings, whichever of its keys is named", () => {
-  fc.assert(
+test("a loop at any pace is restored whole, or is one of the readings, whichever of its keys is named", async () => {
+  await fc.assert(
     fc.property(fc.oneof(loops(0), loops(3), loops(500)), fc.nat(), (loop, pick) => {
       for (const selected of ["/app/", loop[pick % loop.length]!.key])
         assert.deepEqual(find(loop, selected).readings.at(-1), keysOf(loop));
@@ -61,8 +61,8 @@ test("a loop at any pace is restored whole, or is one of the readings, whichever
   );
 });
 
-test("a key that was deleted well before a loop never comes back unasked", () => {
-  fc.assert(
+test("a key that was deleted well before a loop never comes back unasked", async () => {
+  await fc.assert(
     fc.property(loops(1), fc.integer({ min: 3, max: 900 }), (loop, earlier) => {
       const { outcome, readings } = find([lifetime("/app/-old", earlier), ...loop], "/app/");
       assert.equal(outcome, "ambiguous");
@@ -71,9 +71,9 @@ test("a key that was deleted well before a loop never comes back unasked", () =>
   );
 });
 
-test("any object of a cascade leads to all of it, and to none of the churn around it", () => {
+test("any object of a cascade leads to all of it, and to none of the churn around it", async () => {
   const dependents = fc.array(fc.tuple(fc.nat(), fc.nat(300)));
-  fc.assert(
+  await fc.assert(
     fc.property(dependents, fc.array(fc.integer({ min: 3, max: 3000 })), fc.nat(), (shape, churn, pick) => {
       const tree = [lifetime("/registry/deployments/shop/web", 1000)];
       for (const [parent, delay] of shape) {

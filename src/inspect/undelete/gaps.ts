@@ -3,7 +3,7 @@
  * client nor a time, so the evidence is what else was written in between, the order of the keys, and the times that a
  * backup or Kubernetes' leases give. Without clear evidence, a gap is `unclear`, and the user chooses.
  */
-import { commonFolder, folderOf, groupBy, isContainer, type Lifetime, type Period, type Timeline } from "./timeline.ts";
+import { commonFolder, folderOf, isContainer, type Lifetime, type Period, type Timeline } from "./timeline.ts";
 
 /** The roots of the deletions that began at one revision. */
 export interface Step {
@@ -27,7 +27,7 @@ const STATUS_WRITES = 2;
 
 /** Groups roots that are ordered by their start. Edits of the keys that `isNear` accepts interrupt an act. */
 export function stepsOf(timeline: Timeline, roots: readonly Lifetime[], isNear: (key: string) => boolean): Step[] {
-  const groups = [...groupBy(roots, ({ start }) => start)];
+  const groups = [...Map.groupBy(roots, ({ start }) => start)];
   const steps = groups.map(
     ([revision, each], i): Step => ({
       revision,

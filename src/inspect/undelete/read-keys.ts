@@ -3,7 +3,7 @@ import { compareBytes, keyAfter } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { coveredParts, type KeySpan } from "../source/key-span.ts";
 import type { Entry, ReadOptions, Source } from "../source/source.ts";
-import { folderOf, groupBy } from "./timeline.ts";
+import { folderOf } from "./timeline.ts";
 
 const RANGES_MAX = 2000;
 const CONCURRENT_READS = 8;
@@ -21,9 +21,9 @@ export async function readKeys(
   visit: (entry: Entry, key: string) => void,
 ): Promise<void> {
   const wanted = new Set(keys);
-  let folders = groupBy(wanted, folderOf);
+  let folders = Map.groupBy(wanted, folderOf);
   while (folders.size > RANGES_MAX) {
-    const parents = groupBy(folders, ([folder]) => folderOf(folder.slice(0, -1)));
+    const parents = Map.groupBy(folders, ([folder]) => folderOf(folder.slice(0, -1)));
     folders = new Map(Array.from(parents, ([parent, children]) => [parent, children.flatMap(([, each]) => each)]));
   }
   const ranges = [...folders.values()].flatMap((each) => {

@@ -13,7 +13,7 @@ import type { Entry, Source } from "../source/source.ts";
 import { readKeys } from "./read-keys.ts";
 import { omissionReason } from "./remade.ts";
 import { storedObject } from "./stored-object.ts";
-import { groupBy, isContainer, type Lifetime, mayHaveKind, type Period, type Timeline } from "./timeline.ts";
+import { isContainer, type Lifetime, mayHaveKind, type Period, type Timeline } from "./timeline.ts";
 import { volumeKeyOf } from "./volumes.ts";
 
 export type CurrentKeys = ReadonlyMap<string, Pick<Entry, "createRevision" | "modRevision">>;
@@ -253,7 +253,7 @@ export class TimelineReader {
   /** True if the cluster has a key that may be this owner's. */
   #mayExist({ kind, name }: Lifetime["owners"][number], dependent: ObjectKey | undefined): boolean {
     const { current, roots } = this.#options;
-    this.#keysByName ??= groupBy(current.keys(), (key) => key.slice(key.lastIndexOf("/") + 1));
+    this.#keysByName ??= Map.groupBy(current.keys(), (key) => key.slice(key.lastIndexOf("/") + 1));
     return (this.#keysByName.get(name) ?? []).some((key) => {
       const path = parseObjectKey(key, roots);
       return (

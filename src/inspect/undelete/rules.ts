@@ -7,7 +7,7 @@ import { textAt } from "../../kubernetes/document.ts";
 import { EncryptionKeys } from "../../kubernetes/encryption.ts";
 import { replaceUid } from "./replace-uid.ts";
 import { containersOf, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
-import { groupBy, isIrreplaceable, mayHaveKind } from "./timeline.ts";
+import { isIrreplaceable, mayHaveKind } from "./timeline.ts";
 
 /** The parts of the live cluster that the decisions depend on. */
 export interface LiveState {
@@ -99,7 +99,7 @@ export function decide(
   const checker = new RestoreChecker(absent, live ?? UNKNOWN_CLUSTER, options);
   const ordered = absent.toSorted((a, b) => writeRank(a) - writeRank(b));
   // An owner's Secrets and claims follow it at once, before its controller can create empty ones.
-  for (const group of groupBy(ordered, (each) => (followsOwner(each) ? each.owners[0]!.uid : each)).values())
+  for (const group of Map.groupBy(ordered, (each) => (followsOwner(each) ? each.owners[0]!.uid : each)).values())
     for (const object of group) checker.verdict(object);
   return Array.from(checker.items.values(), (item) =>
     sourceDamage !== undefined && item.action === "restore" ? { ...item, ...refuse(sourceDamage) } : item,
@@ -145,7 +145,7 @@ class RestoreChecker {
     this.#omits = omits;
     this.#vetoes = vetoes;
     const successors = followsOwners ? [...live.objects.values()].filter(({ path, uid }) => path && uid !== "") : [];
-    this.#successors = groupBy(successors, ({ path }) => path!.name);
+    this.#successors = Map.groupBy(successors, ({ path }) => path!.name);
     this.#byKey = new Map(absent.map((object) => [object.key, object]));
     this.#byUid = byUid(absent);
     this.#liveByUid = byUid([...live.objects.values()]);

@@ -88,16 +88,6 @@ export function mayHaveKind({ resource }: ObjectKey, kind: string): boolean {
   return resource.startsWith(kind.toLowerCase().slice(0, -1));
 }
 
-/** Groups items by a key, in their order. Node.js 20 lacks Map.groupBy. */
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
-
 /** Returns the start of a key up to and including its last slash. */
 export function folderOf(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);

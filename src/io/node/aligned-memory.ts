@@ -10,11 +10,8 @@
  */
 export const ALIGNED_BYTES_MAX: number = 4 << 20;
 
-/** Resizable ArrayBuffers are ES2024, which Node 20 supports. The cast supplies the constructor's type. */
-const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer;
-
 export function alignedBytes(length: number): Uint8Array {
-  return new Uint8Array(new ResizableBuffer(length, { maxByteLength: length }));
+  return new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }));
 }
 
 /** A page-aligned buffer that one write at a time may borrow. */

@@ -41,8 +41,7 @@ export class NodeClock implements Clock {
   }
 
   ioEvents(): number {
-    // Bun does not count I/O events.
-    return performance.nodeTiming.uvMetricsInfo?.events ?? Number.POSITIVE_INFINITY;
+    return performance.nodeTiming.uvMetricsInfo.events;
   }
 }
 

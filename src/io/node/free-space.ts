@@ -1,6 +1,5 @@
 /** Queries the free space on a path's file system (statfs(2)). */
 import { type StatsFs, statfs, statfsSync } from "node:fs";
-import { callCSync } from "./c-library.ts";
 import { fileError } from "./file-error.ts";
 import { systemPath } from "./system-path.ts";
 
@@ -10,7 +9,6 @@ const FUSE = 0x65735546;
 const MAY_COMPRESS: readonly number[] = [0x2fc12fc1, 0x9123683e, 0xca451a4e, FUSE];
 /** We assume that compression shrinks a database to no less than this fraction of its size. */
 const COMPRESSED_SHARE_MIN = 0.1;
-const USUAL_BLOCK_BYTES = 4096;
 
 export interface Space {
   /** The file system's type, as statfs(2) reports it. */
@@ -28,31 +26,21 @@ export async function spaceOf(path: string): Promise<Space> {
   const stat = await new Promise<StatsFs>((resolve, reject) => {
     statfs(systemPath(path), (error, stat) => (error ? reject(fileError("statfs", path, error)) : resolve(stat)));
   });
-  return inBytes(path, stat);
+  return inBytes(stat);
 }
 
 /** Like {@link spaceOf}, but blocks the thread, and throws Node's error. */
 export function spaceOfSync(path: string): Space {
-  return inBytes(path, statfsSync(systemPath(path)));
+  return inBytes(statfsSync(systemPath(path)));
 }
 
 /**
  * Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which on virtiofs is 256 times
- * larger. Node 20 and 22 report only `bsize`, so the C library is asked, except on an ordinary file system.
+ * larger.
  */
-function inBytes(path: string, stat: StatsFs & { readonly frsize?: number }): Space {
-  const { type, bsize } = stat;
-  const isOrdinary = process.platform !== "linux" || (type !== FUSE && bsize <= USUAL_BLOCK_BYTES);
-  const unit = (stat.frsize ?? (isOrdinary ? bsize : fragmentBytes(path))) || bsize;
-  return { type, totalBytes: stat.blocks * unit, availableBytes: stat.bavail * unit, unusedBytes: stat.bfree * unit };
-}
-
-/** Returns `f_frsize`, the second `long` of `struct statvfs`, or 0 if it is unknown. */
-function fragmentBytes(path: string): number {
-  if (!process.arch.endsWith("64")) return 0;
-  const fields = new BigUint64Array(32);
-  callCSync("statvfs", Buffer.from(systemPath(`${path}\0`)), Buffer.from(fields.buffer));
-  return Number(fields[1]);
+function inBytes({ type, frsize, bsize, blocks, bavail, bfree }: StatsFs): Space {
+  const unit = frsize || bsize;
+  return { type, totalBytes: blocks * unit, availableBytes: bavail * unit, unusedBytes: bfree * unit };
 }
 
 /**

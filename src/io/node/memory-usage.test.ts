@@ -22,7 +22,6 @@ test("--max-old-space-size-percentage overrides --max-old-space-size, in either 
 
 test("in a worker thread, the heap limit is the old generation size from its resource limits", async () => {
   const program = `
-    require("tsx/cjs");
     require("node:worker_threads").parentPort.postMessage(require(${JSON.stringify(SOURCE)}).memoryLimits());`;
   const worker = new Worker(program, { eval: true, execArgv: [], resourceLimits: { maxOldGenerationSizeMb: 96 } });
   const [limits] = await once(worker, "message");

@@ -37,7 +37,7 @@ export interface MemoryLimits {
 
 /**
  * Returns the memory and heap limits. V8's `heap_size_limit` alone would be too high: it includes the young generation,
- * which does not shrink with the old one (48 MiB in Node 20, 192 MiB in Node 24).
+ * which does not shrink with the old one (up to 192 MiB).
  */
 export function memoryLimits(): MemoryLimits {
   const memoryBytes = memoryLimit();

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
-import { deferred } from "../../base/deferred.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { httpError } from "../transport/http/http-error.ts";
@@ -26,7 +25,7 @@ async function members(t: TestContext, chunkCount: number, failure?: Error) {
     if (failure !== undefined) throw failure;
   }
   const opening = t.mock.method(source.server, "openDatabase", async (): Promise<DatabaseCopy> => {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     closings.push(promise);
     return { sizeBytes: 1234, chunks: chunks(), close: resolve };
   });
@@ -81,7 +80,7 @@ test("a transfer waits for its receiver, and is aborted by that member's next re
 
 test("a transfer is aborted if its receiver reads nothing", async () => {
   const clock = new SimulatedClock();
-  const [writing, written] = [deferred<void>(), deferred<void>()];
+  const [writing, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let isClosed = false;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield CHUNK;

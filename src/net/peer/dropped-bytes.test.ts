@@ -6,7 +6,6 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
 import { until } from "../../../test/support/until.ts";
-import { deferred } from "../../base/deferred.ts";
 import { ResponseReader } from "../../codec/http1/response-reader.ts";
 import { LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import { Entry, Message, MessageType } from "../../core/raft/types.ts";
@@ -137,7 +136,7 @@ test("the pipeline recovers ten seconds after the requests on all its connection
   const postedMs: number[] = [];
   const dial = () => {
     postedMs.push(Math.round(clock.now() / 1000));
-    const { promise, reject } = deferred<DialResponse>();
+    const { promise, reject } = Promise.withResolvers<DialResponse>();
     return { response: promise, abort: (reason: string) => reject(new DialError(reason)) };
   };
   const pipeline = new Pipeline(peerLink(clock, { dialer: { dial, close: () => undefined } }));

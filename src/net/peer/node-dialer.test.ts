@@ -8,7 +8,6 @@ import { describe, it, type TestContext } from "node:test";
 import { TLSSocket } from "node:tls";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../test/support/test-certificates.ts";
-import { deferred } from "../../base/deferred.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { MACHINE_SOURCES } from "../transport/socket/host-lookup.ts";
@@ -74,7 +73,7 @@ for (const isStream of [false, true])
       server.close();
     });
     const dial = async (host: string, lookupMs: number): Promise<number> => {
-      const hosts = deferred<string>();
+      const hosts = Promise.withResolvers<string>();
       const file = t.mock.method(MACHINE_SOURCES, "file", () => hosts.promise);
       const url = `http://${host}:${(server.address() as AddressInfo).port}/raft`;
       const dialed = dialer.dial({ method: "GET", url, headers: {}, body: undefined, isStream });

@@ -3,7 +3,6 @@ import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
-import { deferred } from "../../base/deferred.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { isLinkHeartbeat, LINK_HEARTBEAT } from "../../codec/raft-stream/peer-message.ts";
 import { Entry, Message, MessageType } from "../../core/raft/types.ts";
@@ -169,7 +168,7 @@ test("each step of connecting to a distant peer restarts the timeout of a stream
       const startMs = clock.now();
       // Report two steps: the TCP connection, then the TLS handshake.
       for (const ms of [4000, 8000]) clock.setTimer(ms, () => onStep?.());
-      const { promise, reject } = deferred<DialResponse>();
+      const { promise, reject } = Promise.withResolvers<DialResponse>();
       const abort = (reason: string): void => {
         if (!givenUpAfterMs.has(url)) givenUpAfterMs.set(url, clock.now() - startMs);
         reject(new DialError(reason));

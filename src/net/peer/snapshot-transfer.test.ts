@@ -5,7 +5,6 @@ import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
 import { peerLink } from "../../../test/support/peer-link.ts";
 import { RememberingServer } from "../../../test/support/peer-node.ts";
-import { deferred } from "../../base/deferred.ts";
 import { Message, MessageType } from "../../core/raft/types.ts";
 import { sleep } from "../../io/clock.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
@@ -51,7 +50,7 @@ function members() {
       return bytes;
     };
     const dial = ({ headers, body }: DialRequest) => {
-      const { promise, resolve, reject } = deferred<DialResponse>();
+      const { promise, resolve, reject } = Promise.withResolvers<DialResponse>();
       const wire = new PassThrough({ objectMode: true }).on("error", () => undefined);
       const abort = (): void => {
         wire.destroy(new Error("closed"));

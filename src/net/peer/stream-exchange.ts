@@ -5,7 +5,6 @@
  */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { deferred } from "../../base/deferred.ts";
 import { type ResponseHead, ResponseReader } from "../../codec/http1/response-reader.ts";
 import type { Clock } from "../../io/clock.ts";
 import { withHostLookup } from "../transport/socket/host-lookup.ts";
@@ -62,7 +61,7 @@ export class StreamExchange implements Dialed, DialResponse {
     this.#early = [];
     this.#onChunk = undefined;
     this.#onEnd = undefined;
-    const { promise, resolve, reject } = deferred<DialResponse>();
+    const { promise, resolve, reject } = Promise.withResolvers<DialResponse>();
     this.response = promise;
     // Avoid an unhandled rejection: a caller that aborts might not await the response.
     this.response.catch(ignore);

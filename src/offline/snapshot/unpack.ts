@@ -4,7 +4,7 @@
  */
 import { createReadStream } from "node:fs";
 import { dirname, join } from "node:path";
-import { pipeline, type Transform } from "node:stream";
+import { pipeline } from "node:stream";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -120,13 +120,8 @@ async function* unpackedChunks(source: CompressedSnapshot): AsyncGenerator<Uint8
 
 async function decompress({ path, compression }: CompressedSnapshot): Promise<AsyncIterable<Uint8Array>> {
   if (compression === "zip") return (await import("./zipped-snapshot.ts")).zippedSnapshot(path);
-  type Create = (options: { chunkSize: number }) => Transform;
-  const zlib: { createGunzip: Create; createZstdDecompress?: Create } = process.getBuiltinModule("node:zlib");
+  const zlib = process.getBuiltinModule("node:zlib");
   const create = compression === "gzip" ? zlib.createGunzip : zlib.createZstdDecompress;
-  if (create === undefined)
-    throw new ToolError(`${path} is compressed with zstd, which Node.js ${process.version} cannot read`).withHint(
-      "unpack it with `zstd -d` first, or use Node.js 22.15 or newer.",
-    );
   const input = createReadStream(systemPath(path), { highWaterMark: CHUNK_BYTES });
   // The callback can ignore errors, because the reader of the returned stream receives them.
   return pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);

@@ -4,7 +4,6 @@ import { type AddressInfo, connect, createServer, type Server, Socket } from "no
 import { type TestContext, test } from "node:test";
 import { closedSocket } from "../../../test/support/closed-socket.ts";
 import { freePort } from "../../../test/support/free-port.ts";
-import { deferred } from "../../base/deferred.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
@@ -63,7 +62,7 @@ async function gateway(
 /** Avoids the async iterator, which would destroy the socket when it finishes. */
 async function allFrom(socket: Socket): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk));
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   await once(socket, "end");
   return Buffer.concat(chunks);
 }
@@ -82,7 +81,7 @@ test("bytes flow both ways, and a half-close leaves the other direction open", a
 });
 
 test("a member that has half-closed and reads slowly still gets the client's last bytes", async (t) => {
-  const heard = deferred<Buffer>();
+  const heard = Promise.withResolvers<Buffer>();
   const { server, port } = await listening((socket) => void allFrom(socket.end()).then(heard.resolve));
   t.after(() => server.close());
   const { port: own } = await gateway(t, [port]);

@@ -5,7 +5,6 @@ import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { FakeCall } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
 import { until } from "../../../test/support/until.ts";
-import { deferred } from "../../base/deferred.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
@@ -82,7 +81,7 @@ test("an Observe that the member closes ends with an error, as with etcd's proxy
 
 for (const { path, name, serverStreaming } of [ElectionService.campaign, ElectionService.observe])
   test(`the member gets the client's metadata, deadline and cancellation for ${name}`, async (t) => {
-    const { promise, resolve } = deferred<ServerCall>();
+    const { promise, resolve } = Promise.withResolvers<ServerCall>();
     const method: GrpcMethod = serverStreaming ? { kind: "stream", open: resolve } : { kind: "unary", handle: resolve };
     const clock = new NodeClock();
     const member = await echoTransport({ clock, router: new Map([[path, method]]) });
@@ -106,7 +105,7 @@ for (const { path, name, serverStreaming } of [ElectionService.campaign, Electio
 
 test("a response stream is read no faster than its client reads", async () => {
   const atMember = Object.assign(new FakeCall(), { sendLast: () => undefined });
-  const opened = deferred<CallListener>();
+  const opened = Promise.withResolvers<CallListener>();
   const open = async (_path: string, listener: CallListener) => {
     opened.resolve(listener);
     return atMember;
@@ -126,7 +125,7 @@ test("a response stream is read no faster than its client reads", async () => {
 });
 
 test("a request that waits for the cluster is copied from the socket's buffer and charged to its client", (t) => {
-  const unary = t.mock.fn((_path: string, _request: Uint8Array) => deferred().promise);
+  const unary = t.mock.fn((_path: string, _request: Uint8Array) => Promise.withResolvers<void>().promise);
   const call = new FakeCall();
   const charged = t.mock.method(call.charge, "set");
   const message = new Uint8Array(100_000).fill(1);

@@ -6,7 +6,6 @@ import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { startLocalProxy } from "../../../test/support/local-proxy.ts";
 import { StoppedClock } from "../../../test/support/stopped-clock.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import { compare, op } from "../../client/index.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
@@ -94,12 +93,12 @@ const [GET, PUT, DELETE] = [{ requestRange: { key } }, { requestPut: { key } }, 
 
 /** The proxy in front of a fake cluster whose responses the test supplies. */
 function playedCluster() {
-  const asked: Deferred<Uint8Array>[] = [];
+  const asked: PromiseWithResolvers<Uint8Array>[] = [];
   /** The requests with which the proxy checks that anonymous reads are still served. */
-  const probes: Deferred<Uint8Array>[] = [];
+  const probes: PromiseWithResolvers<Uint8Array>[] = [];
   const unary = (path: string, request: Uint8Array): Promise<Uint8Array> => {
     const list = path === KVService.range.path && RangeRequest.decode(request).countOnly ? probes : asked;
-    return list[list.push(deferred()) - 1]!.promise;
+    return list[list.push(Promise.withResolvers()) - 1]!.promise;
   };
   const upstream = { unary } as unknown as Upstream;
   const counters = new ProxyCounters();

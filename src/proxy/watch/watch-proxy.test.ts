@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { liveBytes } from "../../../test/support/garbage.ts";
-import { deferred } from "../../base/deferred.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -137,7 +136,7 @@ test("no cluster watch remains after a cancel, or after a client disconnects dur
   const [call, upstream] = await watching(createRequest);
   upstream[0]!.onResponse(WatchResponse.create({ created: true }));
   call.onMessage!(WatchRequest.encode({ cancelRequest: { watchId: 0 } }));
-  const checked = deferred<void>();
+  const checked = Promise.withResolvers<void>();
   const [gone, ofGone] = await watching(createRequest, () => checked.promise);
   gone.cancel();
   checked.resolve();

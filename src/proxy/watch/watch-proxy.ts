@@ -6,7 +6,6 @@
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { decoded } from "../../api/grpc/received-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
@@ -95,7 +94,7 @@ class WatchProxyStream implements ClientStream {
    * Resolves when the newest watch has its create response. Later requests wait for it, because a rejection has no
    * watch ID, and clients match it to their oldest pending request.
    */
-  #creation: Deferred<void> | undefined;
+  #creation: PromiseWithResolvers<void> | undefined;
   /** The memory charged for this stream's watches. */
   #heldBytes: number;
   #nextId: number;
@@ -217,7 +216,7 @@ class WatchProxyStream implements ClientStream {
     const watch = new ClientWatch({ id, request, token, requireLeader, stream: this });
     this.#watches.set(watch.id, watch);
     this.#hold(watchBytes(watch));
-    this.#creation = deferred();
+    this.#creation = Promise.withResolvers<void>();
     this.#ranges.add(watch);
     this.#logger.debug("create watcher", {
       key: utf8Text(request.key),

@@ -118,7 +118,7 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
 }
 
 /**
- * The size up to which each half of V8's young generation may grow. 16 MiB is Node 20's own limit: with 8 MiB, puts of
+ * The size up to which each half of V8's young generation may grow. It is at least 16 MiB: with 8 MiB, puts of
  * 1000 clients take 6% more CPU (bench/throughput.ts).
  */
 export function semiSpaceBytesMax(heapBytes: number): number {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../test/support/fake-call.ts";
-import { deferred } from "../../base/deferred.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { AutoCompactionPolicy } from "../config/compaction-policy.ts";
@@ -96,7 +95,7 @@ test("only the leader compacts, one compaction at a time, never to revision 0, a
   };
   assert.deepEqual(await after({ rev: 10 }), []);
   assert.deepEqual(await after({ rev: 20, leader: false }), []);
-  const end = deferred<void>();
+  const end = Promise.withResolvers<void>();
   assert.deepEqual(await after({ leader: true, end: end.promise }), [10]);
   assert.deepEqual(await after({ rev: 30 }), []);
   end.resolve();

@@ -7,7 +7,6 @@
  */
 
 import { TransientSet } from "../../base/collections/transient-set.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
@@ -110,7 +109,7 @@ export class Member implements MemberHost {
   proveState: () => Promise<boolean>;
   /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
   recordCatchUp: () => Promise<void> | undefined;
-  readonly #ready: Deferred<void>;
+  readonly #ready: PromiseWithResolvers<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
   readonly #apply: ApplyPipeline;
@@ -158,7 +157,7 @@ export class Member implements MemberHost {
     this.follower = undefined;
     this.proveState = () => Promise.resolve(true);
     this.recordCatchUp = () => undefined;
-    this.#ready = deferred();
+    this.#ready = Promise.withResolvers<void>();
     this.#published = false;
     this.#stopping = false;
     this.#hasEnded = false;

@@ -2,22 +2,21 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { HandClock } from "../../../test/support/fake-call.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 
 /** A fake leader whose requests stay pending until the test completes them. */
 function follower() {
   const clock = new HandClock();
-  const batches: (Deferred<number[] | undefined> & { readonly ids: readonly bigint[] })[] = [];
-  const singles: (Deferred<number> & { readonly id: bigint })[] = [];
+  const batches: (PromiseWithResolvers<number[] | undefined> & { readonly ids: readonly bigint[] })[] = [];
+  const singles: (PromiseWithResolvers<number> & { readonly id: bigint })[] = [];
   const requests = {
     renewLeases(_urls: unknown, ids: readonly bigint[]) {
-      batches.push({ ...deferred(), ids });
+      batches.push({ ...Promise.withResolvers(), ids });
       return batches.at(-1)!.promise;
     },
     renewLease(_urls: unknown, id: bigint) {
-      singles.push({ ...deferred(), id });
+      singles.push({ ...Promise.withResolvers(), id });
       return singles.at(-1)!.promise;
     },
   };

@@ -5,7 +5,6 @@ import { FakeCall, HandClock } from "../../../test/support/fake-call.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
-import { deferred } from "../../base/deferred.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import { AuthStore } from "../../core/auth/auth-store.ts";
@@ -130,7 +129,7 @@ test("a lease still lists its keys until a staged deletion of them is complete",
 function follower() {
   const clock = new HandClock();
   const asked: bigint[] = [];
-  const answering = deferred();
+  const answering = Promise.withResolvers<void>();
   const leaseTimeToLive = async (_urls: unknown, id: bigint) => {
     asked.push(id);
     await answering.promise;

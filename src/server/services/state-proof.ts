@@ -7,7 +7,6 @@
  */
 
 import { idHex } from "../../base/bytes.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { WHOLE_CLUSTER } from "../../core/corruption/compact-hash-check.ts";
 import {
@@ -59,7 +58,7 @@ export class StateProof implements Job {
   readonly #parts: ProofParts;
   readonly #pauses: Pauses;
   readonly #transfers: TransferHold;
-  readonly #proven: Deferred<boolean>;
+  readonly #proven: PromiseWithResolvers<boolean>;
   /** The results for `#sample`, by member ID. */
   readonly #comparisons: Map<bigint, Comparison>;
   #sample: StateSample | undefined;
@@ -72,7 +71,7 @@ export class StateProof implements Job {
     this.#parts = parts;
     this.#pauses = new Pauses(member.clock);
     this.#transfers = new TransferHold(member, parts.requests);
-    this.#proven = deferred();
+    this.#proven = Promise.withResolvers();
     this.#comparisons = new Map();
     this.#sample = undefined;
     this.#isProven = false;

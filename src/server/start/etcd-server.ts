@@ -4,7 +4,6 @@
  */
 
 import { idHex } from "../../base/bytes.ts";
-import { deferred } from "../../base/deferred.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { NONE } from "../../core/raft/types.ts";
@@ -117,7 +116,7 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
   if (board.kind !== "joining")
     board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
   const ports = await joinPorts.reserved();
-  const { promise: ended, resolve: onEnd } = deferred<Error>();
+  const { promise: ended, resolve: onEnd } = Promise.withResolvers<Error>();
   const peers = createPeers({ ...platform, config, dialer: peerDialer(config, platform, tls.dialPeers) });
   const tracing = startTracing(config.tracing, platform, process.env);
   const turns = new AcceptingTurns(platform.clock);
@@ -252,7 +251,7 @@ class ListeningMember implements MemberRun {
   async #awaitUnlessDiffering(serves: Promise<void>): Promise<void> {
     const { board, rootPassword } = this.#listenerParts;
     const { member, proof } = this.running;
-    const differs = deferred();
+    const differs = Promise.withResolvers<void>();
     proof.onObstacle = ({ reason, nextStep }) => {
       board.begin(board.kind ?? "starting", "it is comparing its data with that of the other voters");
       board.block(reason, nextStep);
@@ -266,7 +265,7 @@ class ListeningMember implements MemberRun {
    * time, and the standby accepts clients meanwhile to report its progress (`services/standby-calls.ts`).
    */
   async #awaitBriefly(serves: Promise<void>): Promise<void> {
-    const waited = deferred();
+    const waited = Promise.withResolvers<void>();
     const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
     await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
   }

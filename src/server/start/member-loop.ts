@@ -5,7 +5,6 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { type Repair, recentRepairs } from "../../core/repair/repair-plan.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
@@ -95,11 +94,11 @@ export class MemberLoop implements EtcdServer {
   readonly ended: Promise<Error>;
   readonly #environment: RepairEnvironment;
   readonly #host: Host;
-  readonly #firstStart: Deferred<void>;
+  readonly #firstStart: PromiseWithResolvers<void>;
   /** The run of the member that is serving clients, or that served them last. */
   #lastRun: MemberRun | undefined;
   /** Resolves when the member serves clients, or when the loop exits. */
-  #starting: Deferred<void>;
+  #starting: PromiseWithResolvers<void>;
   /** Completed repairs, to be logged once the member is ready. */
   #repaired: Repaired[];
   #retry: RetryState;
@@ -107,7 +106,7 @@ export class MemberLoop implements EtcdServer {
   private constructor(environment: RepairEnvironment, host: Host) {
     this.#environment = environment;
     this.#host = host;
-    this.#firstStart = this.#starting = deferred();
+    this.#firstStart = this.#starting = Promise.withResolvers<void>();
     this.#lastRun = undefined;
     this.#repaired = [];
     this.#retry = { kind: "none" };
@@ -217,7 +216,7 @@ export class MemberLoop implements EtcdServer {
     // If the loop exits after the member has served clients, closing the member is left to the caller of `close()`.
     const isFinal = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
     if (hasServed && ((isFinal && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
-    if (hasServed) this.#starting = deferred();
+    if (hasServed) this.#starting = Promise.withResolvers<void>();
     const ran = identityOf(member);
     environment.activity?.restart();
     await closeAfterFailure(run);

@@ -92,7 +92,7 @@ function written(list: Step[]) {
   return writer;
 }
 
-test("LogIndex describes the Raft log, whether it is built in one pass or from the newest segment backwards", () => {
+test("LogIndex describes the Raft log, whether it is built in one pass or from the newest segment backwards", async () => {
   const property = fc.property(steps, (list) => {
     const { whole, parts, log } = written([...list, ["append", 1, 100]]);
     assertDescribes(whole, log);
@@ -103,10 +103,10 @@ test("LogIndex describes the Raft log, whether it is built in one pass or from t
     }
     assertDescribes(backwards, log);
   });
-  fc.assert(property, { seed: 1, numRuns: 1000 });
+  await fc.assert(property, { seed: 1, numRuns: 1000 });
 });
 
-test("forgetThrough() leaves the entries of later segments", () => {
+test("forgetThrough() leaves the entries of later segments", async () => {
   const property = fc.property(steps, fc.constantFrom("0000", "0001"), (list, path) => {
     const { whole, log } = written([...list, ["append", 1, 100]]);
     whole.forgetThrough(path);
@@ -115,7 +115,7 @@ test("forgetThrough() leaves the entries of later segments", () => {
       log.filter((entry) => entry.path > path),
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 1000 });
+  await fc.assert(property, { seed: 1, numRuns: 1000 });
 });
 
 test("a span holds at most a mebibyte or 4096 entries, or a single larger entry", () => {

@@ -10,7 +10,6 @@
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
@@ -84,7 +83,7 @@ export class SegmentWriter {
   readonly #brief: BriefWrites;
   readonly #spaceWait: DiskFullRetry;
   /** Set while {@link hold} has paused writes. Resolves when they may resume. */
-  #release: Deferred<void> | undefined;
+  #release: PromiseWithResolvers<void> | undefined;
   /**
    * True once {@link endWaits} has aborted a write that was paused or waiting for free space. It stays true, because
    * closing the WAL calls `endWaits` again, possibly while that write is still in progress.
@@ -279,7 +278,7 @@ export class SegmentWriter {
 
   /** See `Wal.hold`. */
   hold(isHeld: boolean): void {
-    if (isHeld && !this.#spaceWait.isEnded) this.#release ??= deferred();
+    if (isHeld && !this.#spaceWait.isEnded) this.#release ??= Promise.withResolvers<void>();
     else {
       this.#release?.resolve();
       this.#release = undefined;

@@ -19,7 +19,6 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { type Deferred, deferred } from "../../base/deferred.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
@@ -70,7 +69,7 @@ export class Wal {
   #hardState: HardState | undefined;
   #lastIndex: number;
   /** Settles when the next batch is durable. Undefined if no caller is waiting for that batch. */
-  #nextBatch: Deferred<void> | undefined;
+  #nextBatch: PromiseWithResolvers<void> | undefined;
   #writing: boolean;
   #isRotationDue: boolean;
   #failure: WalWriteError | undefined;
@@ -343,7 +342,7 @@ export class Wal {
    */
   #flush(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    this.#nextBatch ??= deferred();
+    this.#nextBatch ??= Promise.withResolvers<void>();
     const { promise } = this.#nextBatch;
     if (!this.#writing) void this.#writeAll();
     return promise;

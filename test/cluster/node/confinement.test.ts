@@ -29,7 +29,7 @@ process.stdin.on("data", () => { throw new Error("a failed test"); });`;
 for (const end of ["SIGINT", "SIGKILL", "an exception"]) {
   test(`a node is removed after ${end} in its owner`, async (t) => {
     const before = hostState("etcd-ts-node-none");
-    const args = ["--import=tsx", "--input-type=module", "--eval", OWNER];
+    const args = ["--input-type=module", "--eval", OWNER];
     const owner = spawn("setpriv", ["--pdeathsig=KILL", process.execPath, ...args], {
       cwd: repository,
       detached: true,

@@ -38,7 +38,7 @@ async function archives(set: "kubernetes" | "etcd-ts", inputs: readonly string[]
     console.error(`building the images of ${set}`);
     mkdirSync(IMAGE_CACHE, { recursive: true });
     const unshare = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
-    const build = ["flock", IMAGE_CACHE, process.execPath, "--import=tsx", BUILDER, set, output];
+    const build = ["flock", IMAGE_CACHE, process.execPath, BUILDER, set, output];
     await promisify(execFile)("setpriv", ["--pdeathsig=KILL", ...unshare, ...build], { cwd: repository });
   }
   utimesSync(output, new Date(), new Date());

@@ -99,7 +99,7 @@ function outputOf(script: Script, { code, stdout, stderr }: RunResult): string {
 export async function startNode(number: number = 1): Promise<KubeNode> {
   const reason = unmetRequirement();
   if (reason !== undefined) throw new Error(`this machine cannot run a node: ${reason}`);
-  const keeper = spawn(process.execPath, ["--import=tsx", "test/cluster/node/keeper.ts", String(number)], {
+  const keeper = spawn(process.execPath, ["test/cluster/node/keeper.ts", String(number)], {
     cwd: repository,
     detached: true,
     stdio: ["pipe", "pipe", "inherit"],

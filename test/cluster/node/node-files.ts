@@ -2,10 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { releaseNode } from "../../../scripts/release/release-node.ts";
 import { writeFiles } from "../../real/deploy/container.ts";
 import { must } from "../../real/deploy/sandbox.ts";
-import { cache } from "../../real/programs.ts";
+import { cache, releaseNode } from "../../real/programs.ts";
 import { repository } from "../../support/repository.ts";
 
 export const PAUSE_IMAGE = "registry.k8s.io/pause:3.10.1";

@@ -138,9 +138,7 @@ function copyLibraries(program: string, root: string): string[] {
 /** Copies the shared libraries of a Node build and of the native add-ons. */
 export function copyNodeLibraries(node: string, root: string): string[] {
   const { resolve } = createRequire(import.meta.url);
-  const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "@yuuang/ffi-rs"].map((name) =>
-    resolve(`${name}-linux-${process.arch}-gnu`),
-  );
+  const addons = ["@node-rs/bcrypt", "@yuuang/ffi-rs"].map((name) => resolve(`${name}-linux-${process.arch}-gnu`));
   return [node, ...addons].flatMap((program) => copyLibraries(program, root));
 }
 

@@ -54,7 +54,7 @@ describe("the release", { skip }, () => {
   let libraries: string[];
 
   before(() => {
-    const release = [process.execPath, "--import", "tsx", "scripts/release/main.ts", "--out", out];
+    const release = [process.execPath, "scripts/release/main.ts", "--out", out];
     tarball = must(release, { cwd: repository }).trim();
     for (const path of [unpacked, join(root, "usr/local/bin")]) mkdirSync(path, { recursive: true });
     must(["tar", "-xzf", tarball, "-C", unpacked, "--strip-components=1"]);
@@ -138,7 +138,7 @@ describe("the release", { skip }, () => {
     member.exec("etcdctl", "user", "add", "root:secret");
     member.exec("etcdctl", "auth", "enable");
     assert.equal(member.exec("etcdctl", "--user=root:secret", "put", "a", "b"), "OK\n");
-    for (const addon of [/memfd:crc32/, /memfd:bcrypt/]) assert.match(member.memoryMaps(), addon);
+    for (const addon of [/memfd:ffi-rs/, /memfd:bcrypt/]) assert.match(member.memoryMaps(), addon);
   });
 
   test("runs etcd dev", async () => {

@@ -1,8 +1,7 @@
 /** Builds contrib/Dockerfile with buildah and without a network, on a base image made of this machine's files. */
 import { cpSync, mkdirSync, realpathSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { releaseNode } from "../../../scripts/release/release-node.ts";
-import { findProgram } from "../programs.ts";
+import { findProgram, releaseNode } from "../programs.ts";
 import { repository } from "../reference.ts";
 import { copyNodeLibraries, copyPrograms, writeFiles } from "./container.ts";
 import { must } from "./sandbox.ts";

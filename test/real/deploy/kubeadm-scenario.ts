@@ -67,7 +67,7 @@ export async function kubeadmScenario(
       await first.kubeadm(`init phase ${phase} ${INIT}`);
     await runEtcd(first, 0);
     assert.equal(pods.get(first)!.tryExec("flock", "-n", "/var/lib/etcd/member/snap/db", "env").code, 1);
-    assert.match(pods.get(first)!.memoryMaps(), /crc32.*\.node/);
+    assert.match(pods.get(first)!.memoryMaps(), /ffi-rs.*\.node/);
   });
 
   await t.test("kube-apiserver works on it, with the command of its own manifest", async () => {

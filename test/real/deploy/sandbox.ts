@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
 import { promisify } from "node:util";
-import { releaseNode } from "../../../scripts/release/release-node.ts";
+import { releaseNode } from "../programs.ts";
 import { absent, run } from "../reference.ts";
 
 const UNSHARE = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];

@@ -115,7 +115,7 @@ describe("the guides' path under systemd", { skip }, () => {
 
   step("install.md and cluster.md start three members", async () => {
     if (process.env["ETCD_TS_RELEASE"] === undefined)
-      must([process.execPath, "--import", "tsx", "scripts/release/main.ts", "--out", release], { cwd: repository });
+      must([process.execPath, "scripts/release/main.ts", "--out", release], { cwd: repository });
     workstation = await install("workstation", "10.0.0.100");
     members = [await install("a", "10.0.0.1"), await install("b", "10.0.0.2"), await install("c", "10.0.0.3")];
     workstation.paste(guide("cluster", "Create the keys"), guide("cluster", "Configure the members"));
@@ -125,7 +125,7 @@ describe("the guides' path under systemd", { skip }, () => {
     const service = members[0]!.paste(
       "pid=$(sudo systemctl show --value -p MainPID etcd); stat -c %U /proc/$pid; sudo cat /proc/$pid/maps",
     );
-    assert.match(service, /^etcd\n[\s\S]*memfd:crc32/);
+    assert.match(service, /^etcd\n[\s\S]*memfd:ffi-rs/);
     for (const member of members) {
       // Later warnings depend on the machine's load, and on the order in which the peers come up.
       const [settings, later] = member.journal().split("starting with client TLS");

@@ -2,14 +2,13 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { constants, createServer, type ServerHttp2Session } from "node:http2";
+import { constants, createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { CutProxy } from "../../../../test/support/cut-proxy.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts";
 import { until } from "../../../../test/support/until.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { ETCD_ERRORS, type EtcdErrorName, etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Timer } from "../../../io/clock.ts";
@@ -27,7 +26,7 @@ async function withRefusals(
 ): Promise<void> {
   const refused = new Set<string>();
   const server = createServer();
-  server.on("stream", (stream, { ":path": path = "" }) => {
+  server.on("stream", (stream: ServerHttp2Stream, { ":path": path = "" }) => {
     const headers = { ":status": 200, "content-type": "application/grpc" };
     if (!refused.has(path)) {
       refused.add(path);
@@ -259,7 +258,7 @@ test("an endpoint that is down is dialled five times a second, so a short lease 
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
   await new Promise<void>((resolve) => server.close(() => resolve()));
   const pausesMs: number[] = [];
-  const enough = deferred();
+  const enough = Promise.withResolvers<void>();
   class FastClock extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {
       // Longer timers are dial timeouts.
@@ -280,7 +279,7 @@ test("the close of a connection that received GOAWAY does not affect its replace
   const sockets: Socket[] = [];
   const server = createServer().on("session", (session) => void sessions.push(session));
   server.on("connection", (socket) => void sockets.push(socket));
-  server.on("stream", (stream, { ":path": path }) => {
+  server.on("stream", (stream: ServerHttp2Stream, { ":path": path }) => {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": GrpcCode.OK }));
     if (path === KVService.range.path) stream.end(Buffer.alloc(5));

@@ -5,7 +5,6 @@
  * This is separate from the client's lease-keeper.ts because, like Go's client, it gives the lease up when a whole TTL
  * passes without a response, whereas the client keeps renewing until the server reports that the lease is gone.
  */
-import { deferred } from "../../../base/deferred.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { sleep } from "../../../io/clock.ts";
 import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
@@ -51,7 +50,7 @@ class LeaseKeeper {
   #over: boolean;
 
   constructor(connection: Connection, id: bigint, onReply: (reply: LeaseKeepAliveResponse) => void) {
-    const { promise, resolve } = deferred<LeaseEnd>();
+    const { promise, resolve } = Promise.withResolvers<LeaseEnd>();
     this.expired = promise;
     this.#connection = connection;
     this.#id = id;

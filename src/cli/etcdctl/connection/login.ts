@@ -3,7 +3,6 @@
  * (client.go, retry_interceptor.go).
  */
 
-import { deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
@@ -119,7 +118,7 @@ export class Login {
   /** Starts a precautionary login, or joins the one in progress. If it fails, the old token is kept. */
   #refresh(): Refresh {
     if (this.#refreshing !== undefined) return this.#refreshing;
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const timer = this.#clock.setTimer(Math.max(REFRESH_WAIT_MS_MIN, this.#config.dialTimeoutMs / 2), resolve);
     const onDone = (failure?: ClientError): ClientError | undefined => {
       timer.cancel();

@@ -9,7 +9,7 @@ test("a piped password is its whole line, with or without a prompt", () => {
     const passwords = [readPipedPassword(), readPipedPassword(), await askPassword(""), await askPassword("")];
     process.stdout.write(JSON.stringify(passwords));`;
   const input = "\ufeffsecret\r\n \tsecret\u0085more \n\ufeffsecret\r\n two words ";
-  const args = ["--import", "tsx", "--input-type=module", "--eval", script];
+  const args = ["--input-type=module", "--eval", script];
   const output = execFileSync(process.execPath, args, { input, encoding: "utf8", stdio: "pipe" });
   assert.deepEqual(JSON.parse(output), ["secret", " \tsecret\u0085more ", "secret", " two words "]);
 });

@@ -1,7 +1,6 @@
 /** Reads standard input: all at once, line by line, or as a password without echo. */
 
 import { readSync } from "node:fs";
-import { deferred } from "../../../base/deferred.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { passwordLine } from "../../../io/node/password-line.ts";
 import { decodeSavedText, markedEncoding, SavedTextDecoder } from "../../../io/node/saved-text.ts";
@@ -77,7 +76,7 @@ export class StdinLines {
   async hasMoreText(): Promise<boolean> {
     const hasText = (bytes: Uint8Array): boolean => rawText(bytes).trim() !== "";
     if (hasText(this.#buffer.subarray(this.#start, this.#end))) return true;
-    const { promise, resolve, reject } = deferred<boolean>();
+    const { promise, resolve, reject } = Promise.withResolvers<boolean>();
     const timer = setTimeout(resolve, END_WAIT_MS, false);
     process.stdin
       .on("data", (chunk: Uint8Array) => hasText(chunk) && resolve(true))

@@ -29,8 +29,8 @@ const singles = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-test("joint and simple changes lead to the same configuration (Raft thesis, 4.3)", () => {
-  fc.assert(
+test("joint and simple changes lead to the same configuration (Raft thesis, 4.3)", async () => {
+  await fc.assert(
     fc.property(singles, singles, fc.boolean(), (setup, changes, autoLeave) => {
       // Voter 1 is never touched, so no change can empty the configuration.
       let base = on(simple(EMPTY, [{ type: 0, nodeId: 1n }]));
@@ -59,8 +59,8 @@ test("joint and simple changes lead to the same configuration (Raft thesis, 4.3)
   );
 });
 
-test("restore() builds the configuration that a ConfState describes", () => {
-  fc.assert(
+test("restore() builds the configuration that a ConfState describes", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.bigInt({ min: 1n, max: 12n }), { minLength: 6, maxLength: 12 }),
       fc.nat(3),

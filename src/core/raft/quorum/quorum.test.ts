@@ -34,8 +34,8 @@ function naiveVote(voters: readonly bigint[], votes: ReadonlyMap<bigint, boolean
 const mapOf = <T>(record: Record<string, T>): Map<bigint, T> =>
   new Map(Object.entries(record).map(([id, value]) => [BigInt(id), value]));
 
-test("the committed index of majority and joint configurations matches a reference implementation", () => {
-  fc.assert(
+test("the committed index of majority and joint configurations matches a reference implementation", async () => {
+  await fc.assert(
     fc.property(ids, ids, acked, (incoming, outgoing, record) => {
       const acks = mapOf(record);
       const indexer = { ackedIndex: (id: bigint) => acks.get(id) };
@@ -47,8 +47,8 @@ test("the committed index of majority and joint configurations matches a referen
   );
 });
 
-test("a vote is decided exactly when the missing votes cannot change it", () => {
-  fc.assert(
+test("a vote is decided exactly when the missing votes cannot change it", async () => {
+  await fc.assert(
     fc.property(ids, ids, votesCast, (incoming, outgoing, record) => {
       const votes = mapOf(record);
       const [a, b] = [naiveVote(incoming, votes), naiveVote(outgoing, votes)];
@@ -68,8 +68,8 @@ test("majorityIndex() uses only the first n numbers", () => {
   assert.equal(majorityIndex([], 0), Number.POSITIVE_INFINITY);
 });
 
-test("IdSet is sorted and has no duplicates", () => {
-  fc.assert(
+test("IdSet is sorted and has no duplicates", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })), fc.nat(), (list, pick) => {
       const set = new MajorityConfig(list);
       const expected = [...new Set(list)].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));

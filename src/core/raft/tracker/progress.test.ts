@@ -11,8 +11,8 @@ function progressIn(state: ProgressState, match: number, next: number): Progress
   return progress;
 }
 
-test("Inflights behaves like a queue of (index, bytes)", () => {
-  fc.assert(
+test("Inflights behaves like a queue of (index, bytes)", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 9 }),
       fc.integer({ min: 0, max: 60 }),
@@ -136,8 +136,8 @@ test("Progress.toString() matches the log messages of etcd-io/raft", () => {
   );
 });
 
-test("ProgressMap is sorted by ID", () => {
-  fc.assert(
+test("ProgressMap is sorted by ID", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.bigInt({ min: 1n, max: 8n }), fc.boolean()), { maxLength: 40 }), (steps) => {
       const map = new ProgressMap();
       const naive = new Set<bigint>();

@@ -5,7 +5,6 @@
 
 import { connect as connectTcp, type Socket } from "node:net";
 import { basename } from "node:path";
-import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { splitHostPort, tlsServerName } from "../../../base/go/go-address.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -65,7 +64,7 @@ export class Dialling {
   readonly #options: DialOptions;
   #socket: Socket | undefined;
   readonly #timer: Timer;
-  readonly #outcome: Deferred<ClientConnection>;
+  readonly #outcome: PromiseWithResolvers<ClientConnection>;
   #isOver: boolean;
 
   constructor(options: DialOptions) {
@@ -73,7 +72,7 @@ export class Dialling {
     this.#options = options;
     this.#socket = undefined;
     this.#timer = clock.setTimer(options.dialTimeoutMs ?? GRPC_DIAL_TIMEOUT_MS, () => this.#fail("dial timed out"));
-    this.#outcome = deferred();
+    this.#outcome = Promise.withResolvers();
     this.#isOver = false;
     if (proxy === undefined || "socketPath" in address) {
       this.#connect();

@@ -48,7 +48,9 @@ const FAILURES: [reply: Reply, code: GrpcCode, message: RegExp][] = [
 
 test("a non-gRPC response fails its call with a reason, and the connection stays usable", async () => {
   let reply: Reply;
-  const server = createServer().on("stream", (stream) => reply(stream.on("error", () => undefined).resume()));
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) =>
+    reply(stream.on("error", () => undefined).resume()),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
   const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
   const channel = await GrpcChannel.dial({ clock: new NodeClock(), address, limits: { messageBytesMax: 1000 } });

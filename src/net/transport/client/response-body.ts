@@ -1,7 +1,6 @@
 /** Reads a streamed response that has a deadline, from gRPC or from etcd's JSON gateway. */
 
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.ts";
-import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { CallOptions } from "./grpc-channel.ts";
@@ -60,7 +59,7 @@ export async function* responseBody(
   let givenUp: string | undefined;
   /** When the caller received the chunk that it is still processing. */
   let takenMs: number | undefined;
-  let arrival: Deferred<void> | undefined;
+  let arrival: PromiseWithResolvers<void> | undefined;
   let checks: Timer | undefined;
   const enqueue = (bytes: Uint8Array): void => {
     queue.push(bytes);
@@ -100,7 +99,7 @@ export async function* responseBody(
   try {
     while (queue.length > 0 || end === undefined) {
       if (queue.length === 0) {
-        arrival = deferred();
+        arrival = Promise.withResolvers<void>();
         await arrival.promise;
         continue;
       }

@@ -298,18 +298,11 @@ const NOT_HTTP: ReadonlySet<string> = new Set(["HPE_INVALID_METHOD", "HPE_INVALI
 const REQUEST_LINE = /^\S+ \S+ HTTP\/1\.\d\r?\n/;
 
 /**
- * From this many header fields on, Node silently drops fields, even a `Content-Length` that it still obeys
- * (CVE-2026-58044). Newer releases of Node reject such requests.
- */
-const FIELDS_MAX = 1000;
-
-/**
  * Guards against request smuggling: detects headers that node:http accepts although a proxy in front of it may have
  * parsed them differently. Returns the error status, after which the connection must close, or undefined if the request
  * can be served.
  */
 function headRefusal({ rawHeaders, headers, httpVersion }: IncomingMessage): number | undefined {
-  if (rawHeaders.length >= 2 * FIELDS_MAX) return 431;
   // At most one Host header is allowed (RFC 9112 section 3.2).
   let hosts = 0;
   for (let i = 0; i < rawHeaders.length; i += 2) if (rawHeaders[i]!.toLowerCase() === "host") hosts++;

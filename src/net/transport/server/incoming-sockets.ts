@@ -129,8 +129,7 @@ export class IncomingSockets {
         port: address.port,
         host: bindHost(address.host),
         ...LISTENING,
-        // Node supports `reusePort` since 22.12. Earlier versions ignore it.
-        ...(options.reusePort ? { reusePort: true } : {}),
+        reusePort: options.reusePort,
       });
     }
     if (reserved === undefined) await once(server, "listening");

@@ -96,8 +96,7 @@ export class TlsListener {
   }
 
   #onSecured(socket: TLSSocket): void {
-    // Node leaves a socket open after a TLS record error. Older releases, such as 20.19, also have no error listener
-    // after the handshake.
+    // Node leaves a socket open after a TLS record error.
     socket.on("error", () => socket.destroy());
     const below = socketBelow(socket);
     if (below !== undefined) this.#unsecured.delete(below);
@@ -139,10 +138,7 @@ export class TlsListener {
   }
 }
 
-/**
- * Applies `allowPartialTrustChain` to a server. Node 20 to 24 drops that option when it creates a server's secure
- * context.
- */
+/** Applies `allowPartialTrustChain` to a server. Node drops that option when it creates a server's secure context. */
 function trustGivenAuthorities(server: TlsServer, material: SecureContextOptions): void {
   if (material.allowPartialTrustChain === true) serverContextOf(server)?.setAllowPartialTrustChain();
 }

@@ -17,7 +17,7 @@ export interface AlternativeNames {
 const HOST_NAME = /^\w[\w-]*(\.\w[\w-]*)*$/;
 
 /**
- * Returns the certificate's `subjectAltName`. Node 22 and later throw on names that they cannot print; such a
+ * Returns the certificate's `subjectAltName`. Node throws on names that it cannot print; such a
  * certificate matches no host.
  */
 export function printedNames(certificate: X509Certificate): string | undefined {

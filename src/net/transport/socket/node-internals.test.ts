@@ -23,7 +23,7 @@ import {
 
 const ACCESSORS = [currentResponseOf, httpParserOf, rawSessionOf, readControlOf, socketBelow, verifierOf];
 const takesOnRead = (socket: Socket): boolean =>
-  setOnRead(socket, findReadFields()!, new Uint8Array(1), () => undefined);
+  setOnRead(socket, findReadFields(), new Uint8Array(1), () => undefined);
 
 test("this Node has every private field that the transport uses", async (t) => {
   const { cert, key } = new OddCertificate("server");

@@ -1,23 +1,22 @@
 /**
- * The private fields of Node's sockets. Each accessor returns undefined if the socket is closed, or on a runtime that
- * lacks the field, such as Bun or Deno. `node-internals.test.ts` fails on a Node that lacks one.
+ * The private fields of Node's sockets. Each accessor returns undefined if the socket is closed, or is of a kind that
+ * lacks the field. `node-internals.test.ts` fails on a release of Node that has dropped one.
  *
- * | field                              | without it                                                    |
+ * | field                              | used to                                                       |
  * | ---------------------------------- | ------------------------------------------------------------- |
- * | `_handle.fd`                       | writes go through the stream                                  |
- * | `_handle.useUserBuffer`, `onread`  | reads go through the stream                                   |
- * | `_handle.readStart`, `readStop`    | only the client memory budget bounds pipelined HTTP requests  |
- * | `_handle.getSession`               | certificates are read with `getPeerX509Certificate()`         |
- * | `_handle.verifyError`              | OpenSSL's rejection of a chain stands                         |
- * | `_sharedCreds`                     | OpenSSL requires a client's chain to end in a root            |
- * | `_parent`                          | TLS connections are aborted, not drained; see below           |
- * | `_httpMessage`, `parser`           | an HTTP upgrade that is pipelined or has a body may stall     |
- *
- * Without `_parent`, TLS connections beyond the memory budget (guests.ts) are also not prevented from opening watches.
+ * | `_handle.fd`                       | write past the stream                                         |
+ * | `_handle.useUserBuffer`, `onread`  | read past the stream                                          |
+ * | `_handle.readStart`, `readStop`    | bound pipelined HTTP requests                                 |
+ * | `_handle.getSession`               | read a certificate without `getPeerX509Certificate()`         |
+ * | `_handle.verifyError`              | verify again a chain that OpenSSL has rejected                |
+ * | `_sharedCreds`                     | accept a client's chain that ends in an intermediate CA       |
+ * | `_parent`                          | drain a TLS connection, and find its guest (guests.ts)        |
+ * | `_httpMessage`, `parser`           | serve an HTTP upgrade that is pipelined or has a body         |
  */
 import type { EventEmitter } from "node:events";
 import { Socket } from "node:net";
 import type { Server as TlsServer } from "node:tls";
+import { assert } from "../../../base/assert.ts";
 
 interface PrivateFields {
   readonly _handle?: unknown;
@@ -56,7 +55,7 @@ export function readControlOf(socket: Socket): ReadControl | undefined {
   return withMethods<ReadControl>(handleOf(socket), "readStart", "readStop");
 }
 
-/** The TLS session in OpenSSL's encoding. In later Node releases, the public `getSession()` returns it in a wrapper. */
+/** The TLS session in OpenSSL's encoding. The public `getSession()` returns it in a wrapper. */
 export function rawSessionOf(socket: Socket): Uint8Array | undefined {
   return withMethods<{ getSession(): Uint8Array | undefined }>(handleOf(socket), "getSession")?.getSession();
 }
@@ -103,7 +102,7 @@ export interface ReadFields {
   readonly callback: symbol;
 }
 
-/** Gives an accepted socket the `onread` option of `net.connect()`. Returns false if that is not possible. */
+/** Gives an accepted socket the `onread` option of `net.connect()`. Returns false if the socket is closed. */
 export function setOnRead(
   socket: Socket,
   fields: ReadFields,
@@ -120,7 +119,7 @@ export function setOnRead(
 }
 
 /** Finds the private symbols under which net.Socket stores the buffer and callback of its `onread` option. */
-export function findReadFields(): ReadFields | undefined {
+export function findReadFields(): ReadFields {
   const buffer = new Uint8Array(1);
   const callback = (): boolean => true;
   const probe = new Socket({ onread: { buffer, callback } } as ConstructorParameters<typeof Socket>[0]);
@@ -129,7 +128,6 @@ export function findReadFields(): ReadFields | undefined {
   const bufferField = symbols.find((symbol) => values[symbol] === buffer);
   const callbackField = symbols.find((symbol) => values[symbol] === callback);
   probe.destroy();
-  return bufferField === undefined || callbackField === undefined
-    ? undefined
-    : { buffer: bufferField, callback: callbackField };
+  assert(bufferField !== undefined && callbackField !== undefined, "net.Socket stores onread under symbols");
+  return { buffer: bufferField, callback: callbackField };
 }

@@ -5,7 +5,7 @@
  * larger buffer that many chunks share), where they stay valid for as long as they are referenced.
  *
  * Node offers this only for outgoing sockets (the `onread` option of net.connect). For accepted sockets the same
- * private fields are set (node-internals.ts). If those fields are missing, chunks arrive as "data" events.
+ * private fields are set (node-internals.ts).
  *
  * ADR 0007 has the measurements (etcd's benchmark, linearizable get, 100 clients).
  */

@@ -4,7 +4,6 @@
  * after another, until the source's data conflicts with the copy or the member is promoted to a writable cluster.
  */
 
-import { deferred } from "../../../base/deferred.ts";
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -70,7 +69,7 @@ export class Follower implements Job, Following {
   readonly refusal: EtcdError;
   readonly budget: BudgetKeeper;
   readonly passwords: PasswordCheck;
-  readonly #copied = deferred();
+  readonly #copied = Promise.withResolvers<void>();
   readonly #pauses: Pauses;
   readonly #accessLevel: AccessLevel;
   #running: Promise<void> = Promise.resolve();

@@ -4,7 +4,6 @@
  * allow almost any lag in an old cluster.
  */
 import { idHex } from "../../../base/bytes.ts";
-import { type Deferred, deferred } from "../../../base/deferred.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { HashStanding } from "../../../core/corruption/voter-hashes.ts";
 import type { RaftCluster } from "../../../core/membership/cluster.ts";
@@ -39,7 +38,7 @@ export class SelfPromotion implements Job {
   readonly #environment: JoinEnvironment;
   readonly #member: Learner;
   readonly #pauses: Pauses;
-  readonly #voting: Deferred<void>;
+  readonly #voting: PromiseWithResolvers<void>;
   readonly #compareHashes: () => Promise<HashStanding>;
   #isCleared: boolean;
   #disputedMs: number | undefined;
@@ -51,7 +50,7 @@ export class SelfPromotion implements Job {
     this.#environment = environment;
     this.#member = member;
     this.#pauses = new Pauses(environment.clock);
-    this.#voting = deferred();
+    this.#voting = Promise.withResolvers<void>();
     this.#compareHashes = compareHashes;
     this.#isCleared = false;
     this.#disputedMs = undefined;

@@ -1,6 +1,5 @@
 /** Finds the running members of a cluster, for a member whose own member list may be unreadable. */
 import { idHex } from "../../../base/bytes.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
 import type { Member } from "../../../core/membership/member.ts";
@@ -18,7 +17,7 @@ export async function probeAll(
   urls: Iterable<string>,
   timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<Map<string, PeerState>> {
-  const late = deferred<PeerState>();
+  const late = Promise.withResolvers<PeerState>();
   const giveUp = (): void => late.resolve({ kind: "silent", reason: "request timed out" });
   const timer = Number.isFinite(timeoutMs) ? clock.setTimer(timeoutMs, giveUp) : undefined;
   const probes = [...urls].map(async (url) => [url, await Promise.race([peers.probe(url), late.promise])] as const);

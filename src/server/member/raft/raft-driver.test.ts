@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AssertionError } from "../../../base/assert.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { newConfChange } from "../../../core/raft/conf-change.ts";
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import {
@@ -126,7 +125,7 @@ test("entries after a received snapshot are saved and acknowledged only after th
 test("entries that waited for a received snapshot reach the in-memory log before later entries that became durable with them", async () => {
   const snapshot = { data: new Uint8Array(0), metadata: { confState: emptyConfState(), index: 5, term: 2 } };
   const { node, waiting } = nodeWith([append({ snapshot }), append({ entries: [ENTRY] })]);
-  const [saved, synced] = [deferred(), deferred()];
+  const [saved, synced] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const log: RaftLogWriter = { append: () => synced.promise, saveSnapshot: () => saved.promise };
   const { driver, seen, turn } = driverOf(node, log, []);
   driver.schedule();
@@ -148,12 +147,12 @@ test("received snapshots are saved one at a time, and entries wait for the last 
   }));
   const { node, waiting } = nodeWith(snapshots.map((snapshot) => append({ snapshot })));
   const begun: string[] = [];
-  let saved = deferred();
+  let saved = Promise.withResolvers<void>();
   const log: RaftLogWriter = {
     append: () => void begun.push("entries"),
     saveSnapshot: ({ metadata }) => {
       begun.push(`snapshot ${metadata?.index}`);
-      saved = deferred();
+      saved = Promise.withResolvers<void>();
       return saved.promise;
     },
   };
@@ -179,7 +178,7 @@ test("a response waits for an earlier term or vote to become durable, even if th
   ]) {
     const answer = newMessage(MessageType.MsgStorageAppendResp, 1n);
     const { node, stepped } = nodeWith([append(state), append({ ...state, responses: [answer] })]);
-    const synced = deferred();
+    const synced = Promise.withResolvers<void>();
     const writes = [synced.promise];
     const log: RaftLogWriter = { append: () => writes.shift(), saveSnapshot: () => assert.fail("no snapshot") };
     const { driver, turn } = driverOf(node, log, []);
@@ -354,7 +353,10 @@ test("a repeated acknowledgement is sent at the next tick", () => {
 test("without a leader, ticks are ignored while the WAL is writing, except for the extra ticks of a starting member", (t) => {
   const tick = t.mock.fn();
   const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: NONE, tick });
-  const log: RaftLogWriter = { append: () => deferred().promise, saveSnapshot: () => assert.fail("no snapshot") };
+  const log: RaftLogWriter = {
+    append: () => Promise.withResolvers<void>().promise,
+    saveSnapshot: () => assert.fail("no snapshot"),
+  };
   const { driver, turn } = driverOf(node, log, []);
   driver.schedule();
   turn();
@@ -367,7 +369,10 @@ test("without a leader, ticks are ignored while the WAL is writing, except for t
 test("with a leader, ticks count while the WAL is writing, so heartbeats and their timeout continue", (t) => {
   const tick = t.mock.fn();
   const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: 1n, tick });
-  const log: RaftLogWriter = { append: () => deferred().promise, saveSnapshot: () => assert.fail("no snapshot") };
+  const log: RaftLogWriter = {
+    append: () => Promise.withResolvers<void>().promise,
+    saveSnapshot: () => assert.fail("no snapshot"),
+  };
   const { driver, turn } = driverOf(node, log, []);
   driver.schedule();
   turn();

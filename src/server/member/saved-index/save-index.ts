@@ -3,7 +3,6 @@
  * here only makes that start slower.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { type ChunkSteps, RecordWriter } from "../../../codec/chunked-records.ts";
 import { UnusableIndexError, writeLeases, writeStore } from "../../../core/mvcc/saved-store.ts";
@@ -34,7 +33,7 @@ export async function saveIndex(environment: Environment, state: State): Promise
   const path = savedIndexPath(environment.dirs);
   const startMs = clock.now();
   const late = new AbortController();
-  const outcome = deferred<number>();
+  const outcome = Promise.withResolvers<number>();
   // Use a timer, so that even a write that hangs cannot delay the shutdown.
   const timer = clock.setTimer(SAVE_MS_MAX, () => {
     late.abort(new UnusableIndexError(`it takes more than ${SAVE_MS_MAX / 1000} s`));

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checked, countOf, options, put } from "../../../../test/support/disk-backend.ts";
 import { MemoryDisk } from "../../../../test/support/memory-disk.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { BoltBackend } from "../backend.ts";
 import { BackendOutOfSpaceError } from "../errors.ts";
 
@@ -10,7 +9,7 @@ import { BackendOutOfSpaceError } from "../errors.ts";
 async function aheadOfItsLog() {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk, { onFatal: assert.ifError }));
-  const write = deferred();
+  const write = Promise.withResolvers<void>();
   const gate = { pending: write.promise, isOutOfSpace: false, spareBytes: 0 };
   backend.stayBehind(gate);
   put(backend, 0, 10, "a");

@@ -13,7 +13,6 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import { deferred } from "../../../base/deferred.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { SortedEntries } from "../../../core/mvcc/backend.ts";
 import { type Timer, yieldTurn } from "../../../io/clock.ts";
@@ -317,7 +316,7 @@ export class GroupCommit {
    */
   async #passGate(gate: CommitGate, pending: Promise<unknown>): Promise<void> {
     const { clock, path } = this.#options;
-    const passed = deferred();
+    const passed = Promise.withResolvers<void>();
     const timer = clock.setRepeating(GATE_CHECK_MS, () => {
       if (gate.isOutOfSpace) passed.reject(new BackendOutOfSpaceError(path, undefined));
     });

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection.ts";
 import { until } from "../../../../../test/support/until.ts";
-import { deferred } from "../../../../base/deferred.ts";
 import { NodeClock } from "../../../../io/node/clock.ts";
 import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
 import { startEtcd } from "../../../../server/index.ts";
@@ -19,7 +18,7 @@ async function world(t: TestContext) {
   });
   const contender = async (name: string): Promise<Contender> => {
     const { id } = await connection.call(LeaseService.leaseGrant, { ttl: 600 }, undefined);
-    const { promise: never } = deferred<void>();
+    const { promise: never } = Promise.withResolvers<void>();
     return new Contender(connection, name, { lease: id, ttlMs: 600_000, expired: never }, never);
   };
   return { connection, contender };

@@ -4,7 +4,6 @@
  * Source of behaviour: client/v3/concurrency (session, mutex, election, key).
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
-import { deferred } from "../../../../base/deferred.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
@@ -162,7 +161,7 @@ export async function watchUntil(
   stop: Promise<void>,
   isDone: (result: WatchResult) => boolean,
 ): Promise<void> {
-  const { promise, resolve, reject } = deferred<void>();
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
   const end = watches.watch(request, {
     onResult: (result) => {
       if (!isDone(result)) return;

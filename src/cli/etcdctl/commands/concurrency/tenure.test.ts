@@ -5,7 +5,6 @@ import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection
 import { freePort } from "../../../../../test/support/free-port.ts";
 import { until } from "../../../../../test/support/until.ts";
 import { utf8 } from "../../../../base/bytes.ts";
-import { deferred } from "../../../../base/deferred.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
 import { NodeClock } from "../../../../io/node/clock.ts";
 import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
@@ -23,14 +22,14 @@ const options = { timeout: 20_000 };
 async function afterRestore(t: TestContext, restored: (key: string) => readonly string[]) {
   let etcd = await startEtcd({ port: await freePort() });
   const connection = await Connection.open({ ...PLAIN_CONNECTION, endpoints: [etcd.clientUrl] }, new NodeClock());
-  const { promise: done, resolve } = deferred<void>();
+  const { promise: done, resolve } = Promise.withResolvers<void>();
   t.after(() => {
     resolve();
     connection.close();
     return etcd.close();
   });
   const { id } = await connection.call(LeaseService.leaseGrant, { ttl: 600 }, undefined);
-  const session = { lease: id, ttlMs: 600_000, expired: deferred<void>().promise };
+  const session = { lease: id, ttlMs: 600_000, expired: Promise.withResolvers<void>().promise };
   const contender = new Contender(connection, "door", session, done);
   await contender.join("");
   for (let count = 0; count < 10; count++) await connection.call(KVService.put, { key: utf8("other") }, undefined);
@@ -48,7 +47,7 @@ async function afterRestore(t: TestContext, restored: (key: string) => readonly 
   void tenure.holdUntil(done);
   await until(() => reads === 1);
 
-  const filling = deferred<void>();
+  const filling = Promise.withResolvers<void>();
   filled = filling.promise;
   await etcd.close();
   etcd = await startEtcd({ port: etcd.port });

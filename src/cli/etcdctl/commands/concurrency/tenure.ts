@@ -2,7 +2,6 @@
  * Detects the loss of a held lock or leadership. It is lost when its key is deleted. It also counts as lost when its
  * lease has not been renewed for a whole TTL, because another client may hold it from then on.
  */
-import { deferred } from "../../../../base/deferred.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
@@ -28,7 +27,7 @@ export class Tenure {
    * leadership.
    */
   constructor(connection: Connection, contender: Contender, { lease, expired }: LeaseSession) {
-    const { promise: ended, resolve } = deferred<void>();
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
     this.#connection = connection;
     this.#lease = lease;
     this.#end = resolve;
@@ -52,7 +51,7 @@ export class Tenure {
    */
   #keyDeleted({ key: text, createRevision }: Contender, ended: Promise<void>): Promise<"deleted"> {
     const key = rawBytes(text);
-    const { promise, resolve, reject } = deferred<"deleted">();
+    const { promise, resolve, reject } = Promise.withResolvers<"deleted">();
     const watches = new WatchStream(this.#connection);
     void ended.then(() => watches.close());
     const retry = (action: () => void): void => {

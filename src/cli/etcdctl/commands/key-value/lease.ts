@@ -2,7 +2,6 @@
  * `etcdctl lease grant|revoke|timetolive|list|keep-alive`. Source of behaviour: etcdctl/ctlv3/command/lease_command.go.
  */
 
-import { deferred } from "../../../../base/deferred.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { sleep } from "../../../../io/clock.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
@@ -70,7 +69,7 @@ export async function runLeaseKeepAlive(invocation: Invocation): Promise<void> {
       return;
     }
     const output = new BackgroundOutput();
-    const refused = deferred<never>();
+    const refused = Promise.withResolvers<never>();
     let wasRenewed = false;
     const onReply = (reply: LeaseKeepAliveResponse): void => {
       wasRenewed = true;
@@ -113,7 +112,7 @@ async function keepAliveOnce(connection: Connection, id: bigint, deadline: Deadl
 }
 
 async function renewal(connection: Connection, id: bigint, deadline: Deadline): Promise<LeaseKeepAliveResponse> {
-  const { promise, resolve, reject } = deferred<LeaseKeepAliveResponse>();
+  const { promise, resolve, reject } = Promise.withResolvers<LeaseKeepAliveResponse>();
   const call = await connection.open(
     LeaseService.leaseKeepAlive.path,
     {

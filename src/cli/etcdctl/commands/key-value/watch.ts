@@ -3,7 +3,6 @@
  * Source of behaviour: etcdctl/ctlv3/command/watch_command.go.
  */
 
-import { deferred } from "../../../../base/deferred.ts";
 import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { EventType } from "../../../../proto/generated/kv.ts";
@@ -54,7 +53,7 @@ export async function runWatch(invocation: Invocation, ownPrinter?: WatchPrinter
   const note = starNote(parsed.keys[0]!);
   if (note !== undefined) writeError(`Hint: ${note}\n`);
   const stream = new WatchStream(connection, { endsWithoutLeader: true });
-  const { promise, resolve, reject } = deferred<void>();
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
   stream.watch(
     request,
     new PrintingListener(ownPrinter ?? printer, parsed.command, (error) =>

@@ -5,7 +5,6 @@
  */
 
 import { compareBytes, concatBytes, keyAfter } from "../../../../base/bytes.ts";
-import { deferred } from "../../../../base/deferred.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
@@ -211,7 +210,7 @@ class Mirror {
 
   async #follow(startRevision: number): Promise<string | undefined> {
     const stream = new WatchStream(this.#from);
-    const { promise, resolve, reject } = deferred<string | undefined>();
+    const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();
     let applied: Promise<void> = Promise.resolve();
     let waiting = 0;
     const apply = async (result: WatchResult): Promise<void> => {
