@@ -129,10 +129,9 @@ export function rewriteRecord(location: MarkerLocation, change: (record: MemberR
  */
 export async function claimDirectory(
   location: MarkerLocation,
-  site: Pick<Claim, "address" | "listedUrls"> = { address: "", listedUrls: [] },
+  { address, listedUrls, stop }: Omit<Claim, "files"> = { address: "", listedUrls: [] },
 ): Promise<void> {
-  const database = (await location.fileSystem.stat(dataDir(location.dirs.root, "").db))?.identity ?? "";
-  const claim = { files: "", database, address: site.address, listedUrls: site.listedUrls };
+  const claim = { files: "", address, listedUrls, stop };
   await updateRecord(location, { claim, copy: undefined, newcomer: undefined, aside: undefined });
 }
 

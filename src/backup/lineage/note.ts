@@ -52,6 +52,8 @@ export interface Note {
   readonly claims: readonly Claim[];
   readonly parent?: Parent | undefined;
   readonly beganEmpty?: true | undefined;
+  /** The revision that a restore has set, if the cluster had taken no write when this history began. */
+  readonly restoredRevision?: number | undefined;
   /**
    * Backup histories, including this one, that were seen to hold the same Raft log. That stays true while their writers
    * are unchanged, because a process never uploads two different logs.

@@ -24,7 +24,7 @@ import { loadOrigin } from "../lineage/origin.ts";
 import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
 import { planRestore } from "../restore/restore-plan.ts";
-import { type BackupLead, backupLead, type LeadQuery } from "./backup-lead.ts";
+import { type BackupLead, backupLead, type LeadQuery, unwrittenHistories } from "./backup-lead.ts";
 
 export interface ArchiveQuery {
   /** The cluster ID in hexadecimal. */
@@ -59,7 +59,7 @@ export async function serveRepair(
   try {
     if (request.kind === "lead") {
       const { histories, lineage } = await listEnds(archive);
-      return backupLead({ histories, heads: lineage.heads }, request.query);
+      return backupLead({ histories, heads: lineage.heads, unwritten: unwrittenHistories(lineage) }, request.query);
     }
     const environment = {
       fileSystem: new NodeFileSystem(),

@@ -35,3 +35,11 @@ test("a member that has not recorded its history is compared with those of its o
   assert.equal(indexOf([], ["1"], 99, unknown), 100);
   assert.equal(indexOf([history("2", "b", 900, 800)], ["2"], 99, unknown), undefined);
 });
+
+test("restores that took no write leave the data current, but not beside one that took some", () => {
+  const histories = [OWN, history("2", "b", 7, 1e9), history("3", "c", 7, 2e9)];
+  const leadOf = (unwritten: string[], lastIndex = 100) =>
+    backupLead({ histories, heads: ["3"], unwritten }, { clusterId: "a", history: "1", lastIndex })?.index;
+  assert.deepEqual([leadOf(["2", "3"]), leadOf(["2", "3"], 99)], [undefined, 100]);
+  assert.deepEqual([leadOf(["3"]), leadOf(["2"])], [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+});

@@ -1,5 +1,6 @@
 /** Decides whether a member's data is older than its backup. */
 import type { History } from "../archive/catalog.ts";
+import type { Lineage } from "../lineage/lineage.ts";
 
 export interface LeadQuery {
   /** The member's cluster ID in hexadecimal. */
@@ -18,15 +19,32 @@ export interface BackupLead {
 
 type Listed = Pick<History, "id" | "clusterId" | "periods">;
 
-/** `heads` are the IDs of the histories that no other one supersedes. Returns undefined if the data is not older. */
+interface Listing {
+  readonly histories: readonly Listed[];
+  /** The IDs of the histories that no other one supersedes. */
+  readonly heads: readonly string[];
+  readonly unwritten?: readonly string[];
+}
+
+/** Returns the IDs of the backup histories of restored clusters that have taken no write. */
+export function unwrittenHistories({ outlines }: Pick<Lineage, "outlines">): string[] {
+  return outlines.flatMap(({ id, notes, end }) =>
+    notes.some((note) => note.restoredRevision === end.revision) ? id : [],
+  );
+}
+
+/** Returns undefined if the data is not older. */
 export function backupLead(
-  { histories, heads }: { readonly histories: readonly Listed[]; readonly heads: readonly string[] },
+  { histories, heads, unwritten = [] }: Listing,
   { clusterId, history = "", lastIndex }: LeadQuery,
 ): BackupLead | undefined {
   const ends = histories.flatMap(({ periods, ...rest }) => periods.slice(-1).map(({ to }) => ({ ...rest, ...to })));
   const own = ends.find(({ id }) => id === history);
   // IDs sort by time.
-  const successors = heads.includes(history) ? [] : ends.filter(({ id }) => heads.includes(id) && id > history);
+  const later = ends.filter(({ id }) => id > history);
+  // Restores that were only tried leave no write behind.
+  const isCurrent = heads.includes(history) || (own !== undefined && later.every(({ id }) => unwritten.includes(id)));
+  const successors = isCurrent ? [] : later.filter(({ id }) => heads.includes(id));
   const leads = successors.flatMap((end): BackupLead[] => {
     const isSameCluster = end.clusterId === clusterId;
     if (own === undefined) return isSameCluster ? [{ history: end.id, index: end.index }] : [];

@@ -86,10 +86,30 @@ Exits with status 1 if anything is damaged.
   };
 }
 
+function vouchCommand(commandContext: CommandContext): Extension {
+  return {
+    commands: [
+      {
+        use: "vouch <data dir>",
+        args: { max: Infinity },
+        short: "Lets a member vote although it cannot show that its data is current",
+        long: `A member whose data was copied, or may lack writes, waits for all other voters. If one of them cannot return,
+run this on the member whose log prints it. The member may be running. No data is changed, but writes that only
+the missing voter has are lost.
+`,
+        example: "  etcdutl vouch /var/lib/etcd",
+        formats: () => ["simple"],
+        run: async (invocation) => (await import("./vouch.ts")).runVouch(commandContext, invocation),
+      },
+    ],
+  };
+}
+
 export const ETCDUTL_EXTENSIONS: readonly ((commandContext: CommandContext) => Extension | readonly Extension[])[] = [
   // A spec holds only data. It imports its code inside `run`, so that other commands do not load that code.
   etcdutlBackup,
   recoverCommand,
   verifyCommand,
+  vouchCommand,
   () => COMMAND_HELP,
 ];

@@ -4,6 +4,7 @@
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { sha1Id } from "../../base/platform.ts";
+import type { Absence } from "../start/absence.ts";
 import { staticMembers } from "./bootstrap-members.ts";
 import { isStarted, type Member, memberId } from "./member.ts";
 
@@ -26,6 +27,8 @@ export interface ClusterSighting {
   readonly tokenClaim?: string | undefined;
   /** The responder's member ID. Undefined if the responder is etcd. */
   readonly memberId?: bigint | undefined;
+  /** What the responder has seen of its missing peers. Empty if the responder is etcd. */
+  readonly absences?: readonly Absence[];
 }
 
 export interface Candidate {

@@ -41,6 +41,8 @@ export interface DoubtOptions {
   readonly firstTerm?: number;
   /** Voters whose positions the node needs too, although its own configuration may lack them. */
   readonly formerVoters?: readonly bigint[];
+  /** The positions of voters that send no vote requests, and have reported them in another way. */
+  readonly reported?: ReadonlyMap<bigint, Position>;
 }
 
 /** The part of RaftState that {@link Doubt} uses. */
@@ -65,7 +67,7 @@ export class Doubt {
     this.isCopy = options.isCopy;
     this.#node = node;
     this.#options = options;
-    this.#positions = new Map();
+    this.#positions = new Map(options.reported);
     this.#transferPauseTicks = 0;
     this.#transfers = 0;
   }

@@ -75,8 +75,6 @@ export interface DatabaseFacts extends DatabaseContents {
   readonly isSealed: boolean;
   /** True if the file is only a partly written new, empty database. */
   readonly isUnfinished: boolean;
-  /** The file's `FileStat.identity`. Empty if unknown. */
-  readonly identity: string;
   readonly isAuthEnabled: boolean;
 }
 
@@ -97,6 +95,8 @@ export interface Facts {
   readonly faultyMarkerPaths: readonly string[];
   /** The file names in `member/snap`. Undefined if that directory does not exist. */
   readonly snapNames: readonly string[] | undefined;
+  /** True if the operator has vouched for this data (`storage/vouch.ts`). */
+  readonly isVouched: boolean;
   /** True if the file `restore.unfinished` exists. */
   readonly isRestoring: boolean;
   /**

@@ -52,13 +52,14 @@ function factsOf({
     database: {
       ...{ state: "intact", problem: undefined, path: "db", unsupported: undefined, metaProblem: undefined },
       ...{ index: 20, term: 2, removedIds: new Set(), corruptIds: [], isSealed: true, isUnfinished: false },
-      ...{ identity: "7@70", isAuthEnabled: false },
+      ...{ isAuthEnabled: false },
       members: ids.map((id) => createMember({ id })),
       ...database,
     },
     markers: { ...markers, walMark: mark } as Facts["markers"],
     faultyMarkerPaths: [],
     nearbyData: undefined,
+    isVouched: false,
     snapNames: [],
     isRestoring: false,
     isReplacing: false,
@@ -210,28 +211,24 @@ test("an empty member beside other data counts as erased in every mode", () => {
 });
 
 test("the site has changed with the member's address, or if the flags of the only voter list new members", () => {
-  const claim = { files: "", database: "", address: "a:1 a:1", listedUrls: ["http://gone:1"] };
+  const claim = { files: "", address: "a:1 a:1", listedUrls: ["http://gone:1"] };
   const siteOf = (ids: bigint[], self: object, record: MemberRecord = { claim }) => {
     const members = ids.map((id) => createMember({ id, peerURLs: [`http://${id.toString(16)}:1`] }));
     const usual = { name: "a", peerUrls: ["http://a:1"], address: claim.address, listedUrls: [], foundingId: OWN };
     return assess(factsOf({ ids, record, database: { members } }), { ...DEFAULT_MODE, self: { ...usual, ...self } })
       .site;
   };
-  assert.deepEqual([siteOf([OWN, OTHER], {}), siteOf([OWN, OTHER], { address: "x:1 a:1" })], ["same", "changed"]);
+  assert.deepEqual([siteOf([OWN, OTHER], {}), siteOf([OWN, OTHER], { address: "x:1 a:1" })], ["same", "rebound"]);
+  assert.equal(siteOf([OWN, OTHER], { address: "x:1 x:1", peerUrls: ["http://x:1"] }), "changed");
   const unrecorded = ["https://a:1", "http://x:1"].map((url) => siteOf([OWN, OTHER], { peerUrls: [url] }, {}));
   assert.deepEqual(unrecorded, ["same", "changed"]);
   const listed = ["http://gone:1", "http://b:1"].map((url) => siteOf([OWN], { listedUrls: ["http://a:1", url] }));
   assert.deepEqual(listed, ["same", "changed"]);
 });
 
-test("a proof is due after a restore, a copy or a replaced database file, until it is settled", () => {
+test("a proof is due after a restore or a copy, until it is settled", () => {
   const causeOf = (changes: Changes) => proofCause(factsOf(changes), found(changes));
-  const claimOf = (database: string) => ({ record: { claim: { files: "", database, address: "", listedUrls: [] } } });
-  assert.deepEqual([claimOf("7@70"), claimOf("8@70"), claimOf("7@71")].map(causeOf), [
-    undefined,
-    undefined,
-    "replaced",
-  ]);
+  assert.equal(causeOf({}), undefined);
   assert.deepEqual([{ isCopy: true }, { log: { isRestored: true } }].map(causeOf), ["copied", "restored"]);
   assert.equal(causeOf({ record: { unproven: "restored" } }), "restored");
 });

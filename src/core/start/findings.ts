@@ -12,7 +12,7 @@ import { repeatRefusal } from "../repair/repair-plan.ts";
 import { type Facts, isFaulty } from "./facts.ts";
 import { LOST, MARKER_FILES, RECORD_PATH, type WalMark } from "./markers.ts";
 import type { Mode } from "./mode.ts";
-import { hasMoved, newlyListed } from "./site.ts";
+import { addressChange, newlyListed } from "./site.ts";
 
 export const FINDINGS = {
   /**
@@ -65,9 +65,10 @@ export const FINDINGS = {
   standing: ["member", "alone", "removed", "readmitted"],
   /**
    * `changed`: the files are a copy, or the member's peer addresses have changed, or the only voter has signs of
-   * members that it does not know, in --initial-cluster or from its last run.
+   * members that it does not know, in --initial-cluster or from its last run. `rebound`: the member advertises the
+   * URLs that its cluster has on record, and only listens elsewhere, as a new pod does.
    */
-  site: ["same", "changed"],
+  site: ["same", "rebound", "changed"],
 } as const;
 
 export type Findings = { readonly [Name in keyof typeof FINDINGS]: (typeof FINDINGS)[Name][number] };
@@ -106,9 +107,13 @@ export function assess(facts: Facts, mode: Mode, observed: Observed = {}): Asses
   const standing = standingOf(facts, mode, observed);
   const mark = ownMark(facts);
   const [database, databaseText] = assessDatabase(facts, observed);
-  const origin = followMismatch(facts, mode) ?? (findSwappedMembers(facts, mode) ? "swapped" : originOf(facts, mode));
+  const stated = followMismatch(facts, mode) ?? (findSwappedMembers(facts, mode) ? "swapped" : originOf(facts, mode));
+  // With the operator's word, a member goes on as a copy does, and takes the entries that it lacks from its peers.
+  const isVouched = facts.isVouched && standing === "member" && facts.log.state === "intact";
+  const origin = isVouched && stated === "own" ? "copied" : stated;
   // New inode numbers alone do not explain why a WAL lacks entries.
-  const isCopy = origin === "copied" && facts.markers.copy.value === "created" && observed.damage?.part !== "wal";
+  const isExplained = isVouched || facts.markers.copy.value === "created";
+  const isCopy = origin === "copied" && isExplained && observed.damage?.part !== "wal";
   const lack = isCopy ? entriesMissingFromCopy(facts, mark, { database, standing }) : undefined;
   const [log, logText] = lack === undefined ? assessLog(facts, mode, observed, mark) : (["behind", lack] as const);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
@@ -125,7 +130,7 @@ export function assess(facts: Facts, mode: Mode, observed: Observed = {}): Asses
     database,
     origin,
     standing,
-    site: origin === "copied" || isElsewhere(facts, mode, standing) ? "changed" : "same",
+    site: origin === "copied" ? "changed" : siteChange(facts, mode, standing),
     problem: text === undefined ? undefined : { part, text },
     logProblem: logText,
     databaseProblem,
@@ -181,10 +186,10 @@ function pendingOf({ markers, isRestoring, isReplacing, log, database }: Facts):
   return isRestoring ? "restore" : aside?.cause === "restore" ? "backup" : "none";
 }
 
-function isElsewhere(facts: Facts, { self }: Mode, standing: Findings["standing"]): boolean {
-  if (self === undefined) return false;
-  if (standing !== "alone") return hasMoved(facts, self);
-  return facts.markers.walMark.value?.heldIndex === LOST || newlyListed(facts, self).length > 0;
+function siteChange(facts: Facts, { self }: Mode, standing: Findings["standing"]): Findings["site"] {
+  if (self === undefined) return "same";
+  if (standing !== "alone") return addressChange(facts, self);
+  return facts.markers.walMark.value?.heldIndex === LOST || newlyListed(facts, self).length > 0 ? "changed" : "same";
 }
 
 /**

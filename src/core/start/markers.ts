@@ -95,12 +95,12 @@ export interface AsideRecord {
 export interface Claim {
   /** The `FileStat.identity` of the record itself and of `member/snap`, separated by a space. */
   readonly files: string;
-  /** The `FileStat.identity` of the database. Empty if unknown. */
-  readonly database: string;
   /** The addresses at which the member listened for peers, and that it advertised. Empty if unknown. */
   readonly address: string;
   /** The peer URLs in --initial-cluster. */
   readonly listedUrls: readonly string[];
+  /** Set by a clean stop: its Unix time, and the last index of the WAL. */
+  readonly stop?: { readonly timeMs: number; readonly index: number } | undefined;
 }
 
 /**
@@ -169,7 +169,7 @@ export interface FollowRecord {
 
 const ASIDE_CAUSES = ["rejoin", "removal", "restore", "reset"] as const;
 const PROOF_CAUSES = ["restored", "copied", "replaced"] as const;
-const COPY_SIGNS = ["created", "renumbered"] as const;
+const COPY_SIGNS = ["created", "renumbered", "moved"] as const;
 const FOLLOW_PHASES = ["following", "stopped", "discarded", "promoted"] as const;
 
 export const NO_SOURCE: FollowRecord = {
@@ -194,7 +194,8 @@ export interface RecordValues {
   readonly claim: Claim;
   /**
    * Why the files count as a copy, until the member has caught up. `created`: they were created after the claim.
-   * `renumbered`: their inode numbers have changed, on a file system without creation times.
+   * `renumbered`: their inode numbers have changed, on a file system without creation times. `moved`: a peer has
+   * confirmed that the member has not run on other files (`absence.ts`).
    */
   readonly copy: (typeof COPY_SIGNS)[number];
   /** Why the member has yet to prove that it holds the same state as its peers. */
@@ -235,9 +236,9 @@ type JsonObject = { readonly [key: string]: ParsedJson | undefined };
 type Reader<T> = (value: ParsedJson) => T | undefined;
 
 export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<RecordValues[Name]> } = {
-  claim: object(({ files, database = "", address = "", listedUrls }) =>
-    typeof files === "string" && typeof database === "string" && typeof address === "string"
-      ? { files, database, address, listedUrls: textsOf(listedUrls) }
+  claim: object(({ files, address = "", listedUrls, stop }) =>
+    typeof files === "string" && typeof address === "string"
+      ? { files, address, listedUrls: textsOf(listedUrls), ...stopOf(stop) }
       : undefined,
   ),
   copy: (value) => COPY_SIGNS.find((each) => each === value),
@@ -336,6 +337,12 @@ export function proposalFromJson(value: ParsedJson | undefined): BootstrapPropos
   if (value === undefined || !isJsonObject(value)) return undefined;
   const { token, restorePoint } = value;
   return typeof token === "string" && typeof restorePoint === "string" ? { token, restorePoint } : undefined;
+}
+
+function stopOf(value: ParsedJson | undefined): Pick<Claim, "stop"> {
+  if (value === undefined || !isJsonObject(value)) return {};
+  const { timeMs, index } = value;
+  return typeof timeMs === "number" && typeof index === "number" ? { stop: { timeMs, index } } : {};
 }
 
 function sourceMemberOf(value: ParsedJson): SourceMember | [] {

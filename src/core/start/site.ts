@@ -14,14 +14,15 @@ export function sharesAddress(urls: readonly string[], others: readonly string[]
 }
 
 /**
- * True if the member's peer addresses differ from those at which it last caught up. If those are unknown, they are
- * compared with its URLs in the member list.
+ * Compares the member's peer addresses with those at which it last caught up. A member that advertises its URLs in the
+ * member list has not moved, wherever it listens.
  */
-export function hasMoved({ markers, database, log }: Facts, site: Site): boolean {
+export function addressChange({ markers, database, log }: Facts, site: Site): "same" | "rebound" | "changed" {
   const recorded = markers.claim.value?.address ?? "";
-  if (recorded !== "") return recorded !== site.address;
   const own = database.members.find(({ id }) => id === log.owner?.memberId);
-  return own !== undefined && !sharesAddress(own.peerURLs, site.peerUrls);
+  const isListed = own === undefined || sharesAddress(own.peerURLs, site.peerUrls);
+  if (recorded === site.address || (recorded === "" && isListed)) return "same";
+  return isListed ? "rebound" : "changed";
 }
 
 /**

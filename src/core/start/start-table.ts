@@ -47,8 +47,8 @@ export const QUESTIONS = {
   /** Is another process running as this same member, at the member's peer URLs? */
   cloned: [false, true],
   /**
-   * Do the member's peer URLs in the member list lead to this process? The member waits until they do, or until it
-   * finds another process there.
+   * Do the member's peer URLs in the member list lead to this process? The member waits until they do, until it finds
+   * another process there, or until the operator vouches for it.
    */
   reached: [false, true],
   /**
@@ -209,8 +209,8 @@ export const ROWS = {
   removedWithSuccessor: [{ standing: "removed", renews: ["rejoin", "restore"], place: "held" }, "set-aside", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
   /** The cluster removed this member: refuse. */
   removed: [{ standing: "removed" }, "refuse", "its cluster has removed it"],
-  /** The data is a copy, or has moved, and the same member of a larger cluster is still running elsewhere: refuse. */
-  runningClone: [{ site: "changed", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
+  /** The data is a copy, or the member's addresses are new, and the same member is still running elsewhere: refuse. */
+  runningClone: [{ site: ["rebound", "changed"], standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
 
   // The WAL has lost entries, so the member must not run under its ID again.
   /**
@@ -239,8 +239,8 @@ export const ROWS = {
    */
   outdatedDatabase: [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
   /**
-   * The data is a copy, or has moved. The member waits until its peer URLs in the member list lead to it, and another
-   * process runs there instead: refuse.
+   * The data is a copy, or has moved. The member waits until its peer URLs in the member list lead to it or the
+   * operator vouches for it, and another process runs there instead: refuse.
    */
   standIn: [{ site: "changed", standing: "member", reached: false }, "refuse", "it is a copy of a member that still runs"],
   /** This member was restored, but its peers still run with the data from before the restore: refuse. */

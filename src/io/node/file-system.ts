@@ -12,6 +12,11 @@ import { PinnedDirectories } from "./pinned-directories.ts";
 import { mkdirForService, openForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
 
+/**
+ * Without statx(2), on an old kernel or under a system call filter, Node reports a file's last change as its creation.
+ * /proc has no creation times, so it shows whether that happens.
+ */
+const HAS_STATX = !fs.statSync("/proc/self", { throwIfNoEntry: false })?.birthtimeMs;
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /**
@@ -108,7 +113,7 @@ export class NodeFileSystem implements FileSystem {
           resolve({
             size: stat.size,
             isDirectory: stat.isDirectory(),
-            identity: `${stat.ino}@${Math.floor(stat.birthtimeMs)}`,
+            identity: `${stat.ino}@${HAS_STATX ? Math.floor(stat.birthtimeMs) : 0}`,
             permissions: stat.mode & 0o777,
           });
         else if (isAbsent(error)) resolve(undefined);

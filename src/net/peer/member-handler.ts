@@ -8,6 +8,7 @@ import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import { membersText } from "../../core/membership/member.ts";
+import { absencesText } from "../../core/start/absence.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import type { Logger } from "../../io/logger.ts";
 import { httpError, isMethod } from "../transport/http/http-error.ts";
@@ -28,6 +29,9 @@ export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 
 /** A response with {@link TOKEN_CLAIM_HEADER} also has this header, with the responding member's ID. */
 export const MEMBER_ID_HEADER = "x-etcd-ts-member";
+
+/** It has this header too while the responding member misses a peer (`core/start/absence.ts`). */
+export const ABSENCES_HEADER = "x-etcd-ts-absent";
 
 /** Error texts that etcd's peers match in a response. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
@@ -58,9 +62,11 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
 function serveMemberList(exchange: HttpExchange, { local, server }: MemberParts): void {
   if (!isMethod(exchange, "GET")) return;
   const claim = exchange.header(TOKEN_CLAIM_HEADER) === undefined ? undefined : server.tokenClaim?.();
+  const absences = claim === undefined ? "" : absencesText(server.absences?.() ?? []);
   const headers = {
     ...clusterHeader(local),
     ...JSON_TYPE,
+    ...(absences === "" ? {} : { [ABSENCES_HEADER]: absences }),
     ...(claim === undefined ? {} : { [TOKEN_CLAIM_HEADER]: claim, [MEMBER_ID_HEADER]: idHex(local.memberId) }),
   };
   exchange.respond(200, headers, `${membersText(server.members())}\n`);

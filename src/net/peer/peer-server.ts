@@ -1,7 +1,9 @@
 /** The interface through which the peer network calls the local member. */
+
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
+import type { Absence } from "../../core/start/absence.ts";
 import type { StateServer } from "./state-handler.ts";
 
 export interface PeerServer extends StateServer {
@@ -16,6 +18,7 @@ export interface PeerServer extends StateServer {
   members(): readonly Member[];
   /** A digest of this member's --initial-cluster-token. See `cluster-recognition.ts`. */
   tokenClaim?(): string;
+  absences?(): readonly Absence[];
   /**
    * Durably stores the database of the snapshot at `index`, and resolves to its size in bytes. Stores nothing if
    * reading the chunks fails.

@@ -13,6 +13,7 @@ import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
 import type { ConfState, Entry } from "../../core/raft/types.ts";
+import type { Absence } from "../../core/start/absence.ts";
 import { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { Clock } from "../../io/clock.ts";
 import { runAllSteps } from "../../io/closing.ts";
@@ -109,6 +110,8 @@ export class Member implements MemberHost {
   proveState: () => Promise<boolean>;
   /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
   recordCatchUp: () => Promise<void> | undefined;
+  /** What this member has seen of its missing peers. `absenceWatch()` sets this. */
+  absences: () => readonly Absence[] = () => [];
   readonly #ready: PromiseWithResolvers<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;

@@ -18,6 +18,7 @@ export function peerServer(running: () => ServingMember): PeerServer {
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),
     members: () => running().member.state.cluster.members(),
     tokenClaim: () => tokenClaim(running().member.config),
+    absences: () => running().member.absences(),
     saveDatabase: (index, chunks, totalBytes) =>
       running().member.snapshotFiles.databases.receive(index, chunks, undefined, totalBytes),
     openDatabase: () => openDatabaseCopy(running().member),

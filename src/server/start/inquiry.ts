@@ -10,6 +10,7 @@ import type { ClusterSighting } from "../../core/membership/cluster-recognition.
 import { newcomerVerdict } from "../../core/membership/newcomer.ts";
 import { findOwnEntry } from "../../core/membership/rejoin-safety.ts";
 import { classifyFounders } from "../../core/membership/rival-cluster.ts";
+import type { LogPosition } from "../../core/start/facts.ts";
 import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Mode } from "../../core/start/mode.ts";
 import { newlyListed } from "../../core/start/site.ts";
@@ -90,6 +91,10 @@ export interface Round {
   readonly mode: Mode;
   readonly found: Assessment;
   readonly memory: StartMemory;
+  /** When the round began, by `Clock.now()`. */
+  readonly beganMs: number;
+  /** What the member tells probing peers if it is a damaged copy (`damagedCopyEnd()`). */
+  readonly logEnd: LogPosition | undefined;
 }
 
 export class Inquiry {

@@ -34,6 +34,7 @@ import type { MemberConfig } from "../config/member-config.ts";
 import type { StoredData } from "../member/bootstrap/bootstrap.ts";
 import type { MemberNetwork } from "../member/member-parts.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
+import { absenceWatch, isWitnessedMove } from "./absence-watch.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
 import type { RunningMember } from "./running-member.ts";
 import { forcedRivalText } from "./running-quorum.ts";
@@ -90,7 +91,9 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
         } as const);
   const joined = search?.kind === "joined" ? search.cluster : undefined;
   const hasMark = markers.walMark.state !== "absent";
-  const outcome: Outcome = { proposal, actions, follow, hasForceFlag, newcomer: newcomerOf(launch, inquiry) };
+  const isConfirmed = launch === "restart" && (survey.isVouched || (await confirmMove(inquiry.round)));
+  const newcomer = newcomerOf(launch, inquiry);
+  const outcome: Outcome = { proposal, actions, follow, hasForceFlag, isConfirmed, newcomer };
   const identity = follow && { initialClusterToken: follow.token };
   return {
     config: searchesForCluster(config) ? { ...config, ...state } : { ...config, ...identity },
@@ -145,6 +148,18 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   };
 }
 
+/** The confirmation is recorded, because a peer forgets what it has seen as soon as the member runs. */
+async function confirmMove(round: Round): Promise<boolean> {
+  const { environment, survey, found } = round;
+  if (survey.markers.copy.value === "moved") return found.log === "whole";
+  if (!(await isWitnessedMove(round))) return false;
+  environment.logger.info(
+    "the data directory was moved; a peer confirms that this member has not run since it stopped",
+  );
+  await writeMarker(environment, "copy", "moved").catch(ignoreFileError);
+  return true;
+}
+
 /** A member is a newcomer from a start without a log of its cluster until it has caught up (`newcomer.ts`). */
 function newcomerOf(launch: Launch, { round, isNew, search }: Inquiry): NewcomerRecord | undefined {
   const {
@@ -164,6 +179,7 @@ interface Outcome {
   readonly actions: readonly MaintenanceAction[];
   readonly follow: FollowRecord | undefined;
   readonly hasForceFlag: boolean;
+  readonly isConfirmed: boolean;
   /** A joining member sets this once it has the member list. */
   newcomer: NewcomerRecord | undefined;
 }
@@ -173,14 +189,15 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
   const { environment, found } = round;
   const { config, admin, logger } = environment;
   const { database, markers, faultyMarkerPaths } = round.survey;
-  const { proposal, actions, follow, hasForceFlag } = outcome;
-  const doubts = { facts: { database }, found, archivedIndex: backupLead?.index ?? 0 };
+  const { proposal, actions, follow, hasForceFlag, isConfirmed } = outcome;
+  const doubts = { facts: { database }, found, archivedIndex: backupLead?.index ?? 0, isConfirmed };
   return async ({ member, corruption }) => {
     const follower = follow && new Follower(environment, member, follow);
     member.follower = follower;
     const isAlone = member.state.cluster.members().length === 1;
     const newcomer = isAlone && outcome.newcomer?.formerVoters.length === 0 ? undefined : outcome.newcomer;
     if (!config.forceNewCluster) member.upkeep.add(doubtJob(environment, member, { ...doubts, newcomer }));
+    member.upkeep.add(absenceWatch(environment, member));
     // The decision has taken the damage into account. The WAL mark and the record are written again.
     for (const path of faultyMarkerPaths) logger.warn("a marker file is damaged; check the disk", { path });
     if (isFaulty(markers.repairs)) await removeMarker(environment, "repairs").catch(ignoreFileError);

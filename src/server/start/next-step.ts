@@ -79,6 +79,13 @@ export async function nextStep(
   const clusterCase = asked ?? (voters === "one" ? "alone" : voters);
   const command = (method: RebuildMethod): string => inlineCommand(rebuildCommand(method, config, clusterCase));
   const restore = damage.part === "wal" ? "" : `, or restore a backup with ${command("restore")}`;
+  // A readable WAL that lacks entries keeps only this member from voting. Another member may well have them.
+  if (clusterCase === "no-quorum" && found?.log === "short" && found.database === "intact")
+    return (
+      "the other members have no quorum now. Start them, and then this member again. If one cannot return, and the running " +
+      `members have the newest data that is left, run ${vouchCommand(config)} first. If its disk is still there, ` +
+      `stop all members instead, run ${command("recover")} with copies of their directories as further arguments, and follow what that prints`
+    );
   const others = clusterCase === "alone" ? "" : " (add copies of the other members' directories as further arguments)";
   return await stepFor(
     clusterCase,
@@ -166,7 +173,25 @@ export function recoveryStep(config: Settings, archivedIndex: number): string {
   return `run ${inlineCommand(command)}, and start the member again`;
 }
 
+export function choiceCommand({ backupUrl }: Settings, history: string): string {
+  return inlineCommand(
+    changing`etcdutl backup choose ${redactUrls(absoluteArchiveUrl(backupUrl))} --history=${history}`,
+  );
+}
+
+export function vouchCommand(config: Pick<Settings, "dataDir">): string {
+  return inlineCommand(changing`etcdutl vouch ${resolve(config.dataDir)}`);
+}
+
 /** Returns the advice for a member that has usable files, but no evidence on which it could vote. */
+export function vouchStep(config: Settings): string {
+  return (
+    "start the other members. If one cannot return, and this member's data was only moved, or the running members have " +
+    `the newest data that is left, run ${vouchCommand(config)}`
+  );
+}
+
+/** Returns the advice for a member that knows of entries which no running member may have. */
 export function noQuorumStep(config: Settings, archivedIndex: number): string {
   const rebuild = Number.isFinite(archivedIndex)
     ? `run ${inlineCommand(rebuildCommand("recover", config, "no-quorum"))} (add copies of the other members' directories as further arguments)`

@@ -13,17 +13,23 @@ import type { ClusterSighting } from "../../core/membership/cluster-recognition.
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { registeredUrls, sharesAddress } from "../../core/start/site.ts";
 import { sleep } from "../../io/clock.ts";
+import { isVouched } from "../../storage/vouch.ts";
 import { type JoinEnvironment, voterEndpoints } from "../cluster/join/join-environment.ts";
 import { etcdctlWords } from "../cluster/join/printed-commands.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
 import { recoveryHint } from "../cluster/peer-url-warning.ts";
 import { probeAll, whileListening } from "../cluster/repair/peer-search.ts";
 import { waitLog } from "../member/wait-log.ts";
+import { vouchCommand } from "./next-step.ts";
 import { isMemberAt, OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 
 const RETRY_MS = 200;
+const LAST_COPY = "its old data directory will never run again";
 
-/** Waits without a time limit. Resolves to false if another process runs as this member at those URLs. */
+/**
+ * Waits for that evidence, or until the operator vouches for the member. Resolves to false if another process runs as
+ * this member at those URLs.
+ */
 export function awaitOwnAddress(
   environment: JoinEnvironment,
   own: FormerIdentity & { readonly isAuthEnabled: boolean },
@@ -51,11 +57,13 @@ export function awaitOwnAddress(
       const there = [...(await probeAll(environment, stored, OLD_ADDRESS_TIMEOUT_MS))];
       if (there.some(([url, state]) => isMemberAt(url, state, own))) return false;
       if (there.some(([, state]) => state.kind === "empty" && state.status.instance === instance)) return true;
+      if (await isVouched(environment)) return true;
       // Some networks cannot route a host's own address back to it. Peers dial only the stored URLs.
       const isAdvertised = sharesAddress(stored, advertised);
       if (isAdvertised && dialers.size > 0) return true;
       const hint = isAdvertised
-        ? "check --listen-peer-urls, the name and the firewall. To run a copy as a cluster of its own, start it once with --force-new-cluster"
+        ? "check --listen-peer-urls, the name and the firewall. To run a copy as a cluster of its own, start it once with " +
+          `--force-new-cluster. If those URLs lead only to a ready member, and ${LAST_COPY}, run ${vouchCommand(config)}`
         : movedHint(environment, own, voters);
       logWait(`member ${idHex(own.memberId)} has the peer URLs ${stored.join()}, which do not lead here`, hint);
     }
@@ -68,11 +76,13 @@ function movedHint(
   voters: readonly ClusterSighting[],
 ): string {
   const peerUrls = urlTexts(config.advertisePeerUrls).join();
-  if (voters.length < quorumOf(members.filter(({ isLearner }) => !isLearner).length))
-    return recoveryHint({ config }, peerUrls);
+  const missing = quorumOf(members.filter(({ isLearner }) => !isLearner).length) - voters.length;
+  if (missing > 0 && voters.length === 0) return recoveryHint({ config }, peerUrls);
+  if (missing > 0)
+    return `correct the flags, or start the other members. If one cannot return, this member has moved, and ${LAST_COPY}, run ${vouchCommand(config)}`;
   const others = voters[0]!.members.filter(({ id }) => id !== memberId);
   const needsLogin = isAuthEnabled && (config.joinUser !== "" || config.joinCert === "");
   const etcdctl = etcdctlWords(config, { endpoint: voterEndpoints(others, "").join(), needsLogin });
   const command = shellCommand(changing`${etcdctl} member update ${idHex(memberId)} --peer-urls=${peerUrls}`);
-  return `correct the flags or, if this member has moved and its old data directory will never run again, run: ${command}`;
+  return `correct the flags or, if this member has moved and ${LAST_COPY}, run: ${command}`;
 }

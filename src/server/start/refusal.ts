@@ -1,10 +1,12 @@
 /** Builds the error for a refused start. The error's class determines the advice that is printed for the operator. */
 import { resolve } from "node:path";
+import { parseOrigin } from "../../backup/lineage/origin.ts";
 import { idHex } from "../../base/bytes.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
+import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
 import { findSwappedMembers, knownVoters } from "../../core/start/findings.ts";
 import { newlyListed } from "../../core/start/site.ts";
@@ -16,16 +18,20 @@ import { markerPath } from "../../storage/marker-file.ts";
 import { asidePath } from "../../storage/set-aside.ts";
 import { mayReplace, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../cluster/join/readmission.ts";
+import type { FormerIdentity } from "../cluster/join/set-aside.ts";
 import { ListenError } from "../cluster/listeners.ts";
-import { memberLists, whileListening } from "../cluster/repair/peer-search.ts";
+import { memberLists, PEER_RETRY_MS, probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
-import { type ClusterCase, recoveryStep } from "./next-step.ts";
-import { hasQuorumWithout, isRunningElsewhere } from "./running-quorum.ts";
+import { type ClusterCase, choiceCommand, recoveryStep } from "./next-step.ts";
+import { hasQuorumWithout, isRunningElsewhere, OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 import { searchesForCluster } from "./start-mode.ts";
 
 /** How long to collect the URLs of the peers that dial this member. Members dial a missing peer every 100 ms. */
 const DIALER_URLS_WAIT_MS = 300;
+/** How long a damaged copy waits for the other voters to start, and then for their probes, which come twice a second. */
+const LISTENERS_WAIT_MS_MAX = 10_000;
+const LISTENING_MS = 2500;
 
 /** The member's own database records that the cluster has removed the member. */
 export class RecordedRemovalError extends BootstrapError {}
@@ -198,6 +204,14 @@ function behindBackupError(inquiry: Inquiry): Error {
     );
   const step = recoveryStep(environment.config, inquiry.backupLead!.index);
   const [cause, flag] = inquiry.round.mode.force ? ["--force-new-cluster", " without that flag"] : ["this start", ""];
+  const origin = parseOrigin(survey.markers.origin.value);
+  // After a restore, each side may have writes that the other lacks, and only the operator knows which ones count.
+  if (!Number.isFinite(inquiry.backupLead!.index) && origin?.kind === "history")
+    return new BootstrapError(
+      `${inquiry.obstacle}. To go on with this directory, and leave the restored cluster's writes in the backup, run ` +
+        `${choiceCommand(environment.config, origin.history)}, and start the member again. To go on with the restored ` +
+        `cluster's data, and set this directory's aside, ${step}${flag}`,
+    );
   return new BootstrapError(
     `${cause} would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
       `To keep them, ${step}${flag}. To give them up, use another --backup-url`,
@@ -276,6 +290,17 @@ async function recordAndLogRemoval(environment: RepairEnvironment, identity: Own
   });
 }
 
+/** Keeps a damaged copy's port open until the other voters have had time to ask where its log ends. */
+async function awaitListeners(environment: RepairEnvironment, { memberId, members }: FormerIdentity): Promise<void> {
+  const { clock } = environment;
+  const others = members.filter(({ id, isLearner }) => id !== memberId && !isLearner);
+  for (const endMs = clock.now() + LISTENERS_WAIT_MS_MAX; clock.now() < endMs; await sleep(clock, PEER_RETRY_MS)) {
+    const states = [...(await probeMembers(environment, others, OLD_ADDRESS_TIMEOUT_MS)).values()];
+    if (states.filter(({ kind }) => kind === "member").length >= quorumOf(others.length + 1))
+      return await sleep(clock, LISTENING_MS);
+  }
+}
+
 /** Probes the peers to find out which advice fits a member with unusable files. `next-step.ts` has the texts. */
 async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCase> {
   const { environment, ports, survey, found } = round;
@@ -285,7 +310,7 @@ async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCas
   const ownUrls = urlTexts(config.advertisePeerUrls);
   const ask = async (dialers: ReadonlySet<string>): Promise<ClusterCase | undefined> => {
     if (await isRunningElsewhere(environment, own)) return "clone";
-    await sleep(clock, DIALER_URLS_WAIT_MS);
+    await (round.logEnd === undefined ? sleep(clock, DIALER_URLS_WAIT_MS) : awaitListeners(environment, own));
     const lists = await memberLists(environment, [...otherPeerUrls(own.members, config), ...dialers]);
     for (const list of lists) {
       const holder = list.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));

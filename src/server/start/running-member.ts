@@ -157,6 +157,7 @@ export async function runMember(
       endStreams();
       try {
         await member.stop();
+        await walMark.recordStop();
       } finally {
         unpin?.();
         if (audit !== undefined) await audit.close();

@@ -4,11 +4,13 @@
  */
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { assess } from "../../core/start/findings.ts";
+import { damagedCopyEnd } from "../../core/start/start-doubt.ts";
 import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { removeMarker } from "../../storage/marker-file.ts";
 import { surveyDataDir } from "../../storage/survey/survey.ts";
+import type { JoinPeers } from "../cluster/join/join-environment.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { entryCheck } from "../member/entry-check.ts";
 import { change, type Repaired } from "./change.ts";
@@ -29,13 +31,17 @@ export type Step =
 /** Rejects if the start is refused, or with an error from the disk, the backup archive or the cluster. */
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: StartMemory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
+  const beganMs = given.clock.now();
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
   const { mode, config } = startMode(given, survey, memory);
-  const watch = new RestoreWatch({ ...given, config });
+  const found = assess(survey, mode, memory);
+  const logEnd = damagedCopyEnd(survey, found, survey.readLog?.contents.log.spans.at(-1)?.term ?? 0);
+  const listen: JoinPeers["listen"] = (member) =>
+    given.peers.listen({ ...member, status: () => ({ ...member.status(), logEnd }) });
+  const watch = new RestoreWatch({ ...given, config, ...(logEnd && { peers: { ...given.peers, listen } }) });
   const { environment } = watch;
   const { logger } = environment;
-  const found = assess(survey, mode, memory);
-  const inquiry = new Inquiry({ environment, ports, survey, mode, found, memory });
+  const inquiry = new Inquiry({ environment, ports, survey, mode, found, memory, beganMs, logEnd });
   const known = { ...mode, ...found };
   // Any start without the flag lets --force-new-cluster take effect again, even one that is refused below.
   if (!given.config.forceNewCluster && survey.markers.forced.state === "intact") {

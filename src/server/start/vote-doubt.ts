@@ -1,20 +1,24 @@
 /**
  * Restricts the votes of a member whose Raft log may lack entries (ADR 0061), until there is evidence that it lacks
- * none: the member has caught up with a leader, or it is a newcomer, and its peers confirm that it has never run.
+ * none: the member has caught up with a leader, or it is a newcomer, and its peers confirm that it has never run. Where
+ * no evidence can be had, the operator vouches for it.
  */
 import { newcomerVerdict } from "../../core/membership/newcomer.ts";
+import type { Position } from "../../core/raft/doubt.ts";
 import { NONE } from "../../core/raft/types.ts";
 import type { Facts } from "../../core/start/facts.ts";
 import type { Findings } from "../../core/start/findings.ts";
 import { type LogEvidence, voteDoubt } from "../../core/start/start-doubt.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import { removeMarker } from "../../storage/marker-file.ts";
+import { isVouched } from "../../storage/vouch.ts";
 import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
 import { probeMembers } from "../cluster/repair/peer-search.ts";
 import type { Member } from "../member/member.ts";
 import { type Job, periodicJob } from "../member/upkeep/job.ts";
 import { waitLog } from "../member/wait-log.ts";
-import { noQuorumStep } from "./next-step.ts";
+import { noQuorumStep, vouchStep } from "./next-step.ts";
+import { OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 
 const CHECK_MS = 500;
 
@@ -28,10 +32,11 @@ type DoubtingMember = Pick<Member, "clusterId" | "memberId" | "node" | "leader" 
 /** Must be called before the member processes any message from its peers. Returns undefined if there is no doubt. */
 export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, given: Doubts): Job | undefined {
   let doubts: Doubts | undefined;
+  const reported = new Map<bigint, Position>();
   const setDoubts = (next: Doubts | undefined): void => {
     const options = next && voteDoubt(next.facts, next.found, next);
     doubts = options && next;
-    member.node.doubt(options);
+    member.node.doubt(options && { ...options, reported });
   };
   setDoubts(given);
   if (doubts === undefined) return undefined;
@@ -43,10 +48,22 @@ export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, g
     if (isWaiting && (doubts === undefined || member.leader !== NONE)) environment.activity?.block(undefined);
     isWaiting = false;
     if (doubts === undefined || member.leader !== NONE) return;
+    if (!doubts.isConfirmed && (await isVouched(environment))) {
+      environment.logger.warn("the operator has vouched for this member's data, so it votes again");
+      setDoubts(doubts && { ...doubts, isConfirmed: true });
+    }
+    const voters = member.state.cluster.members().filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
+    const states = await probeMembers(environment, voters, OLD_ADDRESS_TIMEOUT_MS);
+    if (doubts === undefined || member.isStopping) return;
+    for (const { id, name } of voters) {
+      const state = states.get(name);
+      const end = state?.kind === "empty" && state.status.name === name ? state.status.logEnd : undefined;
+      if (end === undefined || reported.has(id)) continue;
+      reported.set(id, end);
+      setDoubts(doubts);
+    }
     if (doubts.newcomer !== undefined && !isKnown) {
-      const voters = member.state.cluster.members().filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
-      const verdict = newcomerVerdict(member, [...(await probeMembers(environment, voters)).values()]);
-      if (doubts === undefined || member.isStopping) return;
+      const verdict = newcomerVerdict(member, [...states.values()]);
       isKnown = verdict === "known";
       if (verdict === "new") {
         await removeMarker(environment, "newcomer").catch(ignoreFileError);
@@ -55,7 +72,11 @@ export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, g
     }
     const reason = doubts && reasonOf(doubts, isKnown);
     isWaiting = reason !== undefined;
-    if (reason !== undefined) logWait(reason, noQuorumStep(environment.config, given.archivedIndex));
+    if (reason === undefined) return;
+    const { config } = environment;
+    // Vouching would give up the backup's later writes, which a recovery keeps.
+    const mayVouch = given.archivedIndex === 0 && doubts?.isConfirmed === false;
+    logWait(reason, mayVouch ? vouchStep(config) : noQuorumStep(config, given.archivedIndex));
   });
   return {
     start() {
@@ -69,8 +90,10 @@ export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, g
 }
 
 /** Returns undefined for an ordinary first start, at which the other members may simply not have started yet. */
-function reasonOf({ found, archivedIndex }: Doubts, isKnown: boolean): string | undefined {
+function reasonOf({ found, archivedIndex, isConfirmed }: Doubts, isKnown: boolean): string | undefined {
   if (archivedIndex > 0) return "its backup has later writes than its data, and it votes for no member that lacks them";
+  if (isConfirmed)
+    return found.log === "doubtful" ? "it votes for no member that lacks the entries in its database" : undefined;
   if (isKnown) return "it began without its Raft log, but other members know that it has run before";
   if (found.origin === "copied") return "its data directory is a copy, and may lack writes that it has acknowledged";
   return found.log === "doubtful" ? "its WAL may have lost entries" : undefined;

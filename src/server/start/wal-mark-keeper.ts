@@ -5,10 +5,11 @@
  * Once the member has caught up with a leader, this job also "claims" the data directory: it records the files'
  * identities and the member's address, so that a later start can tell whether the data was copied or moved.
  */
-import { LOST, type WalMark } from "../../core/start/markers.ts";
+import { type Claim, LOST, type WalMark } from "../../core/start/markers.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import { type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
 import { claimDirectory } from "../../storage/member-record.ts";
+import { forgetVouch } from "../../storage/vouch.ts";
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 import { siteOf } from "./start-mode.ts";
@@ -110,8 +111,15 @@ export class WalMarkKeeper implements Job {
   }
 
   async stop(): Promise<void> {
-    this.#claim &&= { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
     await Promise.all([this.#timer.stop(), this.#save(true)]);
+  }
+
+  /** Claims the directory a last time. Call it once the member has closed its files, just before its peer port closes. */
+  async recordStop(): Promise<void> {
+    const { clock, stored } = this.#member;
+    const stop = { timeMs: Math.round(clock.wallNow()), index: stored.storage.lastIndex() };
+    await this.#claimDirectory(stop).catch(ignoreFileError);
+    this.#claim = undefined;
   }
 
   /** Records that the WAL lacks entries that this member had acknowledged to the leader. */
@@ -131,12 +139,17 @@ export class WalMarkKeeper implements Job {
   }
 
   async #renewClaim(): Promise<void> {
-    const { clock, misplacement } = this.#member;
+    const { clock } = this.#member;
     const claim = this.#claim;
-    if (claim === undefined || misplacement !== undefined) return;
-    if (claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS) return;
+    if (claim === undefined || claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS) return;
     this.#claim = { mark: this.#mark, timeMs: clock.now() };
-    await claimDirectory(this.#location, siteOf(this.#member.config));
+    await this.#claimDirectory();
+  }
+
+  async #claimDirectory(stop?: Claim["stop"]): Promise<void> {
+    if (this.#claim === undefined || this.#member.misplacement !== undefined) return;
+    await claimDirectory(this.#location, { ...siteOf(this.#member.config), stop });
+    await forgetVouch(this.#location);
   }
 
   #advance(): void {

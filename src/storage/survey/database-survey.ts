@@ -40,7 +40,7 @@ export async function surveyDatabase(
 ): Promise<DatabaseFacts> {
   const unknown = { problem: undefined, unsupported: undefined, metaProblem: undefined, corruptIds: [] };
   const stat = await fileSystem.stat(path);
-  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false, identity: stat?.identity ?? "" };
+  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false };
   const absent = { ...NO_CONTENTS, ...unknown, ...unset, state: "absent", path } as const;
   if (stat === undefined) return absent;
   const file = await fileSystem.open(path, "read");

@@ -1,13 +1,14 @@
 /**
  * Looks for etcd's data next to a directory that has none. It shows that --data-dir is one level too high or too low,
- * or that the data was moved away and not put back.
+ * or that the data was moved away and not put back. A member that never had a key or a user is nothing to lose, and
+ * does not count.
  */
 import { basename, dirname, resolve } from "node:path";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
-import { databasePath } from "../data-dir.ts";
+import { isUnusedMember } from "./unused-member.ts";
 
 /** How many levels below a directory to search for a data directory, as from /var/lib to /var/lib/etcd/default. */
 const DEPTH_MAX = 2;
@@ -18,13 +19,19 @@ export async function nearbyData(fileSystem: FileSystem, root: string): Promise<
   const children = (await namesIn(fileSystem, root)).filter((name) => name !== "member");
   const folders = [root, ...children.map((name) => joinPath(root, name)), joinPath(parent, "member")];
   for (const folder of ["snap", "wal"].includes(basename(root)) ? [...folders, parent] : folders)
-    if (await isMemberFolder(fileSystem, folder)) return folder;
+    if (await holdsData(fileSystem, folder)) return folder;
   const inner = await dataDirBelow(fileSystem, root);
   return inner && joinPath(inner, "member");
 }
 
 export function isMemberFolder(fileSystem: FileSystem, folder: string): Promise<boolean> {
   return exists(fileSystem, joinPath(folder, "snap", "db"));
+}
+
+async function holdsData(fileSystem: FileSystem, folder: string): Promise<boolean> {
+  return (
+    (await isMemberFolder(fileSystem, folder)) && !(await isUnusedMember(fileSystem, folder).catch(ignoreFileError))
+  );
 }
 
 /** Returns the first data directory below `directory`. Data that was set aside does not count. */
@@ -36,7 +43,7 @@ export async function dataDirBelow(
   for (const name of await namesIn(fileSystem, directory)) {
     const path = joinPath(directory, name);
     if (name === SET_ASIDE_FOLDER) continue;
-    if (await exists(fileSystem, databasePath(path))) return path;
+    if (await holdsData(fileSystem, joinPath(path, "member"))) return path;
     const found = depth > 1 ? await dataDirBelow(fileSystem, path, depth - 1) : undefined;
     if (found !== undefined) return found;
   }

@@ -11,6 +11,7 @@ import type { FileSystem } from "../../io/file-system.ts";
 import { type DataDir, dataDir, RESTORE_MARK } from "../data-dir.ts";
 import { markerPath, readMarker } from "../marker-file.ts";
 import { markerOf, readRecord } from "../member-record.ts";
+import { isVouched } from "../vouch.ts";
 import type { IntactLog } from "../wal/wal-check.ts";
 import { type SurveyOptions, surveyDatabase } from "./database-survey.ts";
 import { surveyLog } from "./log-survey.ts";
@@ -57,6 +58,7 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
     readLog,
     database,
     ...(await surveyMarkers(location)),
+    isVouched: await isVouched(location),
     nearbyData: isEmpty ? await nearbyData(fileSystem, dirs.root) : undefined,
     snapNames,
     ...restore,

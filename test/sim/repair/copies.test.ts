@@ -196,7 +196,7 @@ test("a copy that looks complete gives no quorum while the third member is down,
     cluster.start(cluster.nodes[1]!);
     await cluster.run(120_000);
     assert.equal(cluster.leader, undefined);
-    assert.match(cluster.said("does not vote until").at(-1)!, /is a copy.*start the other members.*etcdutl recover/);
+    assert.match(cluster.said("does not vote until").at(-1)!, /is a copy.*start the other members.*etcdutl vouch/);
     cluster.start(cluster.nodes[2]!);
     await cluster.requireKeys(50);
   }));

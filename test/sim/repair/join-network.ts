@@ -113,9 +113,11 @@ export class JoinNetwork {
         members: running.cluster.members(),
         tokenClaim: tokenClaim(running.member.config),
         memberId: running.member.memberId,
+        absences: running.member.absences(),
       };
     const status = this.emptyMember(node)?.status();
-    return status === undefined ? { kind: "silent", reason: "connection refused" } : { kind: "empty", status };
+    if (status !== undefined) return { kind: "empty", status };
+    return { kind: "silent", reason: "connection refused", isRefused: node.hasPower };
   }
 
   #request<T>(

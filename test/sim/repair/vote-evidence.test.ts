@@ -114,7 +114,7 @@ for (const state of ["new", "existing"] as const)
       }
       cluster.crash(b, true);
       cluster.start(b);
-      await cluster.requireSilence(/know that it has run before.*etcdutl recover/);
+      await cluster.requireSilence(/know that it has run before.*etcdutl vouch/);
       cluster.start(a);
       await cluster.requireKeys(10);
     }));

@@ -9,13 +9,14 @@ import { ACTIVITY_PATH } from "../../../base/member-activity.ts";
 import { isJsonObject, parseBigJson } from "../../../base/text/big-json.ts";
 import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
 import { parseIdHex, parseMembers } from "../../../core/membership/member.ts";
+import { parseAbsences } from "../../../core/start/absence.ts";
 import type { Owner } from "../../../core/start/facts.ts";
 import { proposalFromJson } from "../../../core/start/markers.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../../net/peer/dialer.ts";
 import { isCompatible } from "../../../net/peer/join-cluster.ts";
-import { MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../../net/peer/member-handler.ts";
+import { ABSENCES_HEADER, MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../../net/peer/member-handler.ts";
 import { senderOf } from "../../../net/peer/peer-headers.ts";
 import { PeerRequests } from "../../../net/peer/peer-requests.ts";
 import { httpError } from "../../../net/transport/http/http-error.ts";
@@ -107,15 +108,17 @@ async function probe(
     const clusterId = parseIdHex(response.header("x-etcd-cluster-id") ?? "");
     const tokenClaim = response.header(TOKEN_CLAIM_HEADER);
     const memberId = parseIdHex(response.header(MEMBER_ID_HEADER) ?? "");
+    const absences = parseAbsences(response.header(ABSENCES_HEADER) ?? "");
     if (clusterId !== undefined)
-      return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim, memberId };
+      return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim, memberId, absences };
     const status = response.status === 503 ? parseStatus(body) : undefined;
     return status === undefined
       ? { kind: "silent", reason: `HTTP status ${response.status}` }
       : { kind: "empty", status };
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
-    return { kind: "silent", reason: error.message };
+    const isRefused = (error.cause as NodeJS.ErrnoException | undefined)?.code === "ECONNREFUSED";
+    return { kind: "silent", reason: error.message, isRefused };
   } finally {
     timer.cancel();
   }
@@ -124,7 +127,9 @@ async function probe(
 function parseStatus(text: string): EmptyStatus | undefined {
   const parsed = parseBigJson(text);
   if (!parsed.ok || !isJsonObject(parsed.value)) return undefined;
-  const { name, instance, configuration, proposal } = parsed.value;
+  const { name, instance, configuration, proposal, logEnd } = parsed.value;
   if (typeof name !== "string" || typeof instance !== "string" || typeof configuration !== "string") return undefined;
-  return { name, instance, configuration, proposal: proposalFromJson(proposal) };
+  const { index, term } = logEnd !== undefined && isJsonObject(logEnd) ? logEnd : {};
+  const end = typeof index === "number" && typeof term === "number" ? { logEnd: { index, term } } : {};
+  return { name, instance, configuration, proposal: proposalFromJson(proposal), ...end };
 }

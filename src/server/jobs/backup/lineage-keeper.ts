@@ -20,6 +20,8 @@ import { absoluteArchiveUrl } from "../../../backup/store/archive-url.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import { revisionKey } from "../../../core/mvcc/revision-key.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { HistoryTracker } from "./history-tracker.ts";
@@ -106,7 +108,10 @@ export class LineageKeeper {
       isForced: member.config.forceNewCluster,
       comparisons: await this.#compare(outlines),
     });
-    if (note !== undefined) await this.#put(history, note);
+    // A restore raises the revision with an entry that has no value, which no write leaves.
+    const isUnwritten = member.state.backend.get(Bucket.Key, revisionKey(point.revision, 0))?.length === 0;
+    if (note !== undefined)
+      await this.#put(history, isUnwritten ? { ...note, restoredRevision: point.revision } : note);
     const guessed = note?.claims.filter(({ isUncertain }) => isUncertain).map((claim) => claim.history) ?? [];
     if (guessed.length > 0)
       member.logger.warn("cannot prove that this cluster continues the earlier backup history; restores will warn", {

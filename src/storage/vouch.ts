@@ -1,0 +1,32 @@
+/**
+ * The file by which an operator vouches for a member's data (ADR 0061). It is no field of the member's record, because
+ * another process writes it while the member runs. It names the folder that it was written for, so a copy of it does
+ * not count.
+ */
+import { ignoreFileError } from "../io/discard.ts";
+import { dataDir } from "./data-dir.ts";
+import type { MarkerLocation } from "./member-record.ts";
+import { readSmallFile, removeSmallFile, writeSmallFile } from "./small-file.ts";
+
+export async function vouch(location: MarkerLocation): Promise<void> {
+  await writeSmallFile(location.fileSystem, pathOf(location), await textFor(location));
+}
+
+export async function isVouched(location: MarkerLocation): Promise<boolean> {
+  const text = await readSmallFile(location.fileSystem, pathOf(location)).catch(ignoreFileError);
+  return text !== undefined && text === (await textFor(location));
+}
+
+/** Call once the member has caught up: the operator's word was about the data from before. */
+export async function forgetVouch(location: MarkerLocation): Promise<void> {
+  const { fileSystem } = location;
+  if ((await fileSystem.stat(pathOf(location))) !== undefined) await removeSmallFile(fileSystem, pathOf(location));
+}
+
+function pathOf({ dirs }: MarkerLocation): string {
+  return `${dataDir(dirs.root, "").member}/vouched`;
+}
+
+async function textFor({ fileSystem, dirs }: MarkerLocation): Promise<string> {
+  return `${(await fileSystem.stat(dataDir(dirs.root, "").member))?.identity}\n`;
+}
