@@ -10,7 +10,7 @@ import { readRecord, updateRecord } from "./member-record.ts";
 const { walMark, repairs, ...RECORD }: MarkerValues = {
   walMark: { memberId: 0xabn, heldIndex: 155, receivedIndex: 0, doubtIndex: 0 },
   repairs: { repairs: [{ timeMs: 5, method: "peer" }] },
-  claim: { files: "12@34 56@78", address: "", listedUrls: [], stop: { timeMs: 9, index: 8 } },
+  claim: { files: "12@34 56@78", address: "", listedUrls: [] },
   copy: "created",
   unproven: "restored",
   newcomer: { formerVoters: [3n] },
