@@ -105,6 +105,7 @@ export const LONG = [
   "test/sim/repair/long-log.test.ts",
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
+  "test/sim/repair/moved-members.test.ts",
   "test/sim/repair/own-cluster.test.ts",
   "test/sim/repair/pinned-space.test.ts",
   "test/sim/repair/restored-start.test.ts",
