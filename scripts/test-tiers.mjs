@@ -32,6 +32,7 @@ export const LONG = [
   "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
   "test/cli/old-data.test.ts",
+  "test/cli/snapshot-target.test.ts",
   "test/cli/etcdctl.test.ts",
   "test/cli/failed-connections.test.ts",
   "test/cli/failed-starts.test.ts",

@@ -239,6 +239,16 @@ test("user passwd fails for a user who cannot have a password", { skip }, async 
   assert.deepEqual(changed, { stdout: "Password updated\n", stderr: "", code: 0 });
 });
 
+test("user passwd does not advise deleting root, which authentication forbids", { skip }, async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  const run = (line: string) => etcdctl(`--endpoints=${etcd.clientUrl} ${line}`, "new\n");
+  for (const line of ["user add root --no-password", "user add admin:pw", "user grant-role admin root", "auth enable"])
+    await run(line);
+  const { stderr, code } = await run("--user=admin:pw user passwd root --interactive=false");
+  assert.match(stderr, /^Error: no password was stored.*\nHint: .*add another user/);
+  assert.equal(code, 1);
+});
+
 test("backup run fails if the store refuses to remove expired snapshots, unless all are kept", { skip }, async (t) => {
   useTestCredentials();
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith("AWS_")));

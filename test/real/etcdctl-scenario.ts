@@ -317,7 +317,7 @@ bare(
   "--endpoints={DEAD},{EP} get a",
   "--endpoints={DEAD},{EP} --command-timeout=2s endpoint status",
 );
-bare("--endpoints={DEAD},{EP} snapshot save {TMP}/two.db", "--endpoints=127.0.0.1 --command-timeout=300ms get a");
+bare("--endpoints=127.0.0.1 --command-timeout=300ms get a");
 run("--insecure-transport=false --command-timeout=300ms get a", "--endpoints=https://{EP} --command-timeout=3s get a");
 bare("--endpoints={EP} --endpoints={DEAD} --command-timeout=1s get a");
 

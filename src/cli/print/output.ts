@@ -3,7 +3,7 @@
  * exits right after a write. `process.stdout` would buffer what a full pipe does not accept, and lose it at
  * `process.exit`.
  */
-import { writeSync } from "node:fs";
+import { fchmodSync, fstatSync, writeSync } from "node:fs";
 import { rawBytes } from "../../base/text/raw-text.ts";
 
 /** The status that a shell reports for a process killed by SIGPIPE, as a Go program is when its stdout is closed. */
@@ -24,6 +24,20 @@ export type Write = (data: string | Uint8Array) => void;
 export function writeOut(data: string | Uint8Array): void {
   const failure = writeAll(1, data);
   if (failure !== undefined) exitOnStdoutError(failure);
+}
+
+/**
+ * Call this before printing stored values for keeping. If the shell has just created stdout as a file, usually with mode
+ * 0644, the file becomes its owner's alone, as a snapshot is.
+ */
+export function keepOutputPrivate(): void {
+  const found = fstatSync(1);
+  if (!found.isFile() || found.size > 0) return;
+  try {
+    fchmodSync(1, found.mode & 0o700);
+  } catch {
+    // The file is another user's, or its file system has no modes.
+  }
 }
 
 /** Exits the process after a failed write to stdout, as {@link writeOut} does. */

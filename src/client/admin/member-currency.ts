@@ -91,10 +91,15 @@ export class SnapshotCurrency {
     this.#stored.take(chunk);
   }
 
+  /** The Raft index at which the snapshot ends, once its bytes have been taken. */
+  get index(): number | undefined {
+    const { value } = this.#stored;
+    return value?.length === 8 ? uint64At(value, 0) : undefined;
+  }
+
   /** Returns why the whole snapshot may lack acknowledged writes, or undefined. `before` was found before it began. */
   doubt(before: Currency): string | undefined {
-    const { value } = this.#stored;
-    const index = value?.length === 8 ? uint64At(value, 0) : undefined;
+    const { index } = this;
     if (before.doubt !== undefined || index === undefined || index >= before.index) return before.doubt;
     return `it ends at Raft index ${index}, but the cluster had reached ${before.index}, so a proxy has chosen a member that lags`;
   }

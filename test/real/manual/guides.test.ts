@@ -94,8 +94,9 @@ test("undelete.md", { skip }, () => {
     put("namespaces/shop", { kind: "Namespace", metadata: { name: "shop" } }),
     put("configmaps/shop/colors", { kind: "ConfigMap", metadata: { name: "colors", namespace: "shop" } }),
     "etcdctl backup run file://$PWD/archive; etcdctl del /registry/ --prefix",
-    guide("undelete").map((block) => block.replaceAll("s3://backups/etcd", "file://$PWD/archive")),
-    "cat shop.yaml; etcdctl get /registry/configmaps/shop/colors --decode",
+    guide("undelete")[0]!,
+    "stat -c mode=%a shop.yaml; cat shop.yaml; etcdctl get /registry/configmaps/shop/colors --decode",
   );
   assert.equal(output.match(/kind: ConfigMap$/gm)?.length, 2, output);
+  assert.match(output, /^mode=600$/m);
 });

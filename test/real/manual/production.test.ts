@@ -181,7 +181,21 @@ describe("the guides' path under systemd", { skip }, () => {
     a.paste("sudo sed -i /^quota-backend-bytes/d /etc/etcd/etcd.yaml", guide("cluster", "Restart a member"));
     awaitBackups();
     a.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
-    a.paste(guide("backup", "Continuous backup"), guide("backup", "Encryption"), guide("backup", "Verify"));
+    a.paste(guide("backup", "Continuous backup"), guide("backup", "Verify"), "test ! -e /run/backup-key.txt");
+  });
+
+  step("a snapshot is saved in the workstation's shell, and a namespace comes back on a member's machine", () => {
+    const a = members[0]!;
+    assert.match(workstation.paste(guide("snapshots")[0]!), /^Snapshot saved at backup.db$/m);
+    const namespace = JSON.stringify({ apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } });
+    const key = "/registry/namespaces/shop";
+    workstation.paste(`etcdctl put ${key} ${shellQuote(namespace)}; etcdctl del ${key}`);
+    workstation.paste("etcdctl compaction $(etcdctl put greeting hello -w json | jq .header.revision)");
+    awaitBackups();
+    a.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
+    const [plan] = guide("undelete", "On a member's machine");
+    a.paste(`${plan!.trimEnd()} --yes`, inline("undelete", "sudo rm /run/backup-key.txt"));
+    assert.equal(workstation.paste(`etcdctl del ${key}`), "1\n");
   });
 
   step("both CAs are replaced, and the cluster serves after every change of a member", () => {
@@ -277,9 +291,11 @@ describe("the guides' path under systemd", { skip }, () => {
 
   step("in a cluster where root has a password, a lost one is replaced", () => {
     const heading = "The root password is lost";
-    const [prepare, reset] = guide("runbook", heading);
+    const [addAdmin, prepare, reset] = guide("runbook", heading);
     const [settings] = codeBlocks("docs/guide/runbook.md", { language: "yaml", heading });
     workstation.paste(
+      addAdmin!.replace("user add admin", "$& --interactive=false <<< chosen"),
+      "ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl --user admin:chosen user list",
       "etcdctl auth disable; etcdctl user delete root",
       "etcdctl user add root:old; etcdctl user grant-role root root; etcdctl auth enable",
       `${inline("runbook", "etcdctl user passwd root")} --interactive=false <<< lost`,

@@ -97,7 +97,11 @@ async function requirePasswordStored(
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     if (!error.message.includes(etcdError("AuthNoPasswordUser").message)) return;
-    const hint = "to give it a password, delete the user, add it again and grant its roles.";
+    const hint =
+      name === "root"
+        ? "root needs none: its client certificate is its login. For a login with a password, add another user, and " +
+          "grant it the role root."
+        : "to give it a password, delete the user, add it again and grant its roles.";
     throw new CommandExit(ExitCode.Error, "no password was stored: the user was added with --no-password", hint);
   }
 }

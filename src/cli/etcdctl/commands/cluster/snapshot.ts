@@ -2,14 +2,14 @@
  * `etcdctl snapshot save`: streams the database to `<file>.part`, fsyncs it and renames it. The directory is fsynced
  * too. etcd's etcdctl omits that, so a power failure can lose a file that it reported as saved.
  * If the member is not confirmed to be up to date, the snapshot is still written, because that is how a cluster without
- * a quorum is rescued, but the command fails.
+ * a quorum is rescued, but the command fails, and an earlier file of that name stays.
  * Source of behaviour: client/v3/snapshot.
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { isatty } from "node:tty";
-import { CURRENCY_TIMEOUT_MS, checkCurrency, type MemberCalls } from "../../../../client/admin/member-currency.ts";
+import type { Currency } from "../../../../client/admin/member-currency.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-sync.ts";
 import { fileErrorText, isAbsent } from "../../../../io/node/file-error.ts";
@@ -20,92 +20,59 @@ import { systemPath } from "../../../../io/node/system-path.ts";
 import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { isMemberFile } from "../../../member-file.ts";
 import { TERMINAL_OUTPUT_ERROR, writeStdout } from "../../../print/binary-output.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
-import type { Connection, ConnectionConfig } from "../../connection/connection.ts";
-import {
-  badArgs,
-  clientSettings,
-  clock,
-  commandDeadline,
-  connect,
-  connectDeadline,
-  failed,
-} from "../../connection/session.ts";
+import { badArgs, clientSettings, clock, commandDeadline, connectDeadline, failed } from "../../connection/session.ts";
 import { promptOnStderr } from "../../terminal/stdin.ts";
-import { type Downloaded, download, type Source, snapshotError } from "./snapshot-download.ts";
+import { type Downloaded, download, type Source, snapshotError, type Target } from "./snapshot-download.ts";
+import { chooseMember } from "./snapshot-member.ts";
 
 /** The file system type that Linux's statfs(2) reports for FUSE. */
 const FUSE_SUPER_MAGIC = 0x65735546;
 const STATUS_TIMEOUT_MS = 2000;
-const LEARNER_READ_PATH = "/readyz/linearizable_read";
+
+/** A snapshot, and the file or stream to which it was written. */
+interface Saved extends Downloaded {
+  readonly place: string;
+}
 
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   const path = invocation.args[0]!;
   const isPiped = path === "-";
-  if (!isPiped) await refuseDevice(path);
+  if (!isPiped) await refuseTarget(path);
   else if (isatty(1)) throw badArgs(TERMINAL_OUTPUT_ERROR);
   else promptOnStderr();
-  const settings = await clientSettings(invocation);
-  const config = settings.config();
-  if (config.endpoints.length !== 1)
-    throw new CommandExit(
-      ExitCode.Interrupted,
-      `snapshot must be requested to one selected node, not multiple [${config.endpoints.join(" ")}]`,
-      "give --endpoints one member; each has all the data.",
-    );
-  const { version, doubt } = await withConnection(invocation, config, isPiped ? pipe : (source) => save(source, path));
+  const { version, doubt, place } = await fromMember(invocation, (source, checked) =>
+    isPiped ? pipe(source) : save(source, checked, path),
+  );
   if (doubt !== undefined)
     throw new CommandExit(
       ExitCode.Error,
-      `the snapshot was written to ${isPiped ? "stdout" : path}, but may lack acknowledged writes: ${doubt}`,
-      "for a backup, ask another member. To rescue a cluster that has lost its quorum, this snapshot can be restored.",
+      `the snapshot was written to ${place}, but may lack acknowledged writes: ${doubt}`,
+      `${isPiped || place === path ? "" : `${path} is unchanged. `}For a backup, ask a member that has a quorum. ` +
+        "To rescue a cluster that has lost its quorum, this snapshot can be restored.",
     );
   const report = isPiped ? writeError : writeOut;
   report(isPiped ? "Snapshot written to stdout\n" : `Snapshot saved at ${path}\n`);
   if (version !== "") report(`Server version ${version}\n`);
 }
 
-async function withConnection(
+async function fromMember(
   invocation: Invocation,
-  config: ConnectionConfig,
-  use: (source: Source) => Promise<Downloaded>,
-): Promise<{ readonly version: string; readonly doubt: string | undefined }> {
+  use: (source: Source, checked: Currency) => Promise<Saved>,
+): Promise<Saved & { readonly doubt: string | undefined }> {
+  const config = (await clientSettings(invocation)).config();
   // Without an explicit --command-timeout, the download has no deadline.
   const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
-  let connection: Connection;
+  const startBy = () => deadline ?? connectDeadline(invocation);
   try {
-    connection = await connect({ ...config, redialsSlowly: true });
-  } catch (error) {
-    throw error instanceof CommandExit ? new CommandExit(ExitCode.Interrupted, error.reason) : error;
-  }
-  try {
-    const startBy = () => deadline ?? connectDeadline(invocation);
-    await connection.ready(startBy());
-    // Leave at least half of --command-timeout for the download.
-    const checkMs = Math.min(CURRENCY_TIMEOUT_MS, ((deadline ?? Number.POSITIVE_INFINITY) - clock.now()) / 2);
-    const checked = await checkCurrency(memberCalls(connection), checkMs);
-    const { version, currency } = await use({ connection, deadline, startBy });
-    return { version, doubt: currency.doubt(checked) };
+    const { connection, checked } = await chooseMember(config, { deadline, connectBy: startBy() });
+    const saved = await use({ connection, deadline, startBy }, checked).finally(() => connection.close());
+    return { ...saved, doubt: saved.currency.doubt(checked) };
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
-  } finally {
-    connection.close();
   }
-}
-
-function memberCalls(connection: Connection): MemberCalls {
-  return {
-    clock,
-    call: (method, request, timeoutMs) => connection.call(method, request, clock.now() + timeoutMs),
-    async readAsLearner(dialTimeoutMs) {
-      const { fetchPage } = await import("../../../../doctor/socket-probes.ts");
-      const { endpoints, tls = connection.schemeTls } = connection.config;
-      const page = await fetchPage(endpoints[0]!, LEARNER_READ_PATH, { tls, dialTimeoutMs });
-      if (page.ok && page.value.status === 200) return undefined;
-      return `${LEARNER_READ_PATH}: ${page.ok ? `status ${page.value.status}` : page.reason}`;
-    },
-  };
 }
 
 /**
@@ -125,15 +92,21 @@ function renameErrorText(error: unknown): string {
 }
 
 /**
- * Rejects a target that is a device or another special file.
+ * Rejects a target that is a member's own file, a device or another special file.
  * DIVERGES: etcdctl renames its file over any target, so `snapshot save /dev/stdout` (or /dev/null) run as root
  * destroys that device node.
  */
-async function refuseDevice(path: string): Promise<void> {
+async function refuseTarget(path: string): Promise<void> {
   const found = await stat(systemPath(path)).catch(() => undefined);
   const isPlain = found === undefined || found.isFile() || found.isDirectory();
   if (!isPlain || dirname(resolve(path)) === "/dev")
     throw snapshotError(`could not save to ${path}: not a regular file, and the snapshot would take its place`);
+  if (await isMemberFile(path))
+    throw new CommandExit(
+      ExitCode.Interrupted,
+      `could not save to ${path}: it holds a member's data, and the snapshot would take its place`,
+      "save to another file. Only a restore makes a data directory from a snapshot.",
+    );
 }
 
 function throwSyncError(error: unknown): never {
@@ -151,15 +124,21 @@ async function syncStepBytes(path: string): Promise<number> {
 }
 
 /** Streams the snapshot to stdout. DIVERGES: etcdctl saves to a file named "-". */
-async function pipe(source: Source): Promise<Downloaded> {
-  return await download(
-    source,
-    { name: "stdout", write: (bytes) => writeStdout([bytes]) },
-    await databaseBytes(source),
-  );
+async function pipe(source: Source): Promise<Saved> {
+  const target: Target = { name: "stdout", write: (bytes) => writeStdout([bytes]) };
+  return { ...(await download(source, target, await databaseBytes(source))), place: target.name };
 }
 
-async function save(source: Source, path: string): Promise<Downloaded> {
+/**
+ * Returns the name for a snapshot that may be out of date. It replaces no earlier file, except a snapshot of the same
+ * Raft index, so a cron job fills no disk while the cluster has no quorum.
+ */
+async function unconfirmedPath(path: string, { currency }: Downloaded): Promise<string> {
+  const found = await stat(systemPath(path)).catch((error) => (isAbsent(error) ? undefined : Promise.reject(error)));
+  return found?.isFile() && found.size > 0 ? `${path}.unconfirmed-${currency.index ?? 0}` : path;
+}
+
+async function save(source: Source, checked: Currency, path: string): Promise<Saved> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
   const syncs = new IncrementalSync(() => file.datasync().catch(throwSyncError), await syncStepBytes(partPath));
@@ -169,6 +148,7 @@ async function save(source: Source, path: string): Promise<Downloaded> {
     return written;
   };
   let downloaded: Downloaded;
+  let place = path;
   try {
     const sizeBytes = (await databaseBytes(source)) ?? 0;
     if (!(await mayFitCompressed(partPath, sizeBytes)))
@@ -176,9 +156,10 @@ async function save(source: Source, path: string): Promise<Downloaded> {
     const target = { name: partPath, write, truncate: () => file.truncate() };
     downloaded = await withClosing(syncs, () => download(source, target, sizeBytes));
     await file.sync().catch(throwSyncError);
-    await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {
+    if (downloaded.currency.doubt(checked) !== undefined) place = await unconfirmedPath(path, downloaded);
+    await rename(systemPath(partPath), systemPath(place)).catch((error: unknown) => {
       throw snapshotError(
-        `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${renameErrorText(error)})`,
+        `could not rename ${partPath} to ${place} (rename ${partPath} ${place}: ${renameErrorText(error)})`,
       );
     });
     await new NodeFileSystem().syncDirectory(dirname(path)).catch(throwSyncError);
@@ -192,7 +173,7 @@ async function save(source: Source, path: string): Promise<Downloaded> {
   await file.close().catch((error: unknown) => {
     throw snapshotError(`could not close file descriptor: close ${path}: ${fileErrorText(error)}`);
   });
-  return downloaded;
+  return { ...downloaded, place };
 }
 
 /**

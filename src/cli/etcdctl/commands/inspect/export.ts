@@ -1,6 +1,7 @@
 /** `etcdctl export`: prints the keys and values of one revision as JSON Lines or YAML. */
 import { exportKeys } from "../../../../inspect/transfer/export.ts";
 import type { Invocation } from "../../../cobra/command.ts";
+import { keepOutputPrivate } from "../../../print/output.ts";
 import { checkBackupFlag, outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 
@@ -12,6 +13,7 @@ export async function runExport(invocation: Invocation): Promise<void> {
   await Inspection.run(invocation, async (inspection) => {
     const source = await inspection.source({ revision, usesBackup: true });
     const exported = await exportKeys(source, { prefix, format, revision, onProgress: inspection.onProgress });
+    keepOutputPrivate();
     for await (const chunk of exported.chunks) inspection.print(chunk);
     inspection.warnIfPartial(exported);
     if (exported.count() === 0) inspection.warn(`no key has this prefix at revision ${exported.revision}`);

@@ -15,7 +15,7 @@ import { toYaml } from "../../../../kubernetes/render.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
-import { writeError } from "../../../print/output.ts";
+import { keepOutputPrivate, writeError } from "../../../print/output.ts";
 import { badArgs } from "../../connection/session.ts";
 import { outputFormat, revisionFlag, rootsFlag, selectionOf } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
@@ -134,6 +134,7 @@ async function connectionFailure(cluster: Source): Promise<string | undefined> {
 
 function printManifests(inspection: Inspection, plan: UndeletePlan): void {
   const { objects, failures, warnings } = manifestsOf(plan);
+  keepOutputPrivate();
   inspection.print(`# ${originText(plan)}\n`);
   for (const object of objects) inspection.print(`---\n${toYaml(object)}`);
   for (const warning of warnings) inspection.warn(warning);
