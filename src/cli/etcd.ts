@@ -27,6 +27,8 @@ import { ForeignDatabaseError, RecordedRemovalError, UnusableFilesError } from "
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { readDefaultHost } from "./config/default-host.ts";
+import { locationRefusal } from "./config/location-check.ts";
+import type { MissedLocation } from "./config/missed-locations.ts";
 import { serverCommand } from "./config/server-command.ts";
 import { startFields } from "./config/start-fields.ts";
 import { failureAdvice, removalStep } from "./failure/failure-advice.ts";
@@ -58,11 +60,15 @@ async function startServer(): Promise<void> {
     stderr: writeError,
     versions: programVersions(),
   });
-  if (command.kind === "exit") process.exitCode = command.status;
-  else await run({ ...command.config, configFile: command.configFile }, command.logger);
+  if (command.kind === "exit") {
+    process.exitCode = command.status;
+    return;
+  }
+  const { config, configFile, logger, missedLocations } = command;
+  await run({ ...config, configFile }, logger, missedLocations);
 }
 
-async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
+async function run(config: ServerConfig, logger: ServerLogger, missed: readonly MissedLocation[]): Promise<void> {
   logProcessWarnings(logger);
   exitOnUncaughtException((error) => {
     logger.fatal("the program failed and ends", {
@@ -95,6 +101,14 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   // comes from logrotate and reopens the log files.
   if (exitsWithTerminal()) process.on("SIGHUP", onSignal);
   else process.on("SIGHUP", () => void reopenLogs(logger));
+  const misplaced = await locationRefusal(missed, platform.fileSystem);
+  if (misplaced !== undefined) {
+    logger.fatal("failed to start: a setting that says where the data or its backup lives is not in effect", {
+      error: misplaced,
+      "next-step": "correct that setting, or remove it if it is outdated. No data was changed",
+    });
+    process.exit(1);
+  }
   if (!inspectDataDir(config.dataDir, logger)) process.exit(1);
   try {
     const { db, wal } = dataDir(config.dataDir, config.walDir);

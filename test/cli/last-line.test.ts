@@ -40,6 +40,7 @@ for (const [args, file, cause] of [
     /advertise-client-urls is req/,
   ],
   ["--config-file=a.yaml", "client-cert-auth: true", /client-cert-auth has no effect/],
+  ["--config-file=a.yaml", "data_dir: d", /empty data directory.*data_dir has no effect/],
   ["gateway strat", "", /unknown command "strat"/],
   ["gateway start --endpoints=a:b", "", /error parsing endpoint/],
   ["grpc-proxy start surplus", "", /takes none/],

@@ -5,6 +5,8 @@ import { FILE_OPTIONS, keyOf } from "./config-file-keys.ts";
 import { isOff, type SettingWarning } from "./setting-warnings.ts";
 
 export interface IgnoredSetting {
+  /** The flag, the variable, or the dotted path of the key. */
+  readonly path: string;
   /** The options that it may stand for, the likeliest first. */
   readonly options: readonly TableOption[];
   readonly value: unknown;
@@ -17,7 +19,7 @@ const TYPOS_MAX = 2;
 /** Lists the misplaced, misspelled and hidden settings that would turn something on. */
 export function ignoredSettings(warnings: readonly SettingWarning[]): IgnoredSetting[] {
   return warnings.flatMap(({ ignored = {}, message }) =>
-    valuesSet(ignored).map(([path, value]) => ({ options: meantOptions(path), value, message })),
+    valuesSet(ignored).map(([path, value]) => ({ path, options: meantOptions(path), value, message })),
   );
 }
 

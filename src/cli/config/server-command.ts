@@ -33,6 +33,7 @@ import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
 import { ignoredProtection } from "./ignored-protection.ts";
 import { ignoredSettings } from "./ignored-settings.ts";
+import { type MissedLocation, missedLocations } from "./missed-locations.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { rotationWarnings, validateLogging } from "./validate-logging.ts";
@@ -60,8 +61,8 @@ export type ServerCommand =
       readonly config: ServerConfig;
       readonly logger: ServerLogger;
       readonly configFile: string | undefined;
-      /** True when the data directory was not given and {@link ServerConfig.dataDir} is the default. */
-      readonly defaultDataDir: boolean;
+      /** The caller must check these against the disk before it starts (`location-check.ts`). */
+      readonly missedLocations: readonly MissedLocation[];
     };
 
 interface Context extends ServerCommandDeps {
@@ -261,8 +262,12 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
   }
   for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
   if (!result.ok) return refuseSettings(result.reason, result.advertiseMissing);
-  const ignored = ignoredProtection(ignoredSettings(context.warnings), draft);
-  if (ignored !== undefined) return refuseSettings(ignored);
+  const ignored = ignoredSettings(context.warnings);
+  const unprotected = ignoredProtection(ignored, draft);
+  if (unprotected !== undefined) return refuseSettings(unprotected);
+  const missed = missedLocations(draft, ignored, nameOf);
+  for (const { setting, message } of missed)
+    if (!context.warnings.some((warning) => warning.message === message)) warn([{ setting, message }]);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(context.args) });
   const config = withDefaultHost(result.config, context.defaultHost(), log);
@@ -280,11 +285,10 @@ function finish(context: Context, draft: ConfigDraft, path: string | undefined):
     return verdict(context, errors);
   }
   logWarnings(context, log);
-  const defaultDataDir = config.dataDir === "";
-  if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
+  if (config.dataDir === "") log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
   const configFile = path === undefined ? undefined : resolve(path);
   if (configFile !== undefined) log.info(CONFIG_FILE_NOTE, { "config-file": configFile });
-  return { kind: "start", config: { ...config, dataDir }, logger, configFile, defaultDataDir };
+  return { kind: "start", config: { ...config, dataDir }, logger, configFile, missedLocations: missed };
 }
 
 /** Returns the key, variable or flag by which the user has set an option. */

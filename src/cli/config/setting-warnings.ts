@@ -1,6 +1,6 @@
 /**
  * Finds settings that have no effect or look mistyped. These warnings fail `--check-config`, and prevent startup
- * only if a protection is lost (`ignored-protection.ts`).
+ * only if a protection is lost (`ignored-protection.ts`) or data would be looked for elsewhere (`missed-locations.ts`).
  */
 import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
@@ -11,6 +11,8 @@ import type { FlagSet } from "../flags/flag-set.ts";
 import { successorOf } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import type { ConfigDraft } from "./config-draft.ts";
+import { meantLocation } from "./location-names.ts";
+import { strayCharacters } from "./stray-characters.ts";
 
 export interface SettingWarning {
   /** The flag, environment variable or configuration key that the warning is about. */
@@ -42,7 +44,8 @@ export function notRead(setting: string, reason: string, value: unknown): Settin
 export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[] {
   return SERVER_FLAGS.filter(({ name }) => flags.given(name)).flatMap(({ name, kind }) => {
     const flag = `--${name}`;
-    if (kind === "ignored") return noEffect(flag, name === "config" ? "did you mean --config-file?" : "it is obsolete");
+    if (kind === "ignored")
+      return name === "config" ? notRead(flag, "did you mean --config-file?", true) : noEffect(flag, "it is obsolete");
     const option = OPTIONS.find((each) => each.name === name);
     if (hasFile && option !== undefined) return notRead(flag, IGNORED_WITH_FILE, flags.setting(option));
     if (!flags.overridden.has(name)) return [];
@@ -55,7 +58,7 @@ export function flagWarnings(flags: FlagSet, hasFile: boolean): SettingWarning[]
  * none.
  */
 export function variableWarnings(environment: Environment, file: string): SettingWarning[] {
-  const set = Object.keys(environment).filter((variable) => variable.startsWith("ETCD_") && environment[variable]);
+  const set = Object.keys(environment).filter((variable) => isOurs(variable) && environment[variable]);
   if (set.length === 0) return [];
   const known = OPTIONS.map(({ name }) => environmentName("ETCD", name));
   return set.flatMap((variable) => {
@@ -64,11 +67,17 @@ export function variableWarnings(environment: Environment, file: string): Settin
     if (known.includes(variable)) return file === "" ? [] : notRead(variable, IGNORED_WITH_FILE, environment[variable]);
     if (FOREIGN_VARIABLE.test(variable)) return [];
     const name = variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
-    const [closest] = closestNames(variable, known);
+    const location = meantLocation(variable);
+    const [closest] = location === undefined ? closestNames(variable, known) : [environmentName("ETCD", location)];
     const unknown = closest === undefined ? "unknown variable" : `unknown variable; did you mean ${closest}?`;
     const renamed = successorOf(name)?.replace(/^[^=]+/, (flag) => environmentName("ETCD", flag));
     return notRead(variable, renamed === undefined ? unknown : `it is now ${renamed}`, environment[variable]);
   });
+}
+
+/** True also for a location whose prefix is mistyped, or has a byte order mark before it. */
+function isOurs(variable: string): boolean {
+  return variable.startsWith("ETCD_") || (/e(tc|ct|td)/i.test(variable) && meantLocation(variable) !== undefined);
 }
 
 /** Warns about suspicious values from any source. `nameOf` returns an option's name as the user writes it. */
@@ -90,20 +99,6 @@ export function valueWarnings(draft: ConfigDraft, nameOf: (option: TableOption) 
     const reason = unusedReason(option.name, draft) ?? unusedTlsReason(option.name, draft);
     return reason === undefined ? [] : noEffect(setting, reason);
   });
-}
-
-/**
- * Describes stray characters in a value. They typically come from an environment file: Docker keeps its quotes, and a
- * shell keeps Windows line endings.
- */
-function strayCharacters(value: unknown): string | undefined {
-  if (typeof value !== "string") return undefined;
-  if (value.includes("\r")) return "a carriage return (CR) from a Windows line ending";
-  if (/^["'“”‘’]|["'“”‘’]$/.test(value)) return "stray quotes";
-  // White space in a JSON value is harmless.
-  if (value.startsWith("{")) return undefined;
-  if (value !== value.trim()) return "leading or trailing white space";
-  return /[\p{Cc}\p{Cf}]/u.test(value) ? "an invisible character" : undefined;
 }
 
 export function isOff(value: unknown): boolean {

@@ -157,8 +157,12 @@ function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, sou
         if (!yaml.isScalar(key) || typeof key.value !== "string") continue;
         const name = key.value.toLowerCase();
         if (seen.has(name)) {
-          const earlier = seen.get(name);
-          const ignored = { [[...sections, name].join(".")]: yaml.isNode(earlier) ? earlier.toJSON() : undefined };
+          // Which of the two wins depends on their case. The one in effect is harmless among the ignored.
+          const path = [...sections, name].join(".");
+          const [earlier, later] = [seen.get(name), value].map(
+            (node) => yaml.isNode(node) && (node.toJSON() as unknown),
+          );
+          const ignored = { [path]: earlier, [path.toUpperCase()]: later };
           parts.push({ what: `one value of ${key.value}`, reason: "the key is repeated", ignored });
         }
         seen.set(name, value);
@@ -167,7 +171,9 @@ function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, sou
   });
   const rest = source.slice(document.range[2]);
   if (/^[ \t]*["{\w]/m.test(rest)) {
-    const ignored = { document: yaml.parseDocument(rest).contents?.toJSON() as unknown };
+    const ignored = Object.fromEntries(
+      yaml.parseAllDocuments(rest).map(({ contents }, at) => [`document ${at}`, contents?.toJSON() as unknown]),
+    );
     parts.push({ what: "the text after ---", reason: "only the first YAML document is read", ignored });
   }
   return parts;
