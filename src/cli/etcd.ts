@@ -103,6 +103,7 @@ async function run(config: ServerConfig, logger: ServerLogger, missed: readonly 
   else process.on("SIGHUP", () => void reopenLogs(logger));
   const misplaced = await locationRefusal(missed, platform.fileSystem);
   if (misplaced !== undefined) {
+    await logger.settle();
     logger.fatal("failed to start: a setting that says where the data or its backup lives is not in effect", {
       error: misplaced,
       "next-step": "correct that setting, or remove it if it is outdated. No data was changed",
@@ -117,6 +118,7 @@ async function run(config: ServerConfig, logger: ServerLogger, missed: readonly 
     logger.info("starting an etcd server", { ...machineFields(), ...startFields(config, { memberInitialized }) });
     server = await startEtcdServer(config, platform);
   } catch (error) {
+    await logger.settle();
     if (isStopping) return;
     logAsEtcd(error, config, logger);
     await exitIfDamaged(error, config, platform);
@@ -129,6 +131,7 @@ async function run(config: ServerConfig, logger: ServerLogger, missed: readonly 
   if (reason instanceof MemberRemovedError) {
     warnOfRemoval(config, logger);
     await server.close();
+    await logger.settle();
     logger.fatal("the member was removed from its cluster, and it stops", {
       error: reason.message,
       "next-step": removalStep(config),
@@ -136,6 +139,7 @@ async function run(config: ServerConfig, logger: ServerLogger, missed: readonly 
     process.exit(0);
   }
   await exitIfDamaged(reason, config, platform);
+  await logger.settle();
   exitAfterFailure(reason, config, logger);
 }
 
@@ -158,23 +162,20 @@ async function exitIfDamaged(
   { logger, ...machine }: { fileSystem: FileSystem; clock: NodeClock; logger: ServerLogger },
 ): Promise<void> {
   if (error instanceof ForeignDatabaseError) {
+    const step = await foreignDatabaseStep(config, machine.fileSystem, error.clusterCase);
+    await logger.settle();
     logger.fatal("the member's database is another cluster's, and it stops", {
       error: error.message,
-      "next-step": await foreignDatabaseStep(config, machine.fileSystem, error.clusterCase),
+      "next-step": step,
     });
     process.exit(1);
   }
   const damage = fatalDamage(error, config);
   if (damage === undefined) return;
-  logger.fatal("the member's data is damaged, and it stops", {
-    error: reasonOf(error),
-    "next-step": await nextStep(
-      damage,
-      config,
-      machine,
-      error instanceof UnusableFilesError ? error.clusterCase : undefined,
-    ),
-  });
+  const clusterCase = error instanceof UnusableFilesError ? error.clusterCase : undefined;
+  const step = await nextStep(damage, config, machine, clusterCase);
+  await logger.settle();
+  logger.fatal("the member's data is damaged, and it stops", { error: reasonOf(error), "next-step": step });
   process.exit(1);
 }
 

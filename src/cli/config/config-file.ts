@@ -29,7 +29,9 @@ export function draftFromFile(source: string, warnings: SettingWarning[] = []): 
   warnings.push(...unread.map(({ what, reason, ignored }) => ({ ...noEffect(what, reason), ignored })));
   const flags = new FlagSet(SERVER_FLAGS);
   if (root === null || root === undefined) {
-    warnings.push(noEffect("the configuration file", "it is empty, so all settings have their defaults"));
+    const empty = noEffect("the configuration file", "it is empty, so all settings have their defaults");
+    // A failed write leaves such a file, and the data directory was among its settings.
+    warnings.push({ ...empty, ignored: { "config-file": true } });
     return { kind: "ok", draft: draftFromFlags(flags) };
   }
   if (!isMap(root) || !isMap(written))

@@ -4,6 +4,7 @@ import type { Logger } from "../../io/logger.ts";
 import { redactValue } from "../../server/config/options/secrets.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
+import { strayCharacters } from "./stray-characters.ts";
 
 export type EnvironmentOutcome =
   | { readonly kind: "ok" }
@@ -37,7 +38,11 @@ export function setFromEnvironment(
         "variable-name": variable,
         "variable-value": redactValue(name, value),
       });
-    else refusal = `invalid value ${goQuote(redactValue(name, value))} for ${variable}: ${reason}`;
+    else {
+      const stray = strayCharacters(value);
+      const cause = stray === undefined ? reason : `${reason} (the value has ${stray})`;
+      refusal = `invalid value ${goQuote(redactValue(name, value))} for ${variable}: ${cause}`;
+    }
   }
   for (const [variable, value] of Object.entries(environment)) {
     if (used.has(variable)) continue;

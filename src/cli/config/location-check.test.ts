@@ -66,7 +66,7 @@ test("a data directory that is named in vain stops the start, even if an earlier
 
 test("a member that has always lived with the mistake starts, as with etcd", async (t) => {
   workIn(t, ...SLIPS.map(([, used]) => used), "~/etcd");
-  const others = [file("wal_dir: w"), variable("ETCD_DATA_DIR", "~/etcd"), { args: ["--config=a.yaml"] }];
+  const others = [file("wal_dir: w"), file(""), variable("ETCD_DATA_DIR", "~/etcd"), { args: ["--config=a.yaml"] }];
   for (const given of [...SLIPS.map(([given]) => given), ...others])
     assert.equal(await refusalOf(given), undefined, JSON.stringify(given));
 });
@@ -84,6 +84,7 @@ test("a WAL, a backup or a configuration file that is named in vain stops the st
     [variable("ETCD_DATA_DIR", "$BASE/etcd"), /not expanded/],
     [{ args: ["--data-dir", "--name=a"] }, /a flag in place of a path/],
     [{ args: ["--config=a.yaml"] }, /did you mean --config-file/],
+    [file(""), /configuration file has no effect: it is empty/],
     [variable("ETCD_CONFIG", "a.yaml"), /did you mean ETCD_CONFIG_FILE/],
   ];
   for (const [given, cause] of cases) assert.match((await refusalOf(given)) ?? "", cause, JSON.stringify(given));

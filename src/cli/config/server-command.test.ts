@@ -117,6 +117,7 @@ test("errors name the cause in the user's terms, and suggest the right word", ()
     [file("name:\u00a0a\nmax-wals: 1"), /line 1 has a no-break space/],
     [file('// note\n{"name": "a"}'), /line 1 has a comment/],
     [file(""), /it is empty/],
+    [variables({ ETCD_MAX_WALS: "5\r" }), /ETCD_MAX_WALS: parse error .*carriage return/],
     [file("ETCD_NAME=a"), /must be YAML or JSON/],
     [flags("--auto-compaction-retention=soon"), /error: .*soon/],
     [flags("--cert-file=gone.pem"), /cert-file: open gone.pem/],

@@ -224,3 +224,18 @@ test("a program can exit even if its log pipe is no longer read", async () => {
   assert.deepEqual(await once(child, "exit"), [3, null]);
   clearTimeout(late);
 });
+
+test("after settle(), a fatal line cannot overtake lines that the thread pool still has", async () => {
+  const lines: string[] = [];
+  let isWriting = true;
+  const sink = { write: (line: string) => void lines.push(line), flushSync() {}, async close() {} };
+  const sinks = [{ ...sink, isWriting: () => isWriting }];
+  const logger = createLogger({ level: "info", format: "console", sinks, wallNow: () => 0 });
+  setImmediate(() => {
+    lines.push("earlier");
+    isWriting = false;
+  });
+  await logger.settle();
+  logger.fatal("cause");
+  assert.match(lines.join(), /^earlier,.*cause\n$/);
+});

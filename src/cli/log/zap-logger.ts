@@ -6,6 +6,7 @@
  *
  *   const log = logger.with({ caller: "etcdserver/server.go" });
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
@@ -24,6 +25,10 @@ const LEVEL_RANK: Readonly<Record<LogLevel, number>> = {
   fatal: 6,
 };
 
+/** A log that nobody reads must not keep a failed member from exiting. */
+const SETTLE_MS_MAX = 1000;
+const SETTLE_STEP_MS = 5;
+
 /** A Logger that can also log fatal errors, be flushed and be closed. */
 export interface ServerLogger extends Logger {
   /** Logs at level fatal and flushes before returning. The caller is responsible for exiting the process. */
@@ -31,6 +36,8 @@ export interface ServerLogger extends Logger {
   with(fields: LogFields): ServerLogger;
   /** Writes all buffered lines before returning. Call it before the process exits. */
   flushSync(): void;
+  /** Await it before the last line, so that a busy thread pool cannot write earlier lines after that one. */
+  settle(): Promise<void>;
   /** Resolves when all lines are written. */
   close(): Promise<void>;
 }
@@ -146,6 +153,12 @@ class ZapLogger implements ServerLogger {
 
   flushSync(): void {
     for (const sink of this.#core.sinks) sink.flushSync();
+  }
+
+  async settle(): Promise<void> {
+    const isWriting = (): boolean => this.#core.sinks.some((sink) => sink.isWriting?.());
+    for (let waitedMs = 0; waitedMs < SETTLE_MS_MAX && isWriting(); waitedMs += SETTLE_STEP_MS)
+      await delay(SETTLE_STEP_MS);
   }
 
   async close(): Promise<void> {

@@ -13,6 +13,8 @@ export interface LogSink {
   write(line: string): void;
   /** Writes the queued lines synchronously. Use it only on exit or crash. */
   flushSync(): void;
+  /** True while the thread pool has lines, which `flushSync` could overtake. */
+  isWriting?(): boolean;
   /** Resolves when all lines are written and the file is closed (standard streams stay open). */
   close(): Promise<void>;
 }
@@ -66,6 +68,10 @@ export class DescriptorSink implements LogSink {
 
   #closeReplaced(): void {
     for (const descriptor of this.#replaced.splice(0)) close(descriptor, () => undefined);
+  }
+
+  isWriting(): boolean {
+    return this.#inFlight !== undefined;
   }
 
   flushSync(): void {
@@ -158,6 +164,7 @@ export function fileSink(path: string): LogSink {
   return {
     write: (line) => sink.write(line),
     flushSync: () => sink.flushSync(),
+    isWriting: () => sink.isWriting(),
     close: () => {
       isClosed = true;
       untrack();

@@ -93,6 +93,10 @@ export class RotatingSink implements LogSink {
     this.#work ??= this.#drain();
   }
 
+  isWriting(): boolean {
+    return this.#isWriting;
+  }
+
   flushSync(): void {
     if (this.#isWriting) pause(IN_FLIGHT_WAIT_MS);
     const text = [...this.#taken, ...this.#pending].join("");
