@@ -6,6 +6,7 @@ import type { FlagCase } from "../../../test/cli/flag-cases.ts";
 import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { runServerCommand } from "../../../test/support/server-command.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { startEtcd } from "../../server/index.ts";
 import { locationRefusal } from "./location-check.ts";
 
 const file = (text: string, ...args: string[]): FlagCase => ({ args: ["--config-file=FILE", ...args], file: text });
@@ -104,4 +105,10 @@ test("a setting that agrees with the one in effect, or says nothing of the data,
     ...foreign.map((name) => variable(name, "d")),
   ];
   for (const given of cases) assert.equal(await refusalOf(given), undefined, JSON.stringify(given));
+});
+
+test("the unused member that a package's unit names in a hidden variable does not stop the real one", async (t) => {
+  workIn(t, "real");
+  await (await startEtcd({ dataDir: "packaged" })).close();
+  assert.equal(await refusalOf(variable("ETCD_DATA_DIR", "packaged", file("data-dir: real"))), undefined);
 });

@@ -6,7 +6,7 @@ import { terminalText } from "../../base/text/terminal-text.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { redactUrls } from "../../server/config/options/secrets.ts";
-import { isMemberFolder } from "../../storage/survey/nearby-data.ts";
+import { holdsData } from "../../storage/survey/nearby-data.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
 import type { MissedLocation } from "./missed-locations.ts";
 
@@ -32,7 +32,7 @@ async function harmOf({ kind, used, meant }: MissedLocation, fileSystem: FileSys
   if (meant !== used && usedPath === meantPath) return undefined;
   const outcome = `the member would ${isUsed ? "use the" : "start with the empty"} ${isWal ? "WAL" : "data"} directory ${goQuote(resolve(used))}`;
   if (meant !== undefined && usedPath !== meantPath) {
-    const hasData = isWal ? walExists(fileSystem, meant) : isMemberFolder(fileSystem, `${meant}/member`);
+    const hasData = isWal ? walExists(fileSystem, meant) : holdsData(fileSystem, `${meant}/member`);
     if (await hasData.catch(ignoreFileError)) return `${outcome} and not the data in ${goQuote(resolve(meant))}`;
   }
   return isUsed ? undefined : outcome;

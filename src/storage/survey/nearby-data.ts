@@ -28,7 +28,7 @@ export function isMemberFolder(fileSystem: FileSystem, folder: string): Promise<
   return exists(fileSystem, joinPath(folder, "snap", "db"));
 }
 
-async function holdsData(fileSystem: FileSystem, folder: string): Promise<boolean> {
+export async function holdsData(fileSystem: FileSystem, folder: string): Promise<boolean> {
   return (
     (await isMemberFolder(fileSystem, folder)) && !(await isUnusedMember(fileSystem, folder).catch(ignoreFileError))
   );
