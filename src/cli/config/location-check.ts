@@ -26,7 +26,7 @@ export async function locationRefusal(
 async function harmOf({ kind, used, meant }: MissedLocation, fileSystem: FileSystem): Promise<string | undefined> {
   if (kind === "backup") return used === "" ? "there would be no backup" : "the backup would go to another place";
   const isWal = kind === "wal";
-  const [usedPath, meantPath] = await Promise.all([used, meant].map((path) => path && realPath(path)));
+  const [usedPath, meantPath] = [await realPath(used), meant && (await realPath(meant))];
   // The start itself reports a directory that it cannot read.
   const isUsed = await (isWal ? walExists(fileSystem, used) : fileSystem.stat(`${used}/member`)).catch(() => true);
   if (meant !== used && usedPath === meantPath) return undefined;

@@ -21,5 +21,5 @@ function letters(text: string): string {
 /** One wrong letter, or two that changed places. Two wrong letters would match the ETCD_SSL_DIR of many scripts. */
 function isSlipOf(typed: string, word: string): boolean {
   const edits = editDistance(typed, word);
-  return edits <= 1 || (edits === 2 && [...typed].sort().join("") === [...word].sort().join(""));
+  return edits <= 1 || (edits === 2 && typed.split("").sort().join("") === word.split("").sort().join(""));
 }
