@@ -35,6 +35,7 @@ import { type RepairEnvironment, RepairRefusal } from "../cluster/repair/repair-
 import { firstStartTimeoutMs } from "../config/member-config.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
 import { emptyStartRefusal, findBackupLead, leadText } from "./backup-evidence.ts";
+import { vouchCommand } from "./next-step.ts";
 import { awaitOwnAddress } from "./own-address.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
 import {
@@ -261,7 +262,9 @@ export class Inquiry {
         await sleep(clock, PEER_RETRY_MS);
       }
       // The wait for a quorum has no timeout, so its log messages include what the operator can do.
-      const hint = "if the quorum is lost for good, stop all members, and run `etcdutl recover` on their directories";
+      const recovery = "stop all members, and run `etcdutl recover` on their directories";
+      const vouching = `run ${vouchCommand(config)} and restart this member if the running members have the newest data. Otherwise `;
+      const hint = `if the quorum is lost for good, ${found.log === "short" && found.database === "intact" ? vouching : ""}${recovery}`;
       const waiting = found.standing === "removed" ? logger : logger.with({ damage: found.logProblem, hint });
       this.cluster = await awaitMembershipVerdict({ ...environment, logger: waiting }, listed, instance);
       if (this.cluster === undefined) return "none";
