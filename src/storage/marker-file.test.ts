@@ -12,6 +12,7 @@ const { walMark, repairs, ...RECORD }: MarkerValues = {
   repairs: { repairs: [{ timeMs: 5, method: "peer" }] },
   claim: { files: "12@34 56@78", address: "", listedUrls: [] },
   copy: "created",
+  rewound: true,
   unproven: "restored",
   newcomer: { formerVoters: [3n] },
   forced: 0xabn,
@@ -100,13 +101,13 @@ test("concurrent changes of the record all take effect, and one after damage kee
 for (const store of [(text: string) => text, withChecksum])
   test(`the marker files of earlier releases become one record, ${store === withChecksum ? "with" : "without"} checksums`, async () => {
     const files = Object.fromEntries(Object.entries(RELEASED).map(([path, text]) => [path, store(text)]));
-    const { copy, unproven, newcomer, ...expected } = RECORD;
+    const { copy, rewound, unproven, newcomer, ...expected } = RECORD;
     for (const call of ["write", "datasync", "rename"] as const) {
       const location = locationWith(files);
       location.fileSystem.failAt(call, 1, "EIO");
       await assert.rejects(updateRecord(location, {}));
       assert.deepEqual((await readRecord(location)).values, expected, `after a failed ${call}`);
-      await updateRecord(location, { copy, unproven, newcomer });
+      await updateRecord(location, { copy, rewound, unproven, newcomer });
       const { values, formerPaths } = await readRecord(location);
       assert.deepEqual([values, formerPaths], [RECORD, []]);
     }

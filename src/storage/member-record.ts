@@ -131,8 +131,9 @@ export async function claimDirectory(
   location: MarkerLocation,
   { address, listedUrls, stop }: Omit<Claim, "files"> = { address: "", listedUrls: [] },
 ): Promise<void> {
-  const claim = { files: "", address, listedUrls, stop };
-  await updateRecord(location, { claim, copy: undefined, newcomer: undefined, aside: undefined });
+  const root = (await location.fileSystem.stat(location.dirs.root))?.identity;
+  const claim = { files: "", root, address, listedUrls, stop };
+  await updateRecord(location, { claim, copy: undefined, rewound: undefined, newcomer: undefined, aside: undefined });
 }
 
 /**

@@ -76,6 +76,8 @@ export interface DatabaseFacts extends DatabaseContents {
   /** True if the file is only a partly written new, empty database. */
   readonly isUnfinished: boolean;
   readonly isAuthEnabled: boolean;
+  /** True if a restore wrote the database, and no leader's entry has been applied to it since. */
+  readonly isRestored: boolean;
 }
 
 export interface Marker<T> {
@@ -95,6 +97,8 @@ export interface Facts {
   readonly faultyMarkerPaths: readonly string[];
   /** The file names in `member/snap`. Undefined if that directory does not exist. */
   readonly snapNames: readonly string[] | undefined;
+  /** The `FileStat.identity` of the data directory. Undefined if it does not exist. */
+  readonly rootIdentity: string | undefined;
   /** True if the operator has vouched for this data (`storage/vouch.ts`). */
   readonly isVouched: boolean;
   /** True if the file `restore.unfinished` exists. */

@@ -52,7 +52,7 @@ function factsOf({
     database: {
       ...{ state: "intact", problem: undefined, path: "db", unsupported: undefined, metaProblem: undefined },
       ...{ index: 20, term: 2, removedIds: new Set(), corruptIds: [], isSealed: true, isUnfinished: false },
-      ...{ isAuthEnabled: false },
+      ...{ isAuthEnabled: false, isRestored: false },
       members: ids.map((id) => createMember({ id })),
       ...database,
     },
@@ -60,6 +60,7 @@ function factsOf({
     faultyMarkerPaths: [],
     nearbyData: undefined,
     isVouched: false,
+    rootIdentity: "1@10",
     snapNames: [],
     isRestoring: false,
     isReplacing: false,
@@ -241,4 +242,19 @@ test("with a damaged record, the only member counts as a standby unless its flag
     return assess(damaged, { ...DEFAULT_MODE, self }).origin;
   });
   assert.deepEqual(origins, ["own", "own", "unflagged"]);
+});
+
+test("a database that is fresh from a restore fits only the WAL of that restore", () => {
+  const database = { isRestored: true, index: 1, term: 1 };
+  const claim = { files: "", address: "", listedUrls: [] };
+  const originOf = (snapshot: { index: number; term: number }, record: MemberRecord = {}) =>
+    found({ ids: [OWN], database, log: { snapshot, joinedIndex: 1 }, record }).origin;
+  const [none, later, restored] = [
+    { index: 0, term: 0 },
+    { index: 10, term: 2 },
+    { index: 1, term: 1 },
+  ] as const;
+  assert.deepEqual([originOf(none), originOf(later), originOf(restored, { claim })], ["foreign", "foreign", "foreign"]);
+  // The first start after the restore has ended before its first commit.
+  assert.equal(originOf(restored), "own");
 });

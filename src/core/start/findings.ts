@@ -46,15 +46,27 @@ export const FINDINGS = {
    * Where the data came from.
    * - `own`: this member wrote the files in place.
    * - `copied`: the files are this member's, but were copied, or put back from a file backup.
+   * - `rewound`: a copy of the only member, whose clients may have seen later revisions (`isRewound()`).
    * - `restored`: a restore wrote the files, and the member has not run since.
    * - `earlier`: the database of the only voter dates from before an earlier start.
-   * - `foreign`: the database belongs to a different cluster than the WAL.
+   * - `foreign`: the database belongs to a different cluster than the WAL, or comes from a restore that the WAL does not.
    * - `swapped`: the data is one member's, but the configured name and peer URLs are another member's.
    * - `unflagged`: the data is a standby's replica of another cluster, but --follow is not set.
    * - `uncopied`: --follow is set, but the data is not a standby's replica.
    * - `discarded`: the data is a standby's replica that the operator has discarded.
    */
-  origin: ["own", "copied", "restored", "earlier", "foreign", "swapped", "unflagged", "uncopied", "discarded"],
+  origin: [
+    "own",
+    "copied",
+    "rewound",
+    "restored",
+    "earlier",
+    "foreign",
+    "swapped",
+    "unflagged",
+    "uncopied",
+    "discarded",
+  ],
   /**
    * The member's status in its cluster.
    * - `member`: it is not known to be the only voter.
@@ -128,7 +140,8 @@ export function assess(facts: Facts, mode: Mode, observed: Observed = {}): Asses
     pending: pendingOf(facts),
     log,
     database,
-    origin,
+    origin:
+      origin === "copied" && log === "whole" && database === "intact" && isRewound(facts, mode) ? "rewound" : origin,
     standing,
     site: origin === "copied" ? "changed" : siteChange(facts, mode, standing),
     problem: text === undefined ? undefined : { part, text },
@@ -365,6 +378,7 @@ function originOf(facts: Facts, { hasBackup }: Mode): Findings["origin"] {
   const memberId = log.owner?.memberId;
   const own = markers.copy.value !== undefined && memberId !== undefined ? "copied" : "own";
   if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
+  if (isFromOtherRestore(facts)) return "foreign";
   if (database.index < log.snapshot.index)
     // This database dates from before an earlier start. A failing disk loses recent commits, not such old ones. So an
     // operator may have put this database here in an attempt to restore, and replaying the WAL would undo that.
@@ -377,7 +391,32 @@ function originOf(facts: Facts, { hasBackup }: Mode): Findings["origin"] {
   return log.isRestored && markers.bootstrap.state === "absent" ? "restored" : own;
 }
 
-function foreignText({ dirs, log, database }: Facts): string {
+/**
+ * True if the database is fresh from a restore, but the WAL is of a member that has run on another one. A restore often
+ * gives the same IDs as before, so they do not show it. DIVERGES: etcd applies the old entries to the restored keys.
+ */
+function isFromOtherRestore({ log, database, markers }: Facts): boolean {
+  if (!database.isRestored || log.isRestored) return false;
+  // A restored member commits its database before it first claims its directory.
+  const hasRun = markers.claim.value !== undefined && markers.copy.value === undefined;
+  return hasRun || log.snapshot.term !== RESTORE_TERM || log.snapshot.index !== database.index;
+}
+
+/**
+ * True if the only member runs on a copy that lacks writes of its original, or that was put into the very directory in
+ * which the original ran. Any other copy cannot be told from a move. A backup shows by itself whether a copy is old,
+ * and a standby has its source's revisions.
+ */
+function isRewound({ dirs, log, database, markers, rootIdentity }: Facts, { hasBackup, state }: Mode): boolean {
+  const isOnlyMember = log.roles.size === 1 && database.members.length === 1 && database.path === dirs.db;
+  if (!isOnlyMember || markers.copy.value !== "created" || hasBackup || state === "follow") return false;
+  return markers.rewound.value === true || (rootIdentity !== undefined && markers.claim.value?.root === rootIdentity);
+}
+
+function foreignText(facts: Facts): string {
+  const { dirs, log, database } = facts;
+  if (isFromOtherRestore(facts))
+    return `database file (${dirs.db}) is from a restore, but the WAL (${dirs.wal}) is from before it, and would undo it`;
   const known = sortedIds(database.members.map(({ id }) => id)).map(idHex);
   return (
     `database file (${dirs.db}) is of another cluster: its members are ${known.join(", ") || "none"}, ` +

@@ -95,6 +95,8 @@ export interface AsideRecord {
 export interface Claim {
   /** The `FileStat.identity` of the record itself and of `member/snap`, separated by a space. */
   readonly files: string;
+  /** The `FileStat.identity` of the data directory itself. Absent if unknown. */
+  readonly root?: string | undefined;
   /** The addresses at which the member listened for peers, and that it advertised. Empty if unknown. */
   readonly address: string;
   /** The peer URLs in --initial-cluster. */
@@ -195,9 +197,11 @@ export interface RecordValues {
   /**
    * Why the files count as a copy, until the member has caught up. `created`: they were created after the claim.
    * `renumbered`: their inode numbers have changed, on a file system without creation times. `moved`: a peer has
-   * confirmed that the member has not run on other files (`absence.ts`).
+   * confirmed that the member has not run on other files (`absence.ts`), or the only member has raised its revision.
    */
   readonly copy: (typeof COPY_SIGNS)[number];
+  /** Set if the only voter has started on a copy that lacks writes of its original, until it has caught up. */
+  readonly rewound: true;
   /** Why the member has yet to prove that it holds the same state as its peers. */
   readonly unproven: (typeof PROOF_CAUSES)[number];
   readonly newcomer: NewcomerRecord;
@@ -236,12 +240,13 @@ type JsonObject = { readonly [key: string]: ParsedJson | undefined };
 type Reader<T> = (value: ParsedJson) => T | undefined;
 
 export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<RecordValues[Name]> } = {
-  claim: object(({ files, address = "", listedUrls, stop }) =>
+  claim: object(({ files, root, address = "", listedUrls, stop }) =>
     typeof files === "string" && typeof address === "string"
-      ? { files, address, listedUrls: textsOf(listedUrls), ...stopOf(stop) }
+      ? { files, address, listedUrls: textsOf(listedUrls), ...stopOf(stop), ...(typeof root === "string" && { root }) }
       : undefined,
   ),
   copy: (value) => COPY_SIGNS.find((each) => each === value),
+  rewound: (value) => (value === true ? value : undefined),
   unproven: (value) => PROOF_CAUSES.find((each) => each === value),
   newcomer: object((fields) => ({ formerVoters: idsOf(fields.formerVoters) })),
   forced: idOf,

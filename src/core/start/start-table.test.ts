@@ -21,10 +21,16 @@ function forAll(visit: (situation: Situation) => void): void {
         situation[columns[at]![0]] = value;
         fill(at + 1);
       }
-    // The site of a copy always counts as changed.
-    else if (situation.origin !== "copied" || situation.site === "changed") visit(situation as Situation);
+    else if (isPossible(situation as Situation)) visit(situation as Situation);
   };
   fill(0);
+}
+
+/** The site of a copy always counts as changed, and `assess()` gives two of its findings only beside certain others. */
+function isPossible({ origin, site, standing, log, database }: Situation): boolean {
+  if (origin === "rewound")
+    return site === "changed" && standing === "alone" && log === "whole" && database === "intact";
+  return origin === "copied" ? site === "changed" : site !== "rebound" || (origin === "own" && standing === "member");
 }
 
 /** Visits the decision for every combination of answers to the questions that `situation` leads to. */
@@ -102,6 +108,7 @@ test("every combination of findings, flags and answers matches a row and obeys t
       }
       if (action === "restart") {
         const { outrun, reached, outgrown } = situation;
+        holds("no revision is used again", origin !== "rewound");
         if (standing === "member") holds("the backup is asked", outrun !== undefined);
         else if (log === "whole") holds("the only voter is not older than its backup", outrun === false);
         if (standing === "member" && site === "changed") holds("no copy stands in elsewhere", reached === true);
@@ -128,7 +135,13 @@ test("every combination of findings, flags and answers matches a row and obeys t
         holds("data is given up only to a quorum, or to a backup that has it all", !force && (hasQuorum || hasBackup));
       }
       const isSound = pending === "none" && log === "whole" && origin === "own" && !force && situation.outrun !== true;
-      if (!isSound || site === "changed" || (standing !== "member" && standing !== "alone")) return;
+      if (
+        !isSound ||
+        site === "changed" ||
+        situation.cloned === true ||
+        (standing !== "member" && standing !== "alone")
+      )
+        return;
       if (database === "intact") holds("intact files always start", action === "restart");
       if (database === "damaged" && repairs === "on")
         holds("an intact copy is enough", action === (situation.copy === true ? "repair" : "refuse"));

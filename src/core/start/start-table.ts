@@ -84,7 +84,8 @@ export type Situation = Findings & Permissions & Partial<Answers>;
 /** The actions that run the member. */
 export type Launch = "found" | "join" | "restart" | "force";
 /** The actions that change the files, or what is known about them. The data directory is then examined again. */
-export type Change = "set-aside" | "discard" | "remember" | "restore" | "adopt" | "accept" | "distrust" | "repair";
+export type Change =
+  "set-aside" | "discard" | "remember" | "restore" | "adopt" | "accept" | "raise" | "distrust" | "repair";
 
 export type Action = Launch | Change | "refuse";
 
@@ -175,9 +176,9 @@ export const ROWS = {
    * The files list no other voter, but voters that joined since are running: treat the WAL as having lost entries, so
    * that the member cannot lead a second cluster.
    */
-  outgrown: [{ site: "changed", standing: "alone", origin: ["own", "copied"], log: ["whole", "behind", "doubtful"], outgrown: "running" }, "distrust", "its data is from before its cluster grew"],
+  outgrown: [{ site: "changed", standing: "alone", origin: ["own", "copied", "rewound"], log: ["whole", "behind", "doubtful"], outgrown: "running" }, "distrust", "its data is from before its cluster grew"],
   /** A copy lists no other voter, but --initial-cluster has gained members since, and none of them responds: refuse. */
-  earlyCopy: [{ origin: "copied", standing: "alone", force: false, log: ["whole", "behind", "doubtful"], outgrown: "listed" }, "refuse", "it is a copy, and --initial-cluster has members that it does not know"],
+  earlyCopy: [{ origin: ["copied", "rewound"], standing: "alone", force: false, log: ["whole", "behind", "doubtful"], outgrown: "listed" }, "refuse", "it is a copy, and --initial-cluster has members that it does not know"],
   /**
    * The WAL of a copy ends before entries that its other files show, as happens when a running member is copied: make
    * the files consistent and continue.
@@ -200,7 +201,7 @@ export const ROWS = {
   forceOnDamage: [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
 
   // Data that this member may not use.
-  /** The database belongs to a different cluster than the WAL: refuse. */
+  /** The database belongs to a different cluster than the WAL, or to a later restore: refuse. */
   foreignDatabase: [{ origin: "foreign" }, "refuse", "the database is another cluster's"],
   /**
    * The cluster removed this member, but has a successor with the same name and peer URLs, and the member may replace
@@ -259,6 +260,8 @@ export const ROWS = {
   repairDatabase: [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
   /** The database is damaged, and repairs are not allowed, or no intact replacement fits the WAL: refuse. */
   damagedDatabase: [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
+  /** The only member was put back on a copy, and its clients may have seen later revisions: raise the revision. */
+  rewoundCopy: [{ origin: "rewound", log: "whole", database: "intact" }, "raise", "it was put back on a copy, and raises its revision"],
   /** The backup has later entries than the WAL: restart, but vote for no log that lacks them. */
   laggingBackup: [{ standing: "member", outrun: true }, "restart", "it has to catch up with its backup"],
   /** The WAL may have lost entries, but nothing proves it: restart in doubt. */

@@ -10,6 +10,7 @@ import { type Answers, type Decision, decide } from "./start-table.ts";
 const VERBS: Partial<Record<Decision["action"], string>> = {
   found: "found a cluster",
   accept: "start",
+  raise: "start",
   "set-aside": "finish moving its data",
   discard: "discard what is there",
   repair: "repair the database",

@@ -17,6 +17,7 @@ import { installStaged, setDatabaseAside } from "../cluster/repair/database-file
 import { whileListening } from "../cluster/repair/peer-search.ts";
 import { acceptCopy } from "./copied-start.ts";
 import type { Inquiry, StartMemory } from "./inquiry.ts";
+import { raiseRevision } from "./raised-revision.ts";
 import { adoptClusterId } from "./restored-start.ts";
 
 export interface Repaired {
@@ -55,6 +56,8 @@ export async function change(action: Change, reason: string, inquiry: Inquiry): 
       return { memory: {} };
     case "accept":
       return { memory: await acceptCopy(inquiry.round) };
+    case "raise":
+      return { memory: await raiseRevision(inquiry.round) };
     case "distrust":
       return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
     case "repair": {

@@ -36,6 +36,7 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
     reason: found.logProblem,
     result: isAlone ? "it goes on without them" : "it takes them from the other members, if one has them",
   });
+  if (isAlone) await writeMarker(environment, "rewound", true);
   // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole, it
   // is truncated there. In that case keep the mark's indexes: they must still be compared with the truncated WAL.
   const mark = log.hasHole ? found.mark! : { ...found.mark!, heldIndex: 0, receivedIndex: 0 };
@@ -52,7 +53,7 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
  * Records the database as a Raft snapshot, and continues the WAL from there. This is valid because the database
  * contains the effects of all entries up to its index.
  */
-async function continueFromDatabase(
+export async function continueFromDatabase(
   { fileSystem, clock, logger, dirs, config }: RepairEnvironment,
   log: IntactLog,
   { path, index, term, members, removedIds }: DatabaseFacts,

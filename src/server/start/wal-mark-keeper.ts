@@ -5,6 +5,8 @@
  * Once the member has caught up with a leader, this job also "claims" the data directory: it records the files'
  * identities and the member's address, so that a later start can tell whether the data was copied or moved.
  */
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { RESTORE_TERM } from "../../core/start/findings.ts";
 import { type Claim, LOST, type WalMark } from "../../core/start/markers.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import { type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
@@ -44,6 +46,7 @@ type MarkedMember = Pick<
   | "onApplied"
   | "raft"
   | "recordCatchUp"
+  | "state"
   | "stored"
 >;
 
@@ -61,6 +64,8 @@ export class WalMarkKeeper implements Job {
    * Later it follows the applied index, which may be ahead of the WAL, but only in memory.
    */
   #openedIndex: number;
+  /** True until the first claim, if the database was opened as a restore wrote it. */
+  #isRestored: boolean;
   #mark: WalMark;
   /** The mark that was written last. Undefined until this process has written the file. */
   #written: WalMark | undefined;
@@ -84,6 +89,7 @@ export class WalMarkKeeper implements Job {
     member.onApplied.add((index) => {
       if (member.consistentIndex > index) this.#openedIndex = member.consistentIndex;
     });
+    this.#isRestored = loadConsistentIndex(member.state.backend).term === RESTORE_TERM;
     this.#mark = mark;
     this.#written = this.#synced = undefined;
     this.#syncedMs = member.clock.now();
@@ -148,6 +154,15 @@ export class WalMarkKeeper implements Job {
 
   async #claimDirectory(stop?: Claim["stop"]): Promise<void> {
     if (this.#claim === undefined || this.#member.misplacement !== undefined) return;
+    // A claim beside a database that is fresh from a restore shows a start that somebody has put it there.
+    // If the commit fails, the backend reports that itself.
+    const isCommitted = () =>
+      this.#member.state.backend.commit().then(
+        () => true,
+        () => false,
+      );
+    if (this.#isRestored && stop === undefined && !(await isCommitted())) return;
+    this.#isRestored = false;
     await claimDirectory(this.#location, { ...siteOf(this.#member.config), stop });
     await forgetVouch(this.#location);
   }

@@ -5,9 +5,10 @@
 import { loadAlarms } from "../../core/alarm/alarm-store.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { loadAuthEnabled } from "../../core/auth/auth-records.ts";
-import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import { loadClusterVersion, loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import type { DatabaseContents, DatabaseFacts } from "../../core/start/facts.ts";
+import { RESTORE_TERM } from "../../core/start/findings.ts";
 import { validateStorageVersion } from "../../core/version/storage-version.ts";
 import { withClosing } from "../../io/closing.ts";
 import { isUnreadable } from "../../io/uncached.ts";
@@ -40,7 +41,7 @@ export async function surveyDatabase(
 ): Promise<DatabaseFacts> {
   const unknown = { problem: undefined, unsupported: undefined, metaProblem: undefined, corruptIds: [] };
   const stat = await fileSystem.stat(path);
-  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false };
+  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false, isRestored: false };
   const absent = { ...NO_CONTENTS, ...unknown, ...unset, state: "absent", path } as const;
   if (stat === undefined) return absent;
   const file = await fileSystem.open(path, "read");
@@ -57,6 +58,8 @@ export async function surveyDatabase(
         corruptIds: loadAlarms(reader).flatMap(({ alarm, memberID }) => (alarm === AlarmType.CORRUPT ? memberID : [])),
         isSealed: database.hasChecksums,
         isAuthEnabled: loadAuthEnabled(reader),
+        // A new cluster has this term too, but gets its version from its first leader.
+        isRestored: loadConsistentIndex(reader).term === RESTORE_TERM && loadClusterVersion(reader) !== undefined,
         unsupported: version.ok ? undefined : version.reason,
         metaProblem: damage && `its meta page at offset ${damage.offset} is damaged (${damage.reason})`,
       };
