@@ -110,6 +110,7 @@ export const LONG = [
   "test/sim/repair/own-cluster.test.ts",
   "test/sim/repair/pinned-space.test.ts",
   "test/sim/repair/restored-start.test.ts",
+  "test/sim/repair/rewound-member.test.ts",
   "test/sim/repair/runaway-restart.test.ts",
   "test/sim/repair/runaway.test.ts",
   "test/sim/repair/second-day.test.ts",

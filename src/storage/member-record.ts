@@ -132,8 +132,23 @@ export async function claimDirectory(
   { address, listedUrls, stop }: Omit<Claim, "files"> = { address: "", listedUrls: [] },
 ): Promise<void> {
   const root = (await location.fileSystem.stat(location.dirs.root))?.identity;
-  const claim = { files: "", root, address, listedUrls, stop };
+  const claim = { files: "", database: await databaseIdentity(location), root, address, listedUrls, stop };
   await updateRecord(location, { claim, copy: undefined, rewound: undefined, newcomer: undefined, aside: undefined });
+}
+
+/** Runs `replace`, which gives a stopped member's database a new file with the same contents. The claim follows it. */
+export async function keepingClaim(location: MarkerLocation, replace: () => Promise<void>): Promise<void> {
+  const before = await databaseIdentity(location);
+  await replace();
+  const database = await databaseIdentity(location);
+  const record = await readRecord(location);
+  // A damaged record stays as it is, because the next start has to know of the damage.
+  if (record.faultyPaths.length === 0 && record.values.claim?.database === before)
+    await updateRecord(location, { claim: { ...record.values.claim, database } });
+}
+
+async function databaseIdentity({ fileSystem, dirs }: MarkerLocation): Promise<string> {
+  return (await fileSystem.stat(dataDir(dirs.root, "").db))?.identity ?? "";
 }
 
 /**

@@ -72,8 +72,10 @@ function defragCommand({ environment }: CommandContext): CommandSpec {
       };
       await requireFile(environment.fileSystem, databasePath(dataDir)).catch(fail);
       const { withDatabase } = await import("./member-database.ts");
+      const { keepingClaim } = await import("../../storage/member-record.ts");
+      const location = { fileSystem: environment.fileSystem, dirs: { root: dataDir } };
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) =>
-        backend.defragment().catch(fail),
+        keepingClaim(location, () => backend.defragment()).catch(fail),
       );
     },
   };

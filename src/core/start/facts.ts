@@ -75,6 +75,8 @@ export interface DatabaseFacts extends DatabaseContents {
   readonly isSealed: boolean;
   /** True if the file is only a partly written new, empty database. */
   readonly isUnfinished: boolean;
+  /** The file's `FileStat.identity`. Empty if unknown. */
+  readonly identity: string;
   readonly isAuthEnabled: boolean;
   /** True if a restore wrote the database, and no leader's entry has been applied to it since. */
   readonly isRestored: boolean;

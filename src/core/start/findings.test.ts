@@ -52,7 +52,7 @@ function factsOf({
     database: {
       ...{ state: "intact", problem: undefined, path: "db", unsupported: undefined, metaProblem: undefined },
       ...{ index: 20, term: 2, removedIds: new Set(), corruptIds: [], isSealed: true, isUnfinished: false },
-      ...{ isAuthEnabled: false, isRestored: false },
+      ...{ identity: "7@70", isAuthEnabled: false, isRestored: false },
       members: ids.map((id) => createMember({ id })),
       ...database,
     },
@@ -227,9 +227,14 @@ test("the site has changed with the member's address, or if the flags of the onl
   assert.deepEqual(listed, ["same", "changed"]);
 });
 
-test("a proof is due after a restore or a copy, until it is settled", () => {
+test("a proof is due after a restore, a copy or a replaced database file, until it is settled", () => {
   const causeOf = (changes: Changes) => proofCause(factsOf(changes), found(changes));
-  assert.equal(causeOf({}), undefined);
+  const claimOf = (database: string) => ({ record: { claim: { files: "", database, address: "", listedUrls: [] } } });
+  assert.deepEqual([claimOf("7@70"), claimOf("8@70"), claimOf("7@71")].map(causeOf), [
+    undefined,
+    undefined,
+    "replaced",
+  ]);
   assert.deepEqual([{ isCopy: true }, { log: { isRestored: true } }].map(causeOf), ["copied", "restored"]);
   assert.equal(causeOf({ record: { unproven: "restored" } }), "restored");
 });
@@ -255,6 +260,7 @@ test("a database that is fresh from a restore fits only the WAL of that restore"
     { index: 1, term: 1 },
   ] as const;
   assert.deepEqual([originOf(none), originOf(later), originOf(restored, { claim })], ["foreign", "foreign", "foreign"]);
+  assert.equal(found({ ids: [OWN, OTHER], database }).origin, "overwritten");
   // The first start after the restore has ended before its first commit.
   assert.equal(originOf(restored), "own");
 });

@@ -49,7 +49,8 @@ export const FINDINGS = {
    * - `rewound`: a copy of the only member, whose clients may have seen later revisions (`isRewound()`).
    * - `restored`: a restore wrote the files, and the member has not run since.
    * - `earlier`: the database of the only voter dates from before an earlier start.
-   * - `foreign`: the database belongs to a different cluster than the WAL, or comes from a restore that the WAL does not.
+   * - `foreign`: the database belongs to a different cluster than the WAL, or the only voter's is from a later restore.
+   * - `overwritten`: the database of one of several voters is from a later restore than its WAL.
    * - `swapped`: the data is one member's, but the configured name and peer URLs are another member's.
    * - `unflagged`: the data is a standby's replica of another cluster, but --follow is not set.
    * - `uncopied`: --follow is set, but the data is not a standby's replica.
@@ -62,6 +63,7 @@ export const FINDINGS = {
     "restored",
     "earlier",
     "foreign",
+    "overwritten",
     "swapped",
     "unflagged",
     "uncopied",
@@ -378,7 +380,8 @@ function originOf(facts: Facts, { hasBackup }: Mode): Findings["origin"] {
   const memberId = log.owner?.memberId;
   const own = markers.copy.value !== undefined && memberId !== undefined ? "copied" : "own";
   if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
-  if (isFromOtherRestore(facts)) return "foreign";
+  if (isFromOtherRestore(facts))
+    return isAlone(facts) || !database.members.some(({ id }) => id === memberId) ? "foreign" : "overwritten";
   if (database.index < log.snapshot.index)
     // This database dates from before an earlier start. A failing disk loses recent commits, not such old ones. So an
     // operator may have put this database here in an attempt to restore, and replaying the WAL would undo that.
@@ -413,7 +416,7 @@ function isRewound({ dirs, log, database, markers, rootIdentity }: Facts, { hasB
   return markers.rewound.value === true || (rootIdentity !== undefined && markers.claim.value?.root === rootIdentity);
 }
 
-function foreignText(facts: Facts): string {
+export function foreignText(facts: Facts): string {
   const { dirs, log, database } = facts;
   if (isFromOtherRestore(facts))
     return `database file (${dirs.db}) is from a restore, but the WAL (${dirs.wal}) is from before it, and would undo it`;

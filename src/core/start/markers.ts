@@ -95,6 +95,8 @@ export interface AsideRecord {
 export interface Claim {
   /** The `FileStat.identity` of the record itself and of `member/snap`, separated by a space. */
   readonly files: string;
+  /** The `FileStat.identity` of the database. Absent or empty if unknown. */
+  readonly database?: string | undefined;
   /** The `FileStat.identity` of the data directory itself. Absent if unknown. */
   readonly root?: string | undefined;
   /** The addresses at which the member listened for peers, and that it advertised. Empty if unknown. */
@@ -240,9 +242,16 @@ type JsonObject = { readonly [key: string]: ParsedJson | undefined };
 type Reader<T> = (value: ParsedJson) => T | undefined;
 
 export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<RecordValues[Name]> } = {
-  claim: object(({ files, root, address = "", listedUrls, stop }) =>
+  claim: object(({ files, database, root, address = "", listedUrls, stop }) =>
     typeof files === "string" && typeof address === "string"
-      ? { files, address, listedUrls: textsOf(listedUrls), ...stopOf(stop), ...(typeof root === "string" && { root }) }
+      ? {
+          files,
+          address,
+          listedUrls: textsOf(listedUrls),
+          ...stopOf(stop),
+          ...(typeof database === "string" && { database }),
+          ...(typeof root === "string" && { root }),
+        }
       : undefined,
   ),
   copy: (value) => COPY_SIGNS.find((each) => each === value),

@@ -3,6 +3,7 @@
  * about its state, which it must prove before it serves. No doubt ends with time.
  */
 import type { DoubtOptions, Position } from "../raft/doubt.ts";
+import { copySign } from "./copy-sign.ts";
 import { type Facts, isFaulty } from "./facts.ts";
 import { type Assessment, type Findings, RESTORE_TERM } from "./findings.ts";
 import type { NewcomerRecord, RecordValues } from "./markers.ts";
@@ -51,9 +52,12 @@ export function damagedCopyEnd(
 
 /** Returns why the member's state may differ from that of its peers, or undefined if nothing suggests it. */
 export function proofCause(
-  { markers }: Pick<Facts, "markers">,
+  { markers, database }: Pick<Facts, "markers" | "database">,
   { origin }: Pick<Findings, "origin">,
 ): RecordValues["unproven"] | undefined {
   if (origin === "restored" || origin === "copied") return origin;
-  return markers.unproven.value ?? (isFaulty(markers.claim) ? "replaced" : undefined);
+  const recorded = markers.claim.value?.database ?? "";
+  const isReplaced =
+    origin === "overwritten" || (recorded !== "" && copySign({ recorded, present: database.identity }) !== undefined);
+  return markers.unproven.value ?? (isReplaced || isFaulty(markers.claim) ? "replaced" : undefined);
 }

@@ -26,10 +26,11 @@ function forAll(visit: (situation: Situation) => void): void {
   fill(0);
 }
 
-/** The site of a copy always counts as changed, and `assess()` gives two of its findings only beside certain others. */
+/** The site of a copy always counts as changed, and `assess()` gives some of its findings only beside certain others. */
 function isPossible({ origin, site, standing, log, database }: Situation): boolean {
   if (origin === "rewound")
     return site === "changed" && standing === "alone" && log === "whole" && database === "intact";
+  if (origin === "overwritten") return site === "same" && standing === "member";
   return origin === "copied" ? site === "changed" : site !== "rebound" || (origin === "own" && standing === "member");
 }
 
@@ -189,8 +190,8 @@ const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = 
 
 test("an additional fault never leads to a riskier action, whatever the peers and the archive report", () => {
   forAll((situation) => {
-    // Interrupted work is handled first, regardless of other faults.
-    if (situation.pending !== "none") return;
+    // Interrupted work is handled first, regardless of other faults. A rewound copy with one is an ordinary copy.
+    if (situation.pending !== "none" || situation.origin === "rewound") return;
     for (const [name, before, after] of FURTHER_FAULTS) {
       if (situation[name] !== before) continue;
       forAllAnswers(situation, (outcome) => {

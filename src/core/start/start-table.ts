@@ -201,8 +201,13 @@ export const ROWS = {
   forceOnDamage: [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
 
   // Data that this member may not use.
-  /** The database belongs to a different cluster than the WAL, or to a later restore: refuse. */
+  /** The database belongs to a different cluster than the WAL, or the only voter's is from a later restore: refuse. */
   foreignDatabase: [{ origin: "foreign" }, "refuse", "the database is another cluster's"],
+  /**
+   * The database is from a later restore than the WAL, and the other voters have no quorum whose data could correct it:
+   * refuse.
+   */
+  overwrittenDatabase: [{ origin: "overwritten", quorum: false }, "refuse", "the database is from a restore that the WAL would undo"],
   /**
    * The cluster removed this member, but has a successor with the same name and peer URLs, and the member may replace
    * itself: set the data aside and rejoin.

@@ -8,7 +8,7 @@ import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
-import { findSwappedMembers, knownVoters } from "../../core/start/findings.ts";
+import { findSwappedMembers, foreignText, knownVoters } from "../../core/start/findings.ts";
 import { newlyListed } from "../../core/start/site.ts";
 import type { RefusingRow, Situation } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
@@ -126,6 +126,7 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
   forceOnDamage: unusableFilesError,
 
   foreignDatabase: foreignDatabaseError,
+  overwrittenDatabase: foreignDatabaseError,
   removed: removedError,
   runningClone: runningCloneError,
 
@@ -219,7 +220,7 @@ function behindBackupError(inquiry: Inquiry): Error {
 }
 
 async function foreignDatabaseError(inquiry: Inquiry): Promise<Error> {
-  return new ForeignDatabaseError(inquiry.round.found.databaseProblem!, await findClusterCase(inquiry));
+  return new ForeignDatabaseError(foreignText(inquiry.round.survey), await findClusterCase(inquiry));
 }
 
 async function removedError({ round, identity }: Inquiry): Promise<Error> {

@@ -22,7 +22,7 @@ import { startMode } from "./start-mode.ts";
 
 /** Questions that may wait for peers indefinitely. An operator may restore the data directory in the meantime. */
 const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings", "reached"];
-const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored", "earlier"];
+const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored", "earlier", "overwritten"];
 
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }

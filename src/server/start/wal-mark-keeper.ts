@@ -73,6 +73,7 @@ export class WalMarkKeeper implements Job {
   #syncedMs: number;
   /** When the directory was last claimed, and the mark at that time. Undefined until the member has caught up. */
   #claim: { readonly mark: WalMark | undefined; readonly timeMs: number } | undefined;
+  #claimedFile: object | undefined;
   /** The write in progress, or the most recent write. */
   #saving: Promise<void>;
   #isSaving: boolean;
@@ -145,9 +146,13 @@ export class WalMarkKeeper implements Job {
   }
 
   async #renewClaim(): Promise<void> {
-    const { clock } = this.#member;
+    const { clock, state } = this.#member;
     const claim = this.#claim;
-    if (claim === undefined || claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS) return;
+    if (claim === undefined) return;
+    // The member's own defragmentation, or a leader's snapshot, must not look like a file that somebody has put there.
+    const isNewFile = this.#claimedFile !== state.backend.fileToken;
+    if (!isNewFile && (claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS)) return;
+    this.#claimedFile = state.backend.fileToken;
     this.#claim = { mark: this.#mark, timeMs: clock.now() };
     await this.#claimDirectory();
   }

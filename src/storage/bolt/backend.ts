@@ -182,6 +182,11 @@ export class BoltBackend implements Backend {
     return this.#defragmenter.isCopying ? 1 : 0;
   }
 
+  /** Stands for the file in use. It is another object after each defragmentation. */
+  get fileToken(): object {
+    return this.#writes.file;
+  }
+
   /** Milliseconds for which the running commit has waited on one disk operation. See {@link BoltFile.stallMs}. */
   stallMs(): number {
     return this.#writes.file.stallMs();

@@ -41,7 +41,13 @@ export async function surveyDatabase(
 ): Promise<DatabaseFacts> {
   const unknown = { problem: undefined, unsupported: undefined, metaProblem: undefined, corruptIds: [] };
   const stat = await fileSystem.stat(path);
-  const unset = { isSealed: false, isUnfinished: false, isAuthEnabled: false, isRestored: false };
+  const unset = {
+    isSealed: false,
+    isUnfinished: false,
+    isAuthEnabled: false,
+    isRestored: false,
+    identity: stat?.identity ?? "",
+  };
   const absent = { ...NO_CONTENTS, ...unknown, ...unset, state: "absent", path } as const;
   if (stat === undefined) return absent;
   const file = await fileSystem.open(path, "read");

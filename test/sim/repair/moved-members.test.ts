@@ -2,12 +2,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
+import { assess } from "../../../src/core/start/findings.ts";
+import { DEFAULT_MODE } from "../../../src/core/start/mode.ts";
+import { proofCause } from "../../../src/core/start/start-doubt.ts";
+import { withClosing } from "../../../src/io/closing.ts";
+import { BoltBackend } from "../../../src/storage/bolt/backend.ts";
+import { keepingClaim } from "../../../src/storage/member-record.ts";
+import { surveyDataDir } from "../../../src/storage/survey/survey.ts";
 import { isVouched, vouch } from "../../../src/storage/vouch.ts";
 import type { Image } from "../../support/fault-plans.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { install, PairCluster } from "./fault-pairs.ts";
-import { overwrite, segmentsOf } from "./healing-cluster.ts";
+import { DIRS, overwrite, segmentsOf } from "./healing-cluster.ts";
 
 type Three = [SimulatedNode, SimulatedNode, SimulatedNode];
 
@@ -164,6 +171,25 @@ for (const isNewest of [false, true])
         for (const node of [a, b]) await cluster.vouchFor(node);
       }
       await cluster.requireKeys(5, [a, b]);
+    }));
+
+for (const how of ["online", "offline"])
+  test(`a database does not count as replaced after an ${how} defragmentation`, () =>
+    simulate(async (cluster, [a]) => {
+      const before = (await cluster.await(a.disk.stat(DIRS.db), 5000, "a read"))!.identity;
+      if (how === "online")
+        await cluster.await(a.running!.member.state.backend.defragment(), 30_000, "a defragmentation");
+      await cluster.run(2000);
+      cluster.crash(a, true);
+      const location = { fileSystem: a.disk, clock: cluster.world, dirs: DIRS };
+      const defragment = async (): Promise<void> => {
+        const backend = await BoltBackend.open({ ...location, logger: a.logger, path: DIRS.db, cacheBytes: 1 << 20 });
+        await withClosing(backend, () => keepingClaim(location, () => backend.defragment()));
+      };
+      if (how === "offline") await cluster.await(defragment(), 30_000, "a defragmentation");
+      const facts = await cluster.await(surveyDataDir(location, { isThorough: false }), 30_000, "a survey");
+      assert.notEqual(facts.database.identity, before);
+      assert.equal(proofCause(facts, assess(facts, DEFAULT_MODE)), undefined);
     }));
 
 for (const isCopy of [false, true])
