@@ -7,7 +7,7 @@
  * the cluster. The others start when they see that cluster's ID. A member that is wiped later has lost the proposal,
  * and so cannot reuse its member ID.
  */
-import type { LogPosition } from "../start/facts.ts";
+import type { Position } from "../raft/doubt.ts";
 import type { ClusterSighting } from "./cluster-recognition.ts";
 
 /** The prefix of `EmptyStatus.configuration` for a member that was restored and is waiting for the other members. */
@@ -31,8 +31,8 @@ export interface EmptyStatus {
   readonly configuration: string;
   /** The proposal that this member offers (as the coordinator) or has stored (as any other member). */
   readonly proposal: BootstrapProposal | undefined;
-  /** For a damaged copy of a data directory, the last committed entry that its files show (`core/start/start-doubt.ts`). */
-  readonly logEnd?: LogPosition | undefined;
+  /** For a damaged copy of a data directory, the last committed entry that its files show. */
+  readonly logEnd?: Position | undefined;
 }
 
 export type PeerState =

@@ -4,7 +4,6 @@
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { sha1Id } from "../../base/platform.ts";
-import type { Absence } from "../start/absence.ts";
 import { staticMembers } from "./bootstrap-members.ts";
 import { isStarted, type Member, memberId } from "./member.ts";
 
@@ -17,6 +16,13 @@ export interface Seeker {
   readonly token: string;
   /** The IDs of clusters that this member has agreed to start, has started to join, or was a member of. */
   readonly knownIds: readonly bigint[];
+}
+
+/** A time during which a member did not run. Both ends are ages, so that no two clocks have to agree. */
+export interface Absence {
+  readonly memberId: bigint;
+  readonly fromAgeMs: number;
+  readonly toAgeMs: number;
 }
 
 /** One response to `GET /members`. */

@@ -7,16 +7,10 @@
  * member may be running behind a network partition.
  */
 import type { PeerState } from "../membership/bootstrap-step.ts";
+import type { Absence } from "../membership/cluster-recognition.ts";
 
 /** The longest time without an observation. It is about as long as a start and an election take. */
 export const BLIND_MS_MAX = 2000;
-
-/** A time during which a member did not run. Both ends are ages, so that no two clocks have to agree. */
-export interface Absence {
-  readonly memberId: bigint;
-  readonly fromAgeMs: number;
-  readonly toAgeMs: number;
-}
 
 /** What a running member has seen of the peers that it has lost contact with. */
 export class Absences {

@@ -26,7 +26,7 @@ function forAll(visit: (situation: Situation) => void): void {
   fill(0);
 }
 
-/** The site of a copy always counts as changed, and `assess()` gives some of its findings only beside certain others. */
+/** `assess()` gives some findings only beside certain others. For example, the site of a copy is always changed. */
 function isPossible({ origin, site, standing, log, database }: Situation): boolean {
   if (origin === "rewound")
     return site === "changed" && standing === "alone" && log === "whole" && database === "intact";

@@ -1,9 +1,9 @@
 /** The interface through which the peer network calls the local member. */
 
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
+import type { Absence } from "../../core/membership/cluster-recognition.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
-import type { Absence } from "../../core/start/absence.ts";
 import type { StateServer } from "./state-handler.ts";
 
 export interface PeerServer extends StateServer {

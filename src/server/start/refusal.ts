@@ -29,7 +29,7 @@ import { searchesForCluster } from "./start-mode.ts";
 
 /** How long to collect the URLs of the peers that dial this member. Members dial a missing peer every 100 ms. */
 const DIALER_URLS_WAIT_MS = 300;
-/** How long a damaged copy waits for the other voters to start, and then for their probes, which come twice a second. */
+/** How long a damaged copy waits for the other voters to start, and then for their probes, two each second. */
 const LISTENERS_WAIT_MS_MAX = 10_000;
 const LISTENING_MS = 2500;
 

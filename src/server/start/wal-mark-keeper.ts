@@ -121,7 +121,7 @@ export class WalMarkKeeper implements Job {
     await Promise.all([this.#timer.stop(), this.#save(true)]);
   }
 
-  /** Claims the directory a last time. Call it once the member has closed its files, just before its peer port closes. */
+  /** Claims the directory a last time. Call it after the member has closed its files, before its port closes. */
   async recordStop(): Promise<void> {
     const { clock, stored } = this.#member;
     const stop = { timeMs: Math.round(clock.wallNow()), index: stored.storage.lastIndex() };
