@@ -54,6 +54,7 @@ export const LONG = [
   "test/cluster/downgrade-end.test.ts",
   "test/cluster/early-ports.test.ts",
   "test/cluster/file-advice.test.ts",
+  "test/cluster/moved-only-member.test.ts",
   "test/cluster/own-cluster.test.ts",
   "test/cluster/promotion.test.ts",
   "test/cluster/second-day.test.ts",

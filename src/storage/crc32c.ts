@@ -1,6 +1,6 @@
 /**
- * The fastest CRC32C for each length. A call into zlib costs about as much as 64 to 128 bytes of the TypeScript loop, so
- * short inputs, such as the revisions that HashKV adds, use TypeScript.
+ * The fastest CRC32C for each length. A call into zlib costs about as much as 64 to 128 bytes of the TypeScript loop,
+ * so short inputs, such as the revisions that HashKV adds, use TypeScript.
  */
 import zlib from "node:zlib";
 import { type Crc32c, crc32c as portable } from "../codec/crc32c.ts";

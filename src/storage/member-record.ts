@@ -131,8 +131,7 @@ export async function claimDirectory(
   location: MarkerLocation,
   { address, listedUrls, stop }: Omit<Claim, "files"> = { address: "", listedUrls: [] },
 ): Promise<void> {
-  const root = (await location.fileSystem.stat(location.dirs.root))?.identity;
-  const claim = { files: "", database: await databaseIdentity(location), root, address, listedUrls, stop };
+  const claim = { files: "", database: await databaseIdentity(location), address, listedUrls, stop };
   await updateRecord(location, { claim, copy: undefined, rewound: undefined, newcomer: undefined, aside: undefined });
 }
 

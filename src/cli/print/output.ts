@@ -27,8 +27,8 @@ export function writeOut(data: string | Uint8Array): void {
 }
 
 /**
- * Call this before printing stored values for keeping. If the shell has just created stdout as a file, usually with mode
- * 0644, the file becomes its owner's alone, as a snapshot is.
+ * Call this before printing stored values for keeping. If the shell has just created stdout as a file, usually with
+ * mode 0644, the file becomes its owner's alone, as a snapshot is.
  */
 export function keepOutputPrivate(): void {
   const found = fstatSync(1);

@@ -99,8 +99,6 @@ export interface Facts {
   readonly faultyMarkerPaths: readonly string[];
   /** The file names in `member/snap`. Undefined if that directory does not exist. */
   readonly snapNames: readonly string[] | undefined;
-  /** The `FileStat.identity` of the data directory. Undefined if it does not exist. */
-  readonly rootIdentity: string | undefined;
   /** True if the operator has vouched for this data (`storage/vouch.ts`). */
   readonly isVouched: boolean;
   /** True if the file `restore.unfinished` exists. */

@@ -60,7 +60,6 @@ function factsOf({
     faultyMarkerPaths: [],
     nearbyData: undefined,
     isVouched: false,
-    rootIdentity: "1@10",
     snapNames: [],
     isRestoring: false,
     isReplacing: false,

@@ -406,14 +406,12 @@ function isFromOtherRestore({ log, database, markers }: Facts): boolean {
 }
 
 /**
- * True if the only member runs on a copy that lacks writes of its original, or that was put into the very directory in
- * which the original ran. Any other copy cannot be told from a move. A backup shows by itself whether a copy is old,
- * and a standby has its source's revisions.
+ * True if the only member runs on a copy. Nothing tells an old copy from a move, so its clients may have seen later
+ * revisions. A backup shows by itself whether a copy is old, and a standby has its source's revisions.
  */
-function isRewound({ dirs, log, database, markers, rootIdentity }: Facts, { hasBackup, state }: Mode): boolean {
+function isRewound({ dirs, log, database, markers }: Facts, { hasBackup, state }: Mode): boolean {
   const isOnlyMember = log.roles.size === 1 && database.members.length === 1 && database.path === dirs.db;
-  if (!isOnlyMember || markers.copy.value !== "created" || hasBackup || state === "follow") return false;
-  return markers.rewound.value === true || (rootIdentity !== undefined && markers.claim.value?.root === rootIdentity);
+  return isOnlyMember && markers.copy.value === "created" && !hasBackup && state !== "follow";
 }
 
 export function foreignText(facts: Facts): string {

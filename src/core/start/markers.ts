@@ -97,8 +97,6 @@ export interface Claim {
   readonly files: string;
   /** The `FileStat.identity` of the database. Absent or empty if unknown. */
   readonly database?: string | undefined;
-  /** The `FileStat.identity` of the data directory itself. Absent if unknown. */
-  readonly root?: string | undefined;
   /** The addresses at which the member listened for peers, and that it advertised. Empty if unknown. */
   readonly address: string;
   /** The peer URLs in --initial-cluster. */
@@ -242,7 +240,7 @@ type JsonObject = { readonly [key: string]: ParsedJson | undefined };
 type Reader<T> = (value: ParsedJson) => T | undefined;
 
 export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<RecordValues[Name]> } = {
-  claim: object(({ files, database, root, address = "", listedUrls, stop }) =>
+  claim: object(({ files, database, address = "", listedUrls, stop }) =>
     typeof files === "string" && typeof address === "string"
       ? {
           files,
@@ -250,7 +248,6 @@ export const RECORD_FIELDS: { readonly [Name in keyof RecordValues]: Reader<Reco
           listedUrls: textsOf(listedUrls),
           ...stopOf(stop),
           ...(typeof database === "string" && { database }),
-          ...(typeof root === "string" && { root }),
         }
       : undefined,
   ),

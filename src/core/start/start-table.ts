@@ -265,8 +265,8 @@ export const ROWS = {
   repairDatabase: [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
   /** The database is damaged, and repairs are not allowed, or no intact replacement fits the WAL: refuse. */
   damagedDatabase: [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
-  /** The only member was put back on a copy, and its clients may have seen later revisions: raise the revision. */
-  rewoundCopy: [{ origin: "rewound", log: "whole", database: "intact" }, "raise", "it was put back on a copy, and raises its revision"],
+  /** The only member runs on a copy, and its clients may have seen later revisions: raise the revision. */
+  rewoundCopy: [{ origin: "rewound", log: "whole", database: "intact" }, "raise", "it runs on a copy, and raises its revision"],
   /** The backup has later entries than the WAL: restart, but vote for no log that lacks them. */
   laggingBackup: [{ standing: "member", outrun: true }, "restart", "it has to catch up with its backup"],
   /** The WAL may have lost entries, but nothing proves it: restart in doubt. */

@@ -55,7 +55,7 @@ export async function raiseRevision({ environment, survey, memory }: Round): Pro
     await surveyDatabase(environment, database.path, { isThorough: false }),
   );
   await updateRecord(environment, { copy: "moved", rewound: undefined });
-  logger.warn("raised the revision, because the only member was put back on a copy of its data directory", {
+  logger.warn("raised the revision, because the only member runs on a copy of its data directory", {
     revision,
     result: compacts ? "watchers read all keys again" : "if the copy is old, restart the clients that watch",
   });

@@ -58,7 +58,6 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
     readLog,
     database,
     ...(await surveyMarkers(location)),
-    rootIdentity: (await fileSystem.stat(dirs.root))?.identity,
     isVouched: await isVouched(location),
     nearbyData: isEmpty ? await nearbyData(fileSystem, dirs.root) : undefined,
     snapNames,

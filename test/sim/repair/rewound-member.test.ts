@@ -50,12 +50,15 @@ function simulate(run: (cluster: RewoundCluster) => Promise<void>): Promise<void
   });
 }
 
-test("a moved directory keeps its revision and its key history", () =>
+test("a copy in a new directory uses no revision twice, and keeps its key history, since it may be a move", () =>
   simulate(async (cluster) => {
-    const { revision, compactRevision } = cluster.store;
-    await cluster.moveTo(await cluster.image());
+    const old = await cluster.image();
+    await cluster.put(5, 10);
+    const { revision: seen, compactRevision } = cluster.store;
+    await cluster.moveTo(old);
     await cluster.serve();
-    assert.deepEqual([cluster.store.revision, cluster.store.compactRevision], [revision, compactRevision]);
+    assert.ok(cluster.store.revision > seen);
+    assert.equal(cluster.store.compactRevision, compactRevision);
   }));
 
 test("a copy that is put back in place raises the revision once, keeps its key history, and gives both to a new member", () =>

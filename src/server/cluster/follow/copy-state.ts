@@ -67,8 +67,9 @@ export class CopyState implements CopyView {
       const stored = store.get(key, revision);
       change = { revision, key: latin1Bytes(key), kv: stored && KeyValue.decode(new Uint8Array(stored)) };
     };
+    // A raised revision has no key.
     if (revision > store.compactRevision)
-      store.scanEvents({ revision, subRevision: 0 }, revision, 1, { wants: () => true, visit });
+      store.scanEvents({ revision, subRevision: 0 }, revision, 1, { wants: (key) => key !== "", visit });
     return change;
   }
 
