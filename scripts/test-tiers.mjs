@@ -101,6 +101,7 @@ export const LONG = [
   "test/sim/planted-bugs.test.ts",
   "test/sim/repair/copies.test.ts",
   "test/sim/repair/damage.test.ts",
+  "test/sim/repair/degraded-proof.test.ts",
   "test/sim/repair/false-quorum.test.ts",
   "test/sim/repair/fault-pairs.test.ts",
   "test/sim/repair/interrupted-actions.test.ts",

@@ -2,8 +2,10 @@
  * A member's database is damaged on disk, which it does not notice because it has the pages in memory. Copies of that
  * file must not be accepted as valid.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { WalEntries } from "../../src/server/member/raft/wal-entries.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";
@@ -37,7 +39,9 @@ for (const [what, place] of Object.entries(PLACES)) {
     assert.equal(leader.running!.member.state.backend.openReaders, 0);
   });
 
-  test(`members with the same damage do not pass the leadership around for ever: ${what}`, async () => {
+  test(`members with the same damage do not pass the leadership around for ever: ${what}`, async (t) => {
+    // As after a purge of the WAL. A damaged leader would otherwise send its log.
+    t.mock.method(WalEntries.prototype, "termBefore", () => "snapshot");
     const { cluster, leader } = await clusterOf(3, 1, SNAPSHOTS);
     const [follower, next] = cluster.nodes.filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
     await put(cluster, leader, "first", VALUE);

@@ -1,5 +1,7 @@
 /** The requests that a simulated member sends to the peer URLs of the other members. */
+
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
+import type { RecordsRequest } from "../../src/core/corruption/state-proof.ts";
 import type { SummaryRequest } from "../../src/core/corruption/state-summary.ts";
 import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
 import { sleep } from "../../src/io/clock.ts";
@@ -56,6 +58,13 @@ export class SimulatedRequests implements PeerRequests {
     return this.#ask(peerUrls, (_peer, member) => {
       if (member.clusterId !== asked.clusterId || member.memberId !== asked.memberId) throw new Error("another member");
       return stateSummary(member, request);
+    });
+  }
+
+  holdsRecords(peerUrls: readonly string[], clusterId: bigint, request: RecordsRequest): Promise<boolean | undefined> {
+    return this.#ask(peerUrls, async (peer, member) => {
+      if (member.clusterId !== clusterId) throw etcdError("ClusterIDMismatch");
+      return peer.holdsRecords(request);
     });
   }
 

@@ -54,6 +54,9 @@ export class RememberingServer implements PeerServer {
   async stateSummary(): Promise<"gone"> {
     return "gone";
   }
+  holdsRecords(): boolean {
+    return false;
+  }
   versions(): { cluster: string | undefined; storage: string | undefined } {
     return { cluster: "3.7.0", storage: undefined };
   }

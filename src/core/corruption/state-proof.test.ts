@@ -3,7 +3,15 @@ import { test } from "node:test";
 import { utf8 } from "../../base/bytes.ts";
 import { Permission } from "../../proto/generated/auth.ts";
 import type { PeerHashResponse } from "./peer-hash.ts";
-import { awaitsComparison, type Comparison, contradictsReceiver, judgeHashWindow, judgeProof } from "./state-proof.ts";
+import {
+  awaitsComparison,
+  type Comparison,
+  judgeHashWindow,
+  judgeProof,
+  type ReceiverEvidence,
+  receiverEvidence,
+  snapshotRefusal,
+} from "./state-proof.ts";
 import { summarize } from "./state-summary.ts";
 
 const SAME: Comparison = { kind: "same", isHashOnly: false };
@@ -91,9 +99,31 @@ test("a receiver contradicts a snapshot by another hash, or by a revision that t
   const receiver = { hash: 1, revision: 10, compactRevision: 5 };
   const other = { ...receiver, hash: 2 };
   const hashes = [receiver, other, { ...other, isAmbiguous: true }, undefined];
-  const verdicts = hashes.map((own) => contradictsReceiver({ own, revisionMax: 10 }, receiver));
-  assert.deepEqual(verdicts, [false, true, false, false]);
-  assert.equal(contradictsReceiver({ own: undefined, revisionMax: 9 }, receiver), true);
+  const verdicts = hashes.map((own) => receiverEvidence({ own, revisionMax: 10 }, receiver));
+  assert.deepEqual(verdicts, ["confirms", "contradicts", "none", "none"]);
+  assert.equal(receiverEvidence({ own: undefined, revisionMax: 9 }, receiver), "contradicts");
+});
+
+test("a snapshot of a doubtful database waits for the proof only if the proof can do without it", () => {
+  const refusals = (isDoubtful: boolean, hasWitnesses: boolean) =>
+    (["confirms", "none", "unavailable", "contradicts"] as const).map(
+      (evidence) => snapshotRefusal({ isDoubtful, hasWitnesses, evidence, opponents: undefined }) ?? "sent",
+    );
+  assert.deepEqual(refusals(true, true), ["unconfirmed", "unconfirmed", "unconfirmed", "contradicted"]);
+  assert.deepEqual(refusals(true, false), ["sent", "sent", "unconfirmed", "contradicted"]);
+  assert.deepEqual(refusals(false, true), ["sent", "sent", "sent", "contradicted"]);
+});
+
+test("a disputed leader sends its snapshot only to a member whose keys side with it", () => {
+  const refusal = (evidence: ReceiverEvidence, ...opponents: ReceiverEvidence[]) =>
+    snapshotRefusal({ isDoubtful: false, hasWitnesses: true, evidence, opponents });
+  assert.equal(refusal("confirms", "contradicts"), undefined);
+  const undecided = [
+    refusal("confirms"),
+    refusal("confirms", "contradicts", "confirms"),
+    refusal("none", "contradicts"),
+  ];
+  assert.deepEqual(undecided, ["unconfirmed", "unconfirmed", "unconfirmed"]);
 });
 
 test("a transfer waits for a comparison only while one is possible without its receiver", () => {

@@ -74,16 +74,60 @@ export function awaitsComparison(facts: {
 }
 
 /**
- * Returns true if a leader's keys cannot be a continuation of those of a member that needs its snapshot. `own` is the
- * leader's hash at the receiver's revision, if it can compute one with the same compaction. `revisionMax` is the
- * highest revision that the leader's log can lead to, since an entry adds at most one.
+ * What the keys of a member that needs a snapshot say about the leader's. `none` if there is nothing to compare, and
+ * `unavailable` if a request has failed, or the leader has yet to reach the member's revision.
  */
-export function contradictsReceiver(
+export type ReceiverEvidence = "confirms" | "contradicts" | "none" | "unavailable";
+
+/** Asks a member whether its records at these revisions have this SHA-256. */
+export interface RecordsRequest {
+  readonly revisions: readonly (readonly [main: number, sub: number])[];
+  readonly digest: string;
+}
+
+/**
+ * Finds out whether a leader's keys continue those of a member that needs its snapshot. `own` is the leader's hash at
+ * the receiver's revision, if it can compute one with the same compaction. `revisionMax` is the highest revision that
+ * the leader's log can lead to, since an entry adds at most one.
+ */
+export function receiverEvidence(
   { own, revisionMax }: { readonly own: KeyValueHash | undefined; readonly revisionMax: number },
   receiver: KeyValueHash,
-): boolean {
-  if (own === undefined) return receiver.revision > revisionMax;
-  return own.hash !== receiver.hash && own.isAmbiguous !== true;
+): ReceiverEvidence {
+  if (own === undefined) return receiver.revision > revisionMax ? "contradicts" : "none";
+  if (own.hash === receiver.hash) return "confirms";
+  return own.isAmbiguous === true ? "none" : "contradicts";
+}
+
+/**
+ * Why a leader sends no snapshot.
+ * - `contradicted`: the receiver's keys are not the past of the leader's.
+ * - `unconfirmed`: the leader's data differs from a voter's, or has yet to be confirmed.
+ */
+export type SnapshotRefusal = "contradicted" | "unconfirmed";
+
+export interface SnapshotFacts {
+  /** True if the leader's database was restored or replaced, and the receiver has data to lose. */
+  readonly isDoubtful: boolean;
+  /** True if a majority can be compared without the receiver. Otherwise the proof needs the snapshot. */
+  readonly hasWitnesses: boolean;
+  readonly evidence: ReceiverEvidence;
+  /**
+   * Undefined unless the leader's data differs from a voter's. For each such voter: what its keys say about those that
+   * the leader and the receiver have in common.
+   */
+  readonly opponents: readonly ReceiverEvidence[] | undefined;
+}
+
+/** Decides on the snapshot of a leader that has not finished its proof, and that no majority has outvoted. */
+export function snapshotRefusal(facts: SnapshotFacts): SnapshotRefusal | undefined {
+  const { isDoubtful, hasWitnesses, evidence, opponents } = facts;
+  if (evidence === "contradicts") return "contradicted";
+  if (opponents === undefined)
+    return isDoubtful && (hasWitnesses || evidence === "unavailable") ? "unconfirmed" : undefined;
+  // The snapshot gives the leader the receiver's vote, so the receiver's own keys must already have taken that side.
+  const hasSided = evidence === "confirms" && opponents.length > 0 && opponents.every((each) => each === "contradicts");
+  return hasSided ? undefined : "unconfirmed";
 }
 
 /** The local store around a request for a peer's hash. The peer has made a linearizable read before it responded. */

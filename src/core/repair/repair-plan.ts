@@ -36,6 +36,8 @@ const WINDOW_MS = 24 * 3_600_000;
  */
 const ABSENCE_MS_MAX = 120_000;
 const TURN_MS = 2000;
+/** A voter that has been connected for this long without serving is taken to be stuck in its start. */
+const START_MS_MAX = 10_000;
 
 /**
  * Returns the sources to try, in order. The backup archive comes last, because it may be slow. `own` is the state of
@@ -72,6 +74,8 @@ export interface OtherMember {
    * stays connected, but acknowledges nothing.
    */
   readonly keepsFiles: boolean;
+  /** False if the member reports that it serves no clients, as during its start. */
+  readonly isServing: boolean;
 }
 
 export interface StopRequest {
@@ -95,6 +99,13 @@ export function stopRefusal({ memberId, isLearner, others, waitedMs, keepsId }: 
   if (isLearner) return undefined;
   const turnMs = TURN_MS * voters.filter(({ id }) => id < memberId).length;
   const connected = voters.filter(({ connectedMs }) => connectedMs !== undefined && connectedMs >= turnMs + TURN_MS);
+  // A voter's proof of its state may need this member's hash, which needs the repair (ADR 0067). If no other voter
+  // serves, there is no service that waiting would protect.
+  const present = voters.filter(({ connectedMs }) => connectedMs !== undefined);
+  const areAllStuck = present.every(
+    ({ isServing, connectedMs }) => !isServing && connectedMs! >= START_MS_MAX + turnMs,
+  );
+  if (keepsId && present.length > 0 && areAllStuck) return undefined;
   // With two voters, stopping one always pauses writes. Allow it if the member keeps its ID.
   const needed = Math.min(quorumOf(voters.length + 1), keepsId ? voters.length : Number.POSITIVE_INFINITY);
   // A member that gives up its ID discards its data for good, and can rejoin only through a quorum that can write. So

@@ -65,6 +65,7 @@ test("a member stops for its repair only if the other voters keep a quorum", () 
       isLearner: false,
       connectedMs: is ? 1e6 : undefined,
       keepsFiles: true,
+      isServing: true,
     }));
     return stopRefusal({ memberId: 1n, isLearner: false, others, waitedMs: 0, keepsId: true, ...request }) ?? "stops";
   };
@@ -75,9 +76,22 @@ test("a member stops for its repair only if the other voters keep a quorum", () 
   assert.match(stop([true, true, true, false]), /another member/);
   assert.equal(stop([true, true, true, false], { waitedMs: 1e6 }), "stops");
   assert.match(stop([true, true], { memberId: 9n }), /lower ID/);
-  const others = [2n, 3n].map((id) => ({ id, isLearner: false, connectedMs: 1e6, keepsFiles: id === 2n }));
+  const others = [2n, 3n].map((id) => ({
+    id,
+    isLearner: false,
+    connectedMs: 1e6,
+    keepsFiles: id === 2n,
+    isServing: true,
+  }));
   assert.match(stop([], { others, keepsId: false }), /no quorum/);
   assert.equal(stop([], { others }), "stops");
+  const degraded = (connectedMs: number) => [
+    { ...others[0]!, connectedMs, isServing: false },
+    { ...others[1]!, connectedMs: undefined },
+  ];
+  assert.equal(stop([], { others: degraded(10_000) }), "stops");
+  assert.match(stop([], { others: degraded(5000) }), /no quorum/);
+  assert.match(stop([], { others: degraded(10_000), keepsId: false }), /no quorum/);
 });
 
 test("only a majority of the voters can confirm or outvote a hash", () => {

@@ -15,6 +15,7 @@ import { httpError, isMethod } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 import type { DataVersions, PeerServer } from "./peer-server.ts";
+import { RECORDS_PATH, serveRecords } from "./records-handler.ts";
 import { STATE_PATH, serveState } from "./state-handler.ts";
 
 const PROMOTE_PREFIX = "/members/promote/";
@@ -52,6 +53,7 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
   if (path === "/members") serveMemberList(exchange, parts);
   else if (path === "/version") serveVersion(exchange, parts.server.versions());
   else if (path === STATE_PATH) await serveState(exchange, parts);
+  else if (path === RECORDS_PATH) serveRecords(exchange, parts);
   else if (path === "/members/hashkv") await serveHashKv(exchange, parts);
   else if (path === "/downgrade/enabled") await serveDowngradeEnabled(exchange, parts);
   else if (path.startsWith(PROMOTE_PREFIX)) await promote(exchange, parts);

@@ -8,6 +8,7 @@ import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
 import { EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
+import type { RecordsRequest } from "../../core/corruption/state-proof.ts";
 import {
   parseSummaryResponse,
   type SummaryRequest,
@@ -34,6 +35,7 @@ import {
 import { PeerResponseError } from "./peer-error.ts";
 import type { LocalPeer } from "./peer-headers.ts";
 import type { HashKv } from "./peer-server.ts";
+import { RECORDS_PATH, recordsHeaders } from "./records-handler.ts";
 import { STATE_INDEX_HEADER, STATE_KEYS_HEADER, STATE_PATH } from "./state-handler.ts";
 
 export interface PeerRequestsOptions {
@@ -138,6 +140,27 @@ export class PeerRequests {
       // Check the index, because an HTTP cache may return the response to an earlier request.
       const response = isExpected && json.index === index ? parseSummaryResponse(json.state) : undefined;
       if (response !== undefined) return response;
+      throw new PeerResponseError(status, utf8Text(body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd());
+    });
+  }
+
+  /** Whether a member has these records. Resolves to undefined if it cannot compare records, such as etcd. */
+  async holdsRecords(
+    urls: readonly string[],
+    clusterId: bigint,
+    request: RecordsRequest,
+  ): Promise<boolean | undefined> {
+    return this.#urls.firstSuccess(urls, async (url) => {
+      const headers = recordsHeaders(clusterId, request);
+      const { status, body } = await this.#request({
+        method: "GET",
+        url: url + RECORDS_PATH,
+        headers,
+        body: undefined,
+      });
+      if (status === 404) return undefined;
+      const holds = status === 200 ? parseJson(body) : undefined;
+      if (typeof holds === "boolean") return holds;
       throw new PeerResponseError(status, utf8Text(body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd());
     });
   }

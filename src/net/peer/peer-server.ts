@@ -4,9 +4,10 @@ import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Absence } from "../../core/membership/cluster-recognition.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
+import type { RecordsServer } from "./records-handler.ts";
 import type { StateServer } from "./state-handler.ts";
 
-export interface PeerServer extends StateServer {
+export interface PeerServer extends RecordsServer, StateServer {
   /** Passes a message to Raft. Its sender and recipient were already validated. */
   step(message: Message): void;
   /** Reports that messages to member `id` were lost. Never called from inside `send`. */

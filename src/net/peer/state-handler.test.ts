@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
+import type { RecordsRequest } from "../../core/corruption/state-proof.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeDialer } from "./node-dialer.ts";
@@ -29,4 +31,29 @@ test("a request for a summary arrives whole, and counts only if the expected mem
   await assert.rejects(ask(0), /must be a Raft index/);
   await assert.rejects(ask(7, false, { clusterId: 5n }), /cluster ID mismatch/);
   await assert.rejects(ask(7, false, { memberId: 2n }), { name: "PeerResponseError" });
+});
+
+test("a leader learns whether a member has some records, and that etcd cannot tell", async (t) => {
+  const node = await startPeerNode(1n);
+  const clock = new NodeClock();
+  const dialer = new NodeDialer({ clock, dialTimeoutMs: 5000 });
+  t.after(() => {
+    dialer.close();
+    return node.close();
+  });
+  const held: RecordsRequest = {
+    revisions: [
+      [2 ** 53 - 1, 0],
+      [7, 127],
+    ],
+    digest: "ab",
+  };
+  t.mock.method(node.server, "holdsRecords", (request: RecordsRequest) => isDeepStrictEqual(request, held));
+  const requests = new PeerRequests({ dialer, clock, logger: SILENT_LOGGER, timeoutMs: 20_000 });
+  assert.equal(await requests.holdsRecords([node.url], CLUSTER_ID, held), true);
+  assert.equal(await requests.holdsRecords([node.url], CLUSTER_ID, { ...held, digest: "cd" }), false);
+  assert.equal(await requests.holdsRecords([`${node.url}/unknown`], CLUSTER_ID, held), undefined);
+  await assert.rejects(requests.holdsRecords([node.url], 5n, held), /cluster ID mismatch/);
+  for (const revisions of [[], Array.from({ length: 257 }, () => [1, 0] as const)])
+    await assert.rejects(requests.holdsRecords([node.url], CLUSTER_ID, { ...held, revisions }), /must list up to 256/);
 });

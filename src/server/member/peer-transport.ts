@@ -2,6 +2,7 @@
  * The interfaces of a member's connections to its peers. The real implementation speaks etcd's peer protocol
  * (`net/peer`), the simulator's is a packet queue, and a member without peers uses stubs.
  */
+import type { RecordsRequest } from "../../core/corruption/state-proof.ts";
 import type { SummaryRequest, SummaryResponse } from "../../core/corruption/state-summary.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
@@ -92,6 +93,8 @@ export interface PeerRequests {
     target: { clusterId: bigint; memberId: bigint },
     request: SummaryRequest,
   ): Promise<SummaryResponse | "unsupported">;
+  /** Whether a member has these records. Resolves to undefined if it cannot compare records, such as etcd. */
+  holdsRecords(peerUrls: readonly string[], clusterId: bigint, request: RecordsRequest): Promise<boolean | undefined>;
   /**
    * Whether a downgrade is in progress. The member responds after a linearizable read. Resolves to undefined if none of
    * the URLs responds.
@@ -107,5 +110,6 @@ export const NO_PEER_REQUESTS: PeerRequests = {
   versions: () => Promise.resolve(undefined),
   hashKv: () => Promise.reject(new Error("no peers")),
   stateSummary: () => Promise.reject(new Error("no peers")),
+  holdsRecords: () => Promise.reject(new Error("no peers")),
   downgradeEnabled: () => Promise.resolve(undefined),
 };

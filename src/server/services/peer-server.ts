@@ -1,4 +1,5 @@
 /** Implements `PeerServer` on a member: handles the messages and requests that it receives from its peers. */
+
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { tokenClaim } from "../../core/membership/cluster-recognition.ts";
 import { NONE } from "../../core/raft/types.ts";
@@ -8,6 +9,7 @@ import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import { openDatabaseCopy } from "../member/snapshot/database-copy.ts";
 import type { ServingMember } from "./member-services.ts";
 import { stateSummary } from "./state-summaries.ts";
+import { holdsRecords } from "./surviving-records.ts";
 
 /** `running` is called lazily. The member exists by the time that the first peer request arrives. */
 export function peerServer(running: () => ServingMember): PeerServer {
@@ -29,6 +31,7 @@ export function peerServer(running: () => ServingMember): PeerServer {
     promoteMember: (id) => running().cluster.promoteMember(id, undefined),
     hashKv: (revision) => running().maintenance.hashKv(revision),
     stateSummary: (request) => stateSummary(running().member, request),
+    holdsRecords: (request) => holdsRecords(running().member, request),
     downgradeEnabled: async () => {
       const { member } = running();
       // DIVERGES: respond immediately if there is no leader. The requesting member is joining, and may be the one that

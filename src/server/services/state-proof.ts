@@ -14,6 +14,8 @@ import {
   doHashOnlyPeersDiffer,
   judgeProof,
   type ProofVerdict,
+  type SnapshotRefusal,
+  snapshotRefusal,
 } from "../../core/corruption/state-proof.ts";
 import { differingParts, type SummaryRequest, summaryText } from "../../core/corruption/state-summary.ts";
 import type { Member as Peer } from "../../core/membership/member.ts";
@@ -84,8 +86,7 @@ export class StateProof implements Job {
     this.#member.damage.isUnproven = suspicion !== undefined && suspicion.cause !== "copied";
     this.#member.damage.untilCompared = async (receiver) => {
       await this.#transfers.wait(receiver);
-      if (receiver === undefined || this.#isProven || this.#member.damage.isOutvoted) return false;
-      return (await this.#transfers.isContradictedBy(receiver)) && !this.#isProven;
+      return receiver === undefined ? undefined : await this.#snapshotRefusal(receiver);
     };
     this.#member.proveState = () => {
       this.#run().catch((error: unknown) => this.#member.fail(error));
@@ -96,6 +97,23 @@ export class StateProof implements Job {
   stop(): void {
     this.#pauses.end();
     this.#proven.resolve(false);
+  }
+
+  async #snapshotRefusal(receiver: bigint): Promise<SnapshotRefusal | undefined> {
+    const { damage, state } = this.#member;
+    if (this.#isProven) return undefined;
+    // A member that has never started has no data to lose.
+    const isDoubtful = damage.isUnproven && state.cluster.member(receiver)?.clientURLs.length !== 0;
+    const hasWitnesses = (): boolean =>
+      this.#sample !== undefined && this.#transfers.hasWitnessesAt(this.#sample.index);
+    // Spare the receiver a scan of its database if the result cannot matter.
+    if (damage.isOutvoted ? !damage.isOnlyDisputed : isDoubtful && hasWitnesses()) return "unconfirmed";
+    const { evidence, revision } = await this.#transfers.evidenceOf(receiver, isDoubtful || damage.isOutvoted);
+    const differing = [...this.#comparisons].filter(([, { kind }]) => kind === "different" && evidence === "confirms");
+    const found = await Promise.all(differing.map(([id]) => this.#transfers.survivorsAt(id, revision)));
+    if (this.#isProven) return undefined;
+    const opponents = damage.isOutvoted ? found : undefined;
+    return snapshotRefusal({ isDoubtful, hasWitnesses: hasWitnesses(), evidence, opponents });
   }
 
   async #run(): Promise<void> {

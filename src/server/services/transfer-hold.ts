@@ -3,12 +3,14 @@
  * other voters' (ADR 0067). The receiver would agree with the sender afterwards, and give wrong data a majority.
  * If that comparison cannot be had, a snapshot is compared with what its receiver holds.
  */
-import { awaitsComparison, contradictsReceiver } from "../../core/corruption/state-proof.ts";
+import { awaitsComparison, type ReceiverEvidence, receiverEvidence } from "../../core/corruption/state-proof.ts";
+import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { sleep } from "../../io/clock.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 import { hashOf } from "./corruption-checker.ts";
 import { runHash } from "./maintenance-server.ts";
+import { compareSurvivors } from "./surviving-records.ts";
 
 const POLL_MS = 50;
 /** The timeout for the receiver's hash, to which the time to hash the database at the assumed speed is added. */
@@ -17,18 +19,20 @@ const HASH_BYTES_PER_MS = 5000;
 
 type Host = Pick<
   Member,
-  "appliedIndex" | "clock" | "clusterId" | "isStopping" | "memberId" | "node" | "peers" | "state"
+  "appliedIndex" | "clock" | "clusterId" | "health" | "isStopping" | "memberId" | "node" | "peers" | "state"
 >;
+
+type Requests = Pick<PeerRequests, "hashKv" | "holdsRecords">;
 
 export class TransferHold {
   /** `running` while the voters are being asked, and `over` once their responses are known or given up. */
   comparison: "due" | "running" | "over" = "due";
   readonly #member: Host;
-  readonly #requests: Pick<PeerRequests, "hashKv">;
+  readonly #requests: Requests;
   /** The members that wait for a snapshot. They can neither commit an entry nor be compared. */
   readonly #receivers: Set<bigint> = new Set();
 
-  constructor(member: Host, requests: Pick<PeerRequests, "hashKv">) {
+  constructor(member: Host, requests: Requests) {
     this.#member = member;
     this.#requests = requests;
   }
@@ -41,23 +45,55 @@ export class TransferHold {
     if (receiver !== undefined) this.#receivers.delete(receiver);
   }
 
+  /** Whether this leader and the connected voters that have the entry at `index` are a majority. */
+  hasWitnessesAt(index: number): boolean {
+    const { memberId, node, peers, state } = this.#member;
+    const voters = state.cluster.votingMembers().map(({ id }) => id);
+    let count = 1;
+    node.withProgress(({ id, match }) => {
+      if (id !== memberId && voters.includes(id) && match >= index && peers.activeSinceMs(id) !== undefined) count++;
+    });
+    return count >= quorumOf(voters.length);
+  }
+
   /**
-   * Whether the receiver's keys show that this member's do not continue them. The two have no Raft index in common, but
-   * the receiver's revision is part of this member's history. A receiver that cannot hash its keys has none to defend.
+   * Compares the receiver's keys with this member's. The two have no Raft index in common, but the receiver's revision
+   * is part of this member's history. With `isThorough`, single records are compared if the hashes cannot be.
+   * `revision` is the receiver's.
    */
-  async isContradictedBy(receiver: bigint): Promise<boolean> {
+  async evidenceOf(receiver: bigint, isThorough: boolean): Promise<{ evidence: ReceiverEvidence; revision: number }> {
     const member = this.#member;
     const urls = member.state.cluster.member(receiver)?.peerURLs ?? [];
     const timeoutMs = HASH_TIMEOUT_MS + Math.ceil(member.state.backend.sizeInUseBytes / HASH_BYTES_PER_MS);
     const found = await this.#requests.hashKv(urls, member.clusterId, 0, timeoutMs).catch(() => undefined);
-    if (found === undefined || member.isStopping) return false;
+    if (found === undefined || member.isStopping) return { evidence: this.#afterFailure(receiver), revision: 0 };
     // Older versions of etcd do not report the hashed revision.
-    const theirs = { ...hashOf(found), revision: found.hashRevision || found.revision };
+    const revision = found.hashRevision || found.revision;
+    const theirs = { ...hashOf(found), revision };
     const { store } = member.state;
     const revisionMax = store.revision + member.node.lastIndex - member.appliedIndex;
-    const isComparable = theirs.revision <= store.revision && theirs.compactRevision === store.compactRevision;
-    const own = isComparable ? await runHash(member, store.startHash(theirs.revision)) : undefined;
-    return contradictsReceiver({ own, revisionMax }, theirs);
+    const isComparable = revision <= store.revision && theirs.compactRevision === store.compactRevision;
+    const own = isComparable ? await runHash(member, store.startHash(revision)) : undefined;
+    const evidence = receiverEvidence({ own, revisionMax }, theirs);
+    if (evidence !== "none" || !isThorough) return { evidence, revision };
+    return {
+      evidence: revision > store.revision ? "unavailable" : await this.survivorsAt(receiver, revision),
+      revision,
+    };
+  }
+
+  /** Compares the keys that this member has not changed since `revision` with those of a peer that has reached it. */
+  survivorsAt(peer: bigint, revision: number): Promise<ReceiverEvidence> {
+    const member = this.#member;
+    const urls = member.state.cluster.member(peer)?.peerURLs ?? [];
+    return compareSurvivors(member, revision, (request) =>
+      this.#requests.holdsRecords(urls, member.clusterId, request),
+    ).catch(() => this.#afterFailure(peer));
+  }
+
+  /** A peer that cannot read its keys has none to defend. */
+  #afterFailure(peer: bigint): ReceiverEvidence {
+    return this.#member.health.reportOf(peer)?.report.facts.disk === "damaged" ? "none" : "unavailable";
   }
 
   #holds(waitedMs: number): boolean {

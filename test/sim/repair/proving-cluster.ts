@@ -184,3 +184,15 @@ export function proving(cluster: ProvingCluster, story: (cluster: ProvingCluster
     await story(cluster);
   });
 }
+
+/** Two sources that differ in one way. A bump gives different values the same revision and the same size. */
+export async function twoSources(cluster: ProvingCluster, change: Change | "bump"): Promise<[Source, Source]> {
+  const older = await cluster.snapshotAfter("key");
+  if (change === "bump") return [older, { ...older, revisionBump: 1000 }];
+  const newer = await cluster.snapshotAfter(change);
+  if (change !== "value") return [older, newer];
+  return [
+    { ...older, revisionBump: 1000 - older.revision },
+    { ...newer, revisionBump: 1000 - newer.revision },
+  ];
+}

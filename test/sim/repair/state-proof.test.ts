@@ -16,25 +16,13 @@ import { removeMarker } from "../../../src/storage/marker-file.ts";
 import type { SimulatedNode } from "../node.ts";
 import { unaryCall } from "../served-calls.ts";
 import { DIRS, overwrite } from "./healing-cluster.ts";
-import { CHANGES, type Change, ProvingCluster, proving, type Source } from "./proving-cluster.ts";
+import { CHANGES, ProvingCluster, proving, type Source, twoSources } from "./proving-cluster.ts";
 
 const FIRST = Number(process.env.SIM_SEED ?? 1);
 const SEEDS = Number(process.env.SIM_SEEDS ?? 4);
 const NO_BYTES = new Uint8Array(0);
 
 type Three = [SimulatedNode, SimulatedNode, SimulatedNode];
-
-/** Two sources that differ in one way. A bump gives different values the same revision and the same size. */
-async function twoSources(cluster: ProvingCluster, change: Change | "bump"): Promise<[Source, Source]> {
-  const older = await cluster.snapshotAfter("key");
-  if (change === "bump") return [older, { ...older, revisionBump: 1000 }];
-  const newer = await cluster.snapshotAfter(change);
-  if (change !== "value") return [older, newer];
-  return [
-    { ...older, revisionBump: 1000 - older.revision },
-    { ...newer, revisionBump: 1000 - newer.revision },
-  ];
-}
 
 async function restoreAndStart(cluster: ProvingCluster, sources: readonly Source[], started = cluster.nodes) {
   await cluster.restoreAll(sources);
@@ -129,7 +117,7 @@ test("two members that differ serve nothing and say why, until the third decides
     assert.deepEqual(cluster.repairs, ["n1 peer"]);
   }));
 
-test("a disputed leader sends no snapshot, which would give its data a majority", () =>
+test("a disputed leader sends a lagging member its log and not its database, and is outvoted", () =>
   proving(new ProvingCluster(4, 3), async (cluster) => {
     const [a, b, c] = cluster.nodes as Three;
     const [older, newer] = await twoSources(cluster, "key");
@@ -145,9 +133,8 @@ test("a disputed leader sends no snapshot, which would give its data a majority"
     await cluster.run(5000);
     assert.equal(cluster.leader, a);
     cluster.start(c);
-    await cluster.run(20_000);
-    assert.equal(c.running!.member.state.store.revision, newer.revision);
-    assert.deepEqual(cluster.serving, []);
+    await cluster.requireAllServe();
+    assert.deepEqual(cluster.repairs, ["n1 peer"]);
   }));
 
 test("a member that has forgotten its dispute in a restart does not overwrite a lagging member that has served", () =>
@@ -164,12 +151,11 @@ test("a member that has forgotten its dispute in a restart does not overwrite a 
     for (const node of [a, c]) cluster.crash(node, false);
     for (const node of [a, b]) cluster.start(node);
     await cluster.run(20_000);
-    assert.deepEqual([cluster.leader, cluster.serving], [a, []]);
-    assert.match(cluster.log.text(100), /sends no snapshot until a majority holds the same data/);
+    assert.equal(cluster.serving.length, 0);
+    assert.match(cluster.log.text(200), /n2 error this member serves no data.*start n3/);
     cluster.start(c);
-    await cluster.run(10_000);
-    assert.equal(b.running!.member.state.store.revision, newer.revision);
-    assert.match(cluster.log.text(200), /n3 error this member serves no data.*etcdutl recover/);
+    await cluster.require("the two that agree serve", () => cluster.serves(b) && cluster.serves(c));
+    assert.ok(!cluster.serves(a));
   }));
 
 /**

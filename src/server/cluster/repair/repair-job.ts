@@ -190,7 +190,7 @@ export class RepairJob implements Job {
   }
 
   #mayStop({ part }: DamageError): boolean {
-    const { clock, memberId, peers, state, voterDisks } = this.#member;
+    const { clock, health, memberId, peers, state, voterDisks } = this.#member;
     const others = state.cluster.members().filter(({ id }) => id !== memberId);
     const refusal = stopRefusal({
       memberId,
@@ -198,7 +198,8 @@ export class RepairJob implements Job {
       others: others.map(({ id, isLearner }) => {
         const sinceMs = peers.activeSinceMs(id);
         const connectedMs = sinceMs === undefined ? undefined : clock.now() - sinceMs;
-        return { id, isLearner, connectedMs, keepsFiles: voterDisks.keepsFiles(id) };
+        const isServing = health.reportOf(id)?.report.facts.isServing ?? true;
+        return { id, isLearner, connectedMs, keepsFiles: voterDisks.keepsFiles(id), isServing };
       }),
       waitedMs: clock.now() - (this.#sinceMs ?? 0),
       keepsId: part === "database",

@@ -7,6 +7,7 @@
  */
 import { DamageError } from "../../../base/errors/damage-error.ts";
 import { DifferenceError } from "../../../base/errors/damage-refusal.ts";
+import type { SnapshotRefusal } from "../../../core/corruption/state-proof.ts";
 import type { Repair } from "../../../core/repair/repair-plan.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -27,9 +28,9 @@ export class MemberDamage {
   isUnproven: boolean;
   /**
    * Resolves when a starting member has learned what it can about its data before it sends them to `receiver`. The
-   * result is true if the receiver's data contradict them, and no majority has confirmed them.
+   * result is the reason not to send them, if there is one. An outvoted member must not send them either way.
    */
-  untilCompared: (receiver?: bigint) => Promise<boolean>;
+  untilCompared: (receiver?: bigint) => Promise<SnapshotRefusal | undefined>;
   readonly #member: DamagedMember;
   /**
    * The hash mismatch of each database that was outvoted (a majority of the voters has a different hash), keyed by its
@@ -45,7 +46,7 @@ export class MemberDamage {
     this.onChange = new Set();
     this.repairs = [];
     this.isUnproven = false;
-    this.untilCompared = () => Promise.resolve(false);
+    this.untilCompared = () => Promise.resolve(undefined);
     this.#member = member;
     this.#outvoted = new WeakMap();
     this.#dispute = undefined;

@@ -23,7 +23,15 @@ export interface CatchUpLimits {
   readonly bytes: number;
 }
 
+/**
+ * Whether the leader's database can be sent in place of entries.
+ * - `doubtful`: it was restored or replaced, and no majority has confirmed it yet.
+ * - `unusable`: it is damaged, or differs from a voter's.
+ */
+export type DatabaseTrust = "trusted" | "doubtful" | "unusable";
+
 export interface LimitFacts {
+  readonly trust: DatabaseTrust;
   readonly catchupEntries: number;
   /**
    * True if the operator has set --snapshot-catchup-entries below its default, which is taken as a preference for
@@ -43,12 +51,17 @@ export interface LimitFacts {
  * The log is sent as long as it is smaller than a snapshot and cannot push the receiver's database to the quota. A
  * member replays writes faster than the compactions between them free space, so it could otherwise raise NOSPACE for
  * the whole cluster.
+ *
+ * A leader that cannot vouch for its database sends the log however long it is. The receiver then keeps its own data,
+ * completes the quorum, and can be compared with the leader (ADR 0067).
  */
 export function catchUpLimits(facts: LimitFacts): CatchUpLimits {
-  const { databaseBytes, peakBytes, quotaBytes } = facts;
+  const { catchupEntries: entries, databaseBytes, peakBytes, quotaBytes, trust } = facts;
+  if (trust === "unusable") return { entries, bytes: Number.POSITIVE_INFINITY };
   // Pages may be half empty, so a write can take twice its size.
   const fittingBytes = quotaBytes < 0 ? Number.POSITIVE_INFINITY : (quotaBytes - peakBytes) / 2;
-  return { entries: facts.catchupEntries, bytes: facts.isLowered ? 0 : Math.min(databaseBytes, fittingBytes) };
+  if (trust === "doubtful") return { entries, bytes: fittingBytes };
+  return { entries, bytes: facts.isLowered ? 0 : Math.min(databaseBytes, fittingBytes) };
 }
 
 export function shouldSendEntries(lag: Lag, limits: CatchUpLimits): boolean {

@@ -32,7 +32,17 @@ type RaftHost = ElectionTicksHost &
   LeadershipHost &
   Pick<
     MemberHost,
-    "appliedIndex" | "clock" | "config" | "fail" | "follower" | "metrics" | "misplacement" | "node" | "peers" | "state"
+    | "damage"
+    | "appliedIndex"
+    | "clock"
+    | "config"
+    | "fail"
+    | "follower"
+    | "metrics"
+    | "misplacement"
+    | "node"
+    | "peers"
+    | "state"
   >;
 
 export interface RaftDecisions {

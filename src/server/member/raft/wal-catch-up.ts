@@ -7,11 +7,11 @@ import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import { DEFAULT_CATCHUP_ENTRIES } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberParts } from "../member-parts.ts";
-import { catchUpLimits, segmentsToKeep } from "./catch-up-rules.ts";
+import { catchUpLimits, type DatabaseTrust, segmentsToKeep } from "./catch-up-rules.ts";
 import { NeededEntries } from "./needed-entries.ts";
 import { WalEntries } from "./wal-entries.ts";
 
-type CatchUpHost = Pick<MemberHost, "node" | "state">;
+type CatchUpHost = Pick<MemberHost, "damage" | "node" | "state">;
 type Parts = Pick<MemberParts, "raft" | "config" | "logger" | "metrics" | "fileSystem" | "dirs">;
 
 export class WalCatchUp {
@@ -21,6 +21,7 @@ export class WalCatchUp {
   readonly #parts: Parts;
   /** The peak size of the database since the last time that no member lagged. */
   #peakBytes: number;
+  #trustAtLastTick: DatabaseTrust = "trusted";
 
   /** `loaded` is called when a WAL read has finished, so that Raft can resume replication to the waiting follower. */
   constructor(member: CatchUpHost, parts: Parts, loaded: () => void) {
@@ -35,6 +36,7 @@ export class WalCatchUp {
       logger,
       limits: () =>
         catchUpLimits({
+          trust: this.#trust,
           catchupEntries: config.snapshotCatchupEntries,
           isLowered: config.snapshotCatchupEntries < DEFAULT_CATCHUP_ENTRIES,
           databaseBytes: member.state.backend.sizeBytes,
@@ -55,7 +57,14 @@ export class WalCatchUp {
     this.needed.update(node, firstIndex);
     const allCaughtUp = this.needed.index + 1 >= firstIndex;
     this.#peakBytes = Math.max(allCaughtUp ? 0 : this.#peakBytes, state.backend.sizeBytes);
+    if (this.#trust !== this.#trustAtLastTick) this.entries.searchAgain();
+    this.#trustAtLastTick = this.#trust;
     this.entries.tick();
+  }
+
+  get #trust(): DatabaseTrust {
+    const { damage } = this.#member;
+    return damage.database !== undefined ? "unusable" : damage.isUnproven ? "doubtful" : "trusted";
   }
 
   /** Returns how many WAL segments a purge must keep: --max-wals, or more if a member lags. Rejects with FileError. */

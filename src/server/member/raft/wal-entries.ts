@@ -107,6 +107,11 @@ export class WalEntries implements OlderEntries {
       if (++cursor.idleTicks > IDLE_TICKS_MAX) this.#cursors.delete(follower);
   }
 
+  /** Call when the limits have changed, because a search may have failed only for them. */
+  searchAgain(): void {
+    for (const cursor of this.#cursors.values()) cursor.unservedNext = 0;
+  }
+
   /** Waits for all reads in progress. No file is open once this resolves. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -26,6 +26,7 @@ export type SentDatabasesHost = SuccessorHost &
  * and each leader change extends all leases.
  */
 const HANDOVERS_MAX = 3;
+const REFUSAL_STEP = "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`";
 
 export class SentDatabases {
   readonly #member: SentDatabasesHost;
@@ -45,14 +46,23 @@ export class SentDatabases {
    */
   async send(message: Message): Promise<boolean> {
     const { clock, damage, logger, metrics, peers } = this.#member;
-    if (await damage.untilCompared(message.to)) {
-      logger.error("this member sends no snapshot to a member whose keys contradict its own, until a majority agrees", {
-        to: idHex(message.to),
-        "next-step": "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`",
-      });
+    // The follower would agree with this member afterwards, and give wrong data a majority.
+    const compared = await damage.untilCompared(message.to);
+    const refusal = damage.isOutvoted && !damage.isOnlyDisputed ? "unconfirmed" : compared;
+    if (!this.#member.isLeader || this.#member.isStopping) return false;
+    if (refusal !== undefined) {
+      const fields = { to: idHex(message.to), "next-step": REFUSAL_STEP };
+      if (refusal === "unconfirmed")
+        logger.warn("this member sends no snapshot until a majority holds the same data", fields);
+      else
+        logger.error(
+          "this member sends no snapshot to a member whose keys contradict its own, until a majority agrees",
+          fields,
+        );
+      // The receiver may side with another voter, whose snapshot then ends the dispute.
+      if (damage.isOnlyDisputed && this.#mayHandOver) this.#handOver(message.to);
       return false;
     }
-    if (damage.isOutvoted || !this.#member.isLeader || this.#member.isStopping) return false;
     const database = await this.#pin();
     const { sending } = metrics.catchUp;
     const transfer = new CountedTransfer(clock.now(), database.sizeBytes);
@@ -108,6 +118,11 @@ export class SentDatabases {
     const damage = await this.#findDamage();
     if (damage === undefined || !this.#mayHandOver) return;
     member.logger.error("the database is damaged: a follower cannot be given it", { error: damage.message });
+    this.#handOver(follower);
+  }
+
+  #handOver(follower: bigint): void {
+    const member = this.#member;
     const untried = successorOf(member, new Set([follower, ...this.#triedVoters]));
     const transferee = untried === NONE ? successorOf(member, new Set([follower])) : untried;
     if (transferee === NONE) return;

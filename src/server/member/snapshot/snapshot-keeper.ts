@@ -24,7 +24,7 @@ import type { MemberHost } from "../member-host.ts";
 import { SentDatabases, type SentDatabasesHost } from "./sent-databases.ts";
 
 export type SnapshotKeeperHost = SentDatabasesHost &
-  Pick<MemberHost, "appliedIndex" | "config" | "confState" | "damage" | "snapshotFiles">;
+  Pick<MemberHost, "appliedIndex" | "config" | "confState" | "snapshotFiles">;
 
 /** The number of applied entries between compactions of the in-memory Raft log. */
 const MEMORY_COMPACTION_ENTRIES = 100;
@@ -234,16 +234,7 @@ export class SnapshotKeeper {
 
   /** Sends the current database to a follower. Resolves to true if the follower has received it. */
   async send(message: Message): Promise<boolean> {
-    const { damage, logger, state } = this.#member;
-    // The follower would agree with this member afterwards, and give wrong data a majority. A follower that has never
-    // started has no data to lose, and may be needed for the first quorum.
-    if (damage.isOutvoted || (damage.isUnproven && state.cluster.member(message.to)?.clientURLs.length !== 0)) {
-      logger.warn("this member sends no snapshot until a majority holds the same data", {
-        to: idHex(message.to),
-        "next-step": "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`",
-      });
-      return false;
-    }
+    const { logger } = this.#member;
     try {
       return await this.#databases.send(message);
     } catch (error) {
