@@ -4,6 +4,11 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
+import { NodeClock } from "../../src/io/node/clock.ts";
+import { requestDatabase } from "../../src/net/peer/database-request.ts";
+import { DatabaseTickets } from "../../src/net/peer/database-tickets.ts";
+import { NodeDialer } from "../../src/net/peer/node-dialer.ts";
+import type { PeerNetwork } from "../../src/net/peer/peer-network.ts";
 import type { ServerConfig, TlsConfig } from "../../src/server/config/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
@@ -29,28 +34,26 @@ function tlsOf(authority: CertificateAuthority): TlsConfig {
 
 const clientTls = tlsOf(clients);
 const LOGIN = { joinUser: "root", joinPasswordFile: write("secret") };
-const CASES: readonly (readonly [
-  what: string,
-  config: Partial<ServerConfig>,
-  port: "peer" | "client",
-  users: boolean,
-])[] = [
-  ["users, and a CA for peers alone", { clientTls, peerTls: tlsOf(peers) }, "peer", true],
-  [
-    "users, one CA, and a list of peers",
-    { clientTls, peerTls: { ...clientTls, allowedCNs: ["member"] } },
-    "peer",
-    true,
-  ],
-  ["no users, and one CA, as under kubeadm", { clientTls, peerTls: clientTls }, "peer", false],
-  ["users, and one CA", { clientTls, peerTls: clientTls, ...LOGIN }, "client", true],
-  ["users, and no TLS", LOGIN, "client", true],
-  ["client certificates, and peers without TLS", { clientTls }, "client", false],
+const CASES: readonly (readonly [what: string, config: Partial<ServerConfig>, users: boolean])[] = [
+  ["users, and a CA for peers alone", { clientTls, peerTls: tlsOf(peers) }, true],
+  ["users, one CA, and a list of peers", { clientTls, peerTls: { ...clientTls, allowedCNs: ["member"] } }, true],
+  ["no users, and one CA, as under kubeadm", { clientTls, peerTls: clientTls }, false],
+  ["users, and one CA", { clientTls, peerTls: clientTls }, true],
+  ["users, and no TLS", {}, true],
+  ["client certificates, and peers without TLS", { clientTls }, false],
+  ["users, a login, and a peer that cannot dial back", LOGIN, true],
 ];
 
+function networkOf(server: NonNullable<LocalCluster["members"][number]["server"]>): PeerNetwork {
+  return server.running.member.peers as PeerNetwork;
+}
+
 describe("a protected cluster", { concurrency: 3 }, () => {
-  for (const [what, config, port, hasUsers] of CASES)
-    test(`with ${what}, a member repairs itself through the ${port} port`, { timeout }, async (t) => {
+  for (const [what, config, hasUsers] of CASES) {
+    const hasQuorum = config === LOGIN;
+    test(`with ${what}, a member repairs itself ${hasQuorum ? "through the client port" : "without a quorum"}`, {
+      timeout,
+    }, async (t) => {
       const lines: string[] = [];
       const logger = recordingLogger((message, fields) => void lines.push(`${message} ${fields?.method as string}`));
       const shortLog = { autoMaintenance: true, snapshotCount: 10, walSegmentBytes: 64 * 1024, bcryptCost: 4 };
@@ -77,6 +80,11 @@ describe("a protected cluster", { concurrency: 3 }, () => {
           await client.auth.enable();
         }
       }
+      // The other members' requests for a ticket fail, as behind a Service that forwards only to ready pods.
+      if (hasQuorum)
+        for (const { server } of cluster.members)
+          t.mock.method(networkOf(server!), "isTicketGenuine", async () => false);
+      else await cluster.stopMember(2);
       await cluster.stopMember(0);
       rmSync(join(member.dataDir, "member/snap/db"));
       await cluster.startMember(0);
@@ -88,7 +96,32 @@ describe("a protected cluster", { concurrency: 3 }, () => {
       assert.ok(lines.includes("repaired this member peer"));
       assert.equal(
         lines.some((line) => line.startsWith("sending the database to a member")),
-        port === "peer",
+        !hasQuorum,
       );
     });
+  }
+});
+
+test("a caller gets nothing for a ticket that the member whose ID it gives has not issued", { timeout }, async (t) => {
+  const cluster = await LocalCluster.start(3, { bcryptCost: 4 });
+  t.after(() => cluster.close());
+  await using client = new EtcdClient({ endpoints: cluster.members[0]!.clientUrl, timeoutMs: timeout });
+  const [source, claimed] = cluster.members.map(({ server }) => server!.running.member);
+  const clock = new NodeClock();
+  const dialer = new NodeDialer({ clock, dialTimeoutMs: timeout });
+  t.after(() => dialer.close());
+  const request = () =>
+    requestDatabase({
+      ...{ dialer, clock, timeoutMs: timeout, tickets: new DatabaseTickets() },
+      local: { clusterId: claimed!.clusterId, memberId: claimed!.memberId, peerUrls: [] },
+      source: source!.state.cluster.member(source!.memberId)!,
+    });
+  // Without users, the same request succeeds.
+  for await (const _ of (await request())!.chunks());
+  await client.auth.addUser("root", "secret");
+  await client.auth.grantRole("root", "root");
+  await client.auth.enable();
+  assert.equal(await request(), undefined);
+  await cluster.stopMember(1);
+  assert.equal(await request(), undefined);
 });

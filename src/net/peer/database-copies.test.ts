@@ -1,4 +1,5 @@
 /** Both ends of `GET /raft/database`, over loopback. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
@@ -9,6 +10,7 @@ import { httpError } from "../transport/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { DATABASE_STALL_MS, DatabaseCopies } from "./database-copies.ts";
 import { type DatabaseRequest, requestDatabase } from "./database-request.ts";
+import { DatabaseTickets } from "./database-tickets.ts";
 import { DialError } from "./dialer.ts";
 import type { DatabaseCopy } from "./peer-server.ts";
 
@@ -30,7 +32,7 @@ async function members(t: TestContext, chunkCount: number, failure?: Error) {
     return { sizeBytes: 1234, chunks: chunks(), close: resolve };
   });
   const local = { memberId: 2n, clusterId: CLUSTER_ID, peerUrls: [] };
-  const base = { dialer: receiver.dialer, clock: new NodeClock(), timeoutMs: 30_000 };
+  const base = { dialer: receiver.dialer, clock: new NodeClock(), timeoutMs: 30_000, tickets: new DatabaseTickets() };
   const ask = (change: Partial<DatabaseRequest> = {}) =>
     requestDatabase({ ...base, local, source: { id: 1n, peerURLs: [source.url] }, ...change });
   return { source, local, ask, closings, opening };

@@ -1,8 +1,10 @@
 /** Requests another member's database. This is the client side of `database-copies.ts`. */
+
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
 import { DATABASE_PATH, DATABASE_STALL_MS } from "./database-copies.ts";
+import { type DatabaseTickets, TICKET_HEADER } from "./database-tickets.ts";
 import { DialError, type PeerDialer } from "./dialer.ts";
 import { type LocalPeer, requestHeaders } from "./peer-headers.ts";
 import { DATABASE_BYTES_HEADER } from "./snapshot-body.ts";
@@ -15,6 +17,8 @@ export interface DatabaseRequest {
   readonly dialer: PeerDialer;
   readonly clock: Clock;
   readonly local: LocalPeer;
+  /** The tickets that this member's peer port shows. */
+  readonly tickets: DatabaseTickets;
   readonly source: Pick<Member, "id" | "peerURLs">;
   /** The timeout for receiving the response headers. */
   readonly timeoutMs: number;
@@ -35,7 +39,7 @@ export async function requestDatabase(request: DatabaseRequest): Promise<Arrivin
   let failure = new DialError("it has no peer URL");
   for (const url of request.source.peerURLs) {
     try {
-      return await requestAt(url, request);
+      return await request.tickets.with(url, (ticket) => requestAt(url, { ...request, ticket }));
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
       failure = error;
@@ -44,9 +48,12 @@ export async function requestDatabase(request: DatabaseRequest): Promise<Arrivin
   throw failure;
 }
 
-async function requestAt(url: string, request: DatabaseRequest): Promise<ArrivingDatabase | undefined> {
-  const { dialer, clock, local, source, timeoutMs } = request;
-  const headers = { ...requestHeaders(local), "X-Raft-To": idHex(source.id) };
+async function requestAt(
+  url: string,
+  request: DatabaseRequest & { readonly ticket: string },
+): Promise<ArrivingDatabase | undefined> {
+  const { dialer, clock, local, source, ticket, timeoutMs } = request;
+  const headers = { ...requestHeaders(local), "X-Raft-To": idHex(source.id), [TICKET_HEADER]: ticket };
   const dialed = dialer.dial({ method: "GET", url: url + DATABASE_PATH, headers, body: undefined });
   const timer = clock.setTimer(timeoutMs, () => dialed.abort("request timed out"));
   try {

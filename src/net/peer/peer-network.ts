@@ -16,6 +16,7 @@ import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { httpError } from "../transport/http/http-error.ts";
 import type { HttpExchange, HttpHandler } from "../transport/http/http-exchange.ts";
+import { isTicketGenuine, type TicketCheck } from "./database-tickets.ts";
 import type { Delivery } from "./delivery.ts";
 import type { PeerDialer } from "./dialer.ts";
 import { serveLeases } from "./lease-handler.ts";
@@ -270,6 +271,11 @@ export class PeerNetwork {
   /** Whether a peer's message stream is currently connected at this URL. */
   isStreaming(url: string): boolean {
     return [...this.#peers.values()].some((peer) => peer.streamingUrl === url);
+  }
+
+  /** Asks the member that a caller claims to be whether the caller's ticket is its own. */
+  isTicketGenuine(check: TicketCheck): Promise<boolean> {
+    return isTicketGenuine(this.#options, check);
   }
 
   /** Closes all connections, including the dialer's. */

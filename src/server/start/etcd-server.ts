@@ -10,6 +10,7 @@ import { NONE } from "../../core/raft/types.ts";
 import { AcceptingTurns } from "../../io/accepting-turns.ts";
 import { cpuWaitReader } from "../../io/node/cpu-wait.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
+import { DatabaseTickets } from "../../net/peer/database-tickets.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { walExists } from "../../storage/wal/wal-reader.ts";
@@ -80,13 +81,14 @@ export async function startEtcdServer(settings: ServerConfig, machine: Platform)
   try {
     const config = await configAtStart(settings, hasData, platform);
     const closing = new AbortController();
+    const tickets = new DatabaseTickets();
     const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
     const launch = (plan: LaunchPlan): Promise<MemberRun> =>
-      launchMember(plan, platform, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword });
+      launchMember(plan, platform, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword, tickets });
     const environment = nodeRepairEnvironment(
       config,
       { ...platform, activity: board },
-      { tls, activityPorts },
+      { tls, activityPorts, tickets },
       closing.signal,
     );
     const onOver = (): void => void activityPorts.stop();
@@ -105,6 +107,7 @@ interface StartParts {
   readonly tls: ServerTls;
   readonly connectionsMax: number;
   readonly rootPassword: string | undefined;
+  readonly tickets: DatabaseTickets;
 }
 
 async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartParts): Promise<MemberRun> {
@@ -127,7 +130,7 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
   );
   running.member.upkeep.add(peerPortWarning(running.member));
   const network = peers.attach(running);
-  const transports = createTransports(running, network, {
+  const transports = createTransports(running, network, parts.tickets, {
     connectionsMax,
     onAccepted: () => turns.accepted(),
     activity: activityPorts.pages,

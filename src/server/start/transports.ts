@@ -1,6 +1,8 @@
 /** Creates the transport for each kind of listener: clients, metrics and peers. */
+
 import { ACTIVITY_PATH } from "../../base/member-activity.ts";
 import { nodeProcessMemory } from "../../io/node/node-process-memory.ts";
+import { type DatabaseTickets, TICKETS_PATH } from "../../net/peer/database-tickets.ts";
 import type { PeerNetwork } from "../../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../../net/peer/snapshot-body.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
@@ -47,7 +49,12 @@ interface ClientConnections {
 }
 
 /** Creates the transports. They do not listen yet. */
-export function createTransports(running: RunningMember, peers: PeerNetwork, clients: ClientConnections): Transports {
+export function createTransports(
+  running: RunningMember,
+  peers: PeerNetwork,
+  tickets: DatabaseTickets,
+  clients: ClientConnections,
+): Transports {
   const { connectionsMax, onAccepted, areServed, activity } = clients;
   const { clientMemory, clock, config, logger, tracer } = running.member;
   const messageBytesMax = config.maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
@@ -120,9 +127,11 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
         http1RequestTimeoutMs: PEER_REQUEST_TIMEOUT_MS,
       },
       http: http.access.guardPeers(
-        guardPeerRoutes(running.member, (exchange) =>
-          (exchange.path === ACTIVITY_PATH ? activity.forPeers : peers.handler)(exchange),
-        ),
+        guardPeerRoutes(running.member, peers, (exchange) => {
+          if (exchange.path === ACTIVITY_PATH) activity.forPeers(exchange);
+          else if (exchange.path === TICKETS_PATH) tickets.serve(exchange);
+          else peers.handler(exchange);
+        }),
       ),
       uploadPath: SNAPSHOT_PATH,
     }),

@@ -3,6 +3,7 @@
  * /members`: a running member returns its member list, and a member without data returns 503 with its status as JSON
  * (`EmptyStatus` in `bootstrap-step.ts`).
  */
+
 import { idHex, utf8Text } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { ACTIVITY_PATH } from "../../../base/member-activity.ts";
@@ -14,6 +15,7 @@ import type { Owner } from "../../../core/start/facts.ts";
 import { proposalFromJson } from "../../../core/start/markers.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { type DatabaseTickets, TICKETS_PATH } from "../../../net/peer/database-tickets.ts";
 import { DialError, type PeerDialer } from "../../../net/peer/dialer.ts";
 import { isCompatible } from "../../../net/peer/join-cluster.ts";
 import { ABSENCES_HEADER, MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../../net/peer/member-handler.ts";
@@ -39,6 +41,7 @@ export function httpJoinPeers(
   platform: Platform,
   tls: ServerTls,
   ports: ActivityPorts,
+  tickets: DatabaseTickets,
 ): JoinPeers {
   const { clock, logger } = platform;
   // Each request gets its own dialer. A running member also probes, and must not keep idle connections open.
@@ -56,7 +59,7 @@ export function httpJoinPeers(
     probe: (url, sender) => dialing((dialer) => probe(dialer, clock, url, sender && senderHeaders(config, sender))),
     isCompatible: (members) => dialing((dialer) => isCompatible(requestsBy(dialer), members, 0n)),
     async listen(member) {
-      const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member, ports) });
+      const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member, ports, tickets) });
       const health = new Transport({ clock, logger, http: serveHealth });
       const close = async (): Promise<void> => {
         await Promise.all([peer.close(0), health.close(0)]);
@@ -74,10 +77,11 @@ export function httpJoinPeers(
   };
 }
 
-function servePeer(exchange: HttpExchange, member: EmptyMember, ports: ActivityPorts): void {
+function servePeer(exchange: HttpExchange, member: EmptyMember, ports: ActivityPorts, tickets: DatabaseTickets): void {
   if (exchange.path.startsWith("/raft")) ports.notePeer();
   if (exchange.header("x-etcd-cluster-id") !== undefined) member.onRaftTraffic(senderOf(exchange)?.urls ?? []);
   if (exchange.path === ACTIVITY_PATH) ports.pages.forPeers(exchange);
+  else if (exchange.path === TICKETS_PATH) tickets.serve(exchange);
   else if (exchange.path !== "/members") httpError(exchange, 503, WAITING);
   else exchange.respond(503, { "content-type": "application/json" }, JSON.stringify(member.status()));
 }

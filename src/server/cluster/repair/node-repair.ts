@@ -9,6 +9,7 @@ import type { FirstStartRequest } from "../../../backup/restore/first-start.ts";
 import { callWorker } from "../../../backup/writer/worker-writer.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
+import type { DatabaseTickets } from "../../../net/peer/database-tickets.ts";
 import { PeerRequests } from "../../../net/peer/peer-requests.ts";
 import { memberAsClient } from "../../../net/transport/client/connection-advice.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
@@ -31,15 +32,21 @@ const HASH_TIMEOUT_MS = 60_000;
 /** The timeout for reading the archive's last index. An unreachable backup store must not block a start. */
 const ARCHIVE_END_TIMEOUT_MS = 5000;
 
+interface PortParts {
+  readonly tls: ServerTls;
+  readonly activityPorts: ActivityPorts;
+  readonly tickets: DatabaseTickets;
+}
+
 /** `closed` fires when the server is closed, and aborts the transfers and waits of a repair. */
 export function nodeRepairEnvironment(
   config: MemberConfig,
   platform: Platform,
-  { tls, activityPorts }: { readonly tls: ServerTls; readonly activityPorts: ActivityPorts },
+  { tls, activityPorts, tickets }: PortParts,
   closed: AbortSignal,
 ): RepairEnvironment {
   const { clock } = platform;
-  const peers = httpJoinPeers(config, platform, tls, activityPorts);
+  const peers = httpJoinPeers(config, platform, tls, activityPorts, tickets);
   return {
     ...platform,
     config,
@@ -65,7 +72,8 @@ export function nodeRepairEnvironment(
         () => requests.hashKv(peerUrls, clusterId, revision),
       );
     },
-    withPeerDatabase: (source, owner, use) => withPeerDatabase({ config, platform, tls, closed }, source, owner, use),
+    withPeerDatabase: (source, owner, use) =>
+      withPeerDatabase({ config, platform, tls, tickets, closed }, source, owner, use),
   };
 }
 

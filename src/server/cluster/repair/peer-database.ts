@@ -1,6 +1,6 @@
 /**
- * Downloads the database of another member. etcd-ts serves it on the peer port, without a quorum or a login, if that
- * port can tell members from clients (`peer-access.ts`). Otherwise, and from etcd, it takes the Snapshot RPC on the
+ * Downloads the database of another member. etcd-ts serves it on the peer port, without a quorum or a login, if it
+ * can tell that the caller is a member (`peer-access.ts`). Otherwise, and from etcd, it takes the Snapshot RPC on the
  * client port, which needs both.
  */
 
@@ -8,6 +8,7 @@ import type { Owner } from "../../../core/start/facts.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { DATABASE_STALL_MS } from "../../../net/peer/database-copies.ts";
 import { requestDatabase } from "../../../net/peer/database-request.ts";
+import type { DatabaseTickets } from "../../../net/peer/database-tickets.ts";
 import { responseBody } from "../../../net/transport/client/response-body.ts";
 import { type SnapshotSource, snapshotChunks } from "../../../net/transport/client/snapshot-download.ts";
 import { onlyAttemptLimits, SnapshotAttempt } from "../../../net/transport/client/snapshot-limits.ts";
@@ -25,6 +26,7 @@ interface DownloadParts {
   readonly config: MemberConfig;
   readonly platform: Platform;
   readonly tls: Pick<ServerTls, "dialPeers">;
+  readonly tickets: DatabaseTickets;
   /** Fires when the server is closed, and aborts the download. */
   readonly closed: AbortSignal;
 }
@@ -39,9 +41,9 @@ export async function withPeerDatabase<T>(
   owner: Owner,
   use: (database: PeerDatabase) => Promise<T>,
 ): Promise<T> {
-  const { config, platform, tls, closed } = parts;
+  const { config, platform, tls, tickets, closed } = parts;
   const dialer = peerDialer(config, { ...platform, logger: SILENT_LOGGER }, tls.dialPeers);
-  const request = { dialer, clock: platform.clock, local: { ...owner, peerUrls: [] }, source };
+  const request = { dialer, clock: platform.clock, local: { ...owner, peerUrls: [] }, source, tickets };
   const copied = await untilClosed(
     closed,
     () => dialer.close(),
