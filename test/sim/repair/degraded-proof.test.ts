@@ -54,7 +54,6 @@ async function leaveBehind(cluster: ProvingCluster, gap: Gap): Promise<void> {
   await cluster.run(1000);
   for (const node of [a, c]) cluster.crash(node, false);
   for (const { disk } of gap === "writes" ? [] : [a, c]) await cluster.await(purge(disk), 1000, "a purge");
-  cluster.log.lines.length = 0;
 }
 
 async function purge(disk: SimulatedDisk): Promise<void> {
@@ -129,6 +128,7 @@ function damage({ running }: SimulatedNode): void {
   const { backend } = running!.member.state;
   const error = new DamageError("a damaged page", { part: "database", path: backend.path, offset: 0, reason: "" });
   Object.defineProperty(backend, "damage", { value: error });
-  backend.pin = backend.snapshot = () => Promise.reject(error);
+  const fail = (): Promise<never> => Promise.reject(error);
+  Object.assign(backend, { pin: fail, snapshot: fail });
   running!.member.damage.refresh();
 }
