@@ -4,7 +4,7 @@
  * The source fetches that digest from the URL in its member list. So the database goes only to the process that Raft
  * would send a snapshot to.
  *
- * The digest also covers the URL that the ticket was sent to. Whoever receives a ticket cannot use it at another member.
+ * The digest also covers the URL that the ticket was sent to. Its receiver cannot use it at another member.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { utf8Text } from "../../base/bytes.ts";
