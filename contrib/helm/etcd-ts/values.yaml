@@ -78,12 +78,15 @@ service:
   type: ClusterIP
   annotations: {}
   loadBalancerSourceRanges: []
+  # Local or Cluster. Empty: Local if there is a NetworkPolicy, which then sees the clients' own addresses.
+  externalTrafficPolicy: ""
 
 # Only members reach the peer port.
 networkPolicy:
   # Unset: on if the chart creates the certificates.
   # enabled: true
   # Who reaches the client port, as in a NetworkPolicy's `from`. Empty: the pods of this namespace.
+  # A LoadBalancer or NodePort needs an ipBlock.
   clients: []
   # The same for the metrics port. Empty: nobody, or with `enabled: true` the pods of this namespace.
   metrics: []

@@ -22,7 +22,10 @@ const EVERYTHING = {
   scaleDown: { admissionPolicy: true },
   snapshot: { existingClaim: "old", file: "a $(B): c.db" },
   service: { type: "LoadBalancer", annotations: { port: "1" }, loadBalancerSourceRanges: ["10.0.0.0/8"] },
-  networkPolicy: { enabled: true, clients: [{ podSelector: { matchLabels: { app: "shop" } } }] },
+  networkPolicy: {
+    enabled: true,
+    clients: [{ podSelector: { matchLabels: { app: "shop" } } }, { ipBlock: { cidr: "10.0.0.0/8" } }],
+  },
   serviceAccount: { create: true, annotations: { role: "a:b" } },
   affinity: {
     podAntiAffinity: {
@@ -90,6 +93,9 @@ test("values that cannot work are refused by name", { skip }, () => {
     [{ tls: { ...EVERYTHING.tls, existingSecret: "tls" } }, /only one of/],
     [{ tls: { existingSecret: "tls" }, networkPolicy: { clients: [{ podSelector: {} }] } }, /networkPolicy.enabled/],
     [{ tls: { enabled: false }, networkPolicy: { metrics: [{ podSelector: {} }] } }, /networkPolicy.enabled/],
+    [{ service: { externalTrafficPolicy: "Local" } }, /externalTrafficPolicy needs service.type/],
+    [{ ...EVERYTHING, networkPolicy: { enabled: true } }, /LoadBalancer Service.*add an ipBlock/],
+    [{ ...EVERYTHING, networkPolicy: { enabled: true, clients: [{ podSelector: {} }] } }, /add an ipBlock/],
     [{ backup: { restore: true } }, /need backup.url/],
     [{ backup: { url: "file:///tmp/lost" } }, /backup.existingClaim/],
     [{ backup: { url: "s3://b", restore: true, recipients: ["age1a"] } }, /backup.identitySecret/],
@@ -106,6 +112,16 @@ test("numbers and texts reach the pods as they were given", { skip }, () => {
   for (const part of ["retention=1000000\n", "etcd-ts@sha256:000", "/snapshot/a $$(B): c.db", "--client-cert-auth"])
     assert.ok(text.includes(part), part);
   assert.match(text, /"rack".*"kubernetes.io.hostname"/);
+});
+
+test("a NetworkPolicy sees the addresses of clients from outside, unless the values say otherwise", { skip }, () => {
+  const policy = (service: object, networkPolicy: object = EVERYTHING.networkPolicy): string | undefined =>
+    /externalTrafficPolicy: (\w+)/.exec(mustHelm(["template"], { ...OFFLINE, service, networkPolicy }))?.[1];
+  assert.equal(policy({ type: "LoadBalancer" }), "Local");
+  assert.equal(policy({ type: "NodePort" }), "Local");
+  assert.equal(policy({ type: "NodePort", externalTrafficPolicy: "Cluster" }), "Cluster");
+  assert.equal(policy({ type: "LoadBalancer" }, { enabled: false }), undefined);
+  assert.equal(policy({ type: "ClusterIP" }), undefined);
 });
 
 test("a backup in Azure can use a workload identity", { skip }, () => {

@@ -19,6 +19,10 @@
 {{- if and (.Values.service).loadBalancerSourceRanges (ne (toString (.Values.service).type) "LoadBalancer") }}
   {{- fail "service.loadBalancerSourceRanges needs service.type LoadBalancer" }}
 {{- end }}
+{{- $isExposed := has (.Values.service).type (list "NodePort" "LoadBalancer") }}
+{{- if and (.Values.service).externalTrafficPolicy (not $isExposed) }}
+  {{- fail "service.externalTrafficPolicy needs service.type LoadBalancer or NodePort" }}
+{{- end }}
 {{- with .Values.backup }}
   {{- if and (not .url) (or .restore .recipients .existingClaim .credentialsSecret .identitySecret) }}
     {{- fail "the other backup values need backup.url" }}
@@ -55,8 +59,12 @@
   {{- if and ((.Values.monitoring).serviceMonitor).enabled (not (.Values.networkPolicy).metrics) }}
     {{- fail "no pod may reach the metrics port: name Prometheus in networkPolicy.metrics" }}
   {{- end }}
-  {{- if and (has (.Values.service).type (list "NodePort" "LoadBalancer")) (not (.Values.networkPolicy).clients) }}
-    {{- fail "only the pods of this namespace may reach the client port: name the other clients in networkPolicy.clients" }}
+{{- end }}
+{{- if and $isExposed (include "etcd-ts.networkPolicy" .) }}
+  {{- $admitsAddresses := false }}
+  {{- range (.Values.networkPolicy).clients }}{{ if .ipBlock }}{{ $admitsAddresses = true }}{{ end }}{{ end }}
+  {{- if not $admitsAddresses }}
+    {{- fail (printf "the NetworkPolicy admits only pods, so no client could use the %s Service from outside: add an ipBlock with their addresses to networkPolicy.clients" .Values.service.type) }}
   {{- end }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}

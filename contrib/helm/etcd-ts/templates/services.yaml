@@ -5,6 +5,10 @@ spec:
   {{- /* Left out by default, so that a type that was set outside Helm stays. */}}
   {{- if has (.Values.service).type (list "NodePort" "LoadBalancer") }}
   type: {{ .Values.service.type }}
+  {{- /* With Cluster, kube-proxy replaces a client's address by a node's before the NetworkPolicy sees it. */}}
+  {{- with .Values.service.externalTrafficPolicy | default (include "etcd-ts.networkPolicy" . | empty | ternary "" "Local") }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   {{- end }}
   {{- with (.Values.service).loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
