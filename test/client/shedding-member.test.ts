@@ -77,17 +77,43 @@ test("a client with one endpoint is never refused, and one whose other endpoint 
   assert.equal((await twelvePuts((key) => stranded.put(key, ""))).served, 12);
 });
 
-test("the client's watch moves without missing or repeating an event", async (t) => {
-  const writer = new EtcdClient({ endpoints: endpoints[1]! });
-  const watching = new EtcdClient({ endpoints });
-  t.after(() => Promise.all([writer.close(), watching.close()]));
+/** Returns a client whose next call goes to the shedding member, which is the endpoint after the last one. */
+async function clientOfShedding(): Promise<EtcdClient> {
+  const client = new EtcdClient({ endpoints });
   const seen = new Set<bigint>();
-  // The watch goes to the endpoint after the last one, which is the shedding member.
   const last = cluster.members[2]!.server!.running.member.memberId;
   await until(async () => {
-    const { memberId } = (await watching.put("first", "")).header;
+    const { memberId } = (await client.put("first", "")).header;
     return seen.add(memberId).size === 3 && memberId === last;
   });
+  return client;
+}
+
+test("a quiet watch that could not resume stays, and moves after its next event", async (t) => {
+  await using writer = new EtcdClient({ endpoints: endpoints[0]! });
+  await using watching = await clientOfShedding();
+  const seen: string[] = [];
+  const watcher = watching.watch("quiet");
+  watcher.on("put", ({ kv }) => seen.push(kv.value)).on("progress", () => seen.push("progress"));
+  await watcher.established;
+  await writer.put("first", "");
+  await writer.compact((await writer.put("first", "")).header.revision);
+  const attempts = t.mock.method(member.hub, "resumesUnnoticed");
+  shedder.start();
+  await until(() => attempts.mock.callCount() > 2);
+  assert.equal(member.hub.streamCount, 1);
+  await writer.put("quiet", "1");
+  await until(() => member.hub.streamCount === 0);
+  await writer.put("quiet", "2");
+  await until(() => seen.includes("2"));
+  assert.deepEqual(seen, ["1", "2"]);
+});
+
+test("the client's watch moves without missing or repeating an event", async (t) => {
+  const writer = new EtcdClient({ endpoints: endpoints[1]! });
+  const watching = await clientOfShedding();
+  t.after(() => Promise.all([writer.close(), watching.close()]));
+  await until(() => member.hub.streamCount === 0);
   const values: string[] = [];
   const watcher = watching.watch("watched");
   await watcher.established;

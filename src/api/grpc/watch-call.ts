@@ -9,12 +9,14 @@ import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
+import type { EarlyResumption } from "../../core/watch/resume-point.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchSignals, WatchStream } from "../../core/watch/watcher.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
+import { earlyResumption } from "../../net/transport/server/movable-calls.ts";
 import type { Charge } from "../../net/transport/socket/charge.ts";
 import { FilterType, type WatchCreateRequest, WatchRequest } from "../../proto/generated/rpc.ts";
 import { type CallGate, logInAgain } from "./call-gate.ts";
@@ -65,6 +67,8 @@ export class WatchCall implements WatchSignals {
   #held: WatchResponse | undefined;
   /** A marker in the response queue at the point where the stream fails with `error`. Nothing after it is sent. */
   #interruption: { readonly marker: WatchResponse; readonly error: EtcdError } | undefined;
+  /** Like `#interruption`, but the stream goes on if its client would notice that it has resumed. */
+  #move: { readonly marker: WatchResponse; readonly error: EtcdError; readonly early: EarlyResumption } | undefined;
   /** True while this call is in the service's queue of ready calls. */
   #listed: boolean;
   #receivingPaused: boolean;
@@ -93,6 +97,7 @@ export class WatchCall implements WatchSignals {
     this.#unsent = [];
     this.#held = undefined;
     this.#interruption = undefined;
+    this.#move = undefined;
     this.#listed = false;
     this.#receivingPaused = false;
     this.#ended = false;
@@ -159,6 +164,12 @@ export class WatchCall implements WatchSignals {
       const response = this.#held ?? this.#hub.take(this.#stream);
       if (response === undefined) break;
       this.#held = undefined;
+      if (response === this.#move?.marker) {
+        const { early, error } = this.#move;
+        this.#move = undefined;
+        if (!this.#hub.resumesUnnoticed(this.#stream, early)) continue;
+        this.#interruption = { marker: response, error };
+      }
       if (response === this.#interruption?.marker) {
         this.#sendRun(run);
         this.fail(this.#interruption.error);
@@ -347,8 +358,19 @@ export class WatchCall implements WatchSignals {
     return this.#call.connection;
   }
 
-  /** Fails the stream after the queued responses and a progress notification, from which the client resumes. */
+  metadata(name: string): string | undefined {
+    return this.#call.metadata(name);
+  }
+
+  /** Like {@link interrupt}, but only if no watch of this client would then repeat an event or be cancelled. */
+  move(error: EtcdError, early: EarlyResumption): void {
+    this.#move ??= { marker: this.#hub.interrupt(this.#stream), error, early };
+  }
+
+  /** Fails the stream after the queued responses. Watches that asked for progress, or need it, are told it first. */
   interrupt(error: EtcdError): void {
+    const early = earlyResumption("go", this.metadata("client-api-version"));
+    this.#hub.protectResumption(this.#stream, early ?? new Set());
     this.#interruption ??= { marker: this.#hub.interrupt(this.#stream), error };
   }
 

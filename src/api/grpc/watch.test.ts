@@ -308,7 +308,7 @@ for (const [caller, arrange] of Object.entries<(w: World) => unknown>({
     while (w.hub.catchUp());
     request(call, { progressRequest: WatchProgressRequest.create() });
     w.clock.settle();
-    assert.deepEqual(received(call), ["0:1 created", "1:1 created", "0:2 k@2", "2:2 created", "0:2", "1:2"]);
+    assert.deepEqual(received(call), ["0:1 created", "1:1 created", "0:2 k@2", "2:2 created", "1:2"]);
     assert.equal(call.error?.code, GrpcCode.Unavailable);
     assert.equal(w.hub.streamCount, 0);
   });

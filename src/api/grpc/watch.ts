@@ -14,6 +14,7 @@ import { Fifo } from "../../base/collections/fifo.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { Slices } from "../../io/slices.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
+import { earlyResumption, type MovableClient } from "../../net/transport/server/movable-calls.ts";
 import type { CallGate } from "./call-gate.ts";
 import { MessageRun } from "./message-run.ts";
 import { type OpenStream, OpenStreams } from "./open-streams.ts";
@@ -99,9 +100,13 @@ export class WatchService implements WatchCalls {
     this.#local.close(error);
   }
 
-  /** Ends the streams of these connections, so that their clients resume them without missing or repeating an event. */
-  interrupt(connections: ReadonlySet<ServerCall["connection"]>, error: EtcdError): void {
-    for (const call of this.#calls) if (connections.has(call.connection)) call.interrupt(error);
+  /** Ends those streams of these connections that their clients resume without the application noticing. */
+  move(connections: ReadonlyMap<ServerCall["connection"], MovableClient>, error: EtcdError): void {
+    for (const call of this.#calls) {
+      const client = connections.get(call.connection);
+      const early = client && earlyResumption(client, call.metadata("client-api-version"));
+      if (early !== undefined) call.move(error, early);
+    }
   }
 
   /** Registers an in-process stream, until {@link localEnded} is called. */

@@ -175,6 +175,7 @@ export class CatchUpBatch implements EventVisitor {
 
   #queue(watcher: Watcher): void {
     this.#queuedEvents += watcher.open!.eventCount;
+    watcher.open!.lastEventRevision = watcher.openLastRevision;
     watcher.stream.enqueueSingle(watcher.open!);
     watcher.open = undefined;
     watcher.openCarried = false;

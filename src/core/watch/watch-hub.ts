@@ -23,6 +23,7 @@ import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
 import type { QueueOptions } from "./response-queue.ts";
+import { type EarlyResumption, harmedByResuming } from "./resume-point.ts";
 import { SyncedWatchers } from "./synced-watchers.ts";
 import { UnsyncedWatchers } from "./unsynced-watchers.ts";
 import { controlResponse, INVALID_WATCH_ID, type WatchResponse } from "./watch-response.ts";
@@ -61,6 +62,28 @@ const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
  */
 function oversizedReason(revision: number, bytesMax: number): string {
   return `etcdserver: the events of revision ${revision} exceed the member's free memory (${bytesMax} bytes); read the keys again, and watch from there`;
+}
+
+/**
+ * False for a progress notification that adds nothing. After an event of the same revision it would even do harm,
+ * because Go clients before 3.5.8 would go back, and get that event again when they resume.
+ */
+function isNews(stream: WatchStream, { watchId, headerRevision }: WatchResponse): boolean {
+  const point = stream.watchers.get(watchId)?.resumePoint;
+  return point !== undefined && (point.nextRevision <= headerRevision || point.after === "creation");
+}
+
+/** Records what a response without events tells the client about where to resume. */
+function recordControl(stream: WatchStream, { watchId, headerRevision, created, canceled }: WatchResponse): void {
+  if (canceled || headerRevision === 0) return;
+  if (watchId === INVALID_WATCH_ID && !created) {
+    stream.progressCount++;
+    stream.progressRevision = headerRevision;
+    return;
+  }
+  const watcher = stream.watchers.get(watchId);
+  if (created && watcher?.startRevision !== 0) watcher?.resumeAt(watcher.startRevision, "event");
+  else watcher?.resumeAt(headerRevision + 1, created ? "creation" : "progress");
 }
 
 export interface WatchHubOptions {
@@ -126,7 +149,10 @@ export class WatchHub {
     });
     this.#unsynced = new UnsyncedWatchers(source, {
       catchUpReady: (stream) => stream.signals.catchUpReady(),
-      caughtUp: (watcher) => this.#caughtUp(watcher),
+      caughtUp: (watcher) => {
+        this.#caughtUp(watcher);
+        if (watcher.resumePoint.nextRevision <= source.compactRevision) this.#offerProgress(watcher);
+      },
       historyGone: (watcher, compactRevision) => this.#endCompacted(watcher, compactRevision),
       revisionBytesMax,
       oversized: ({ stream, id, openLastRevision }, bytesMax) => {
@@ -301,16 +327,54 @@ export class WatchHub {
   }
 
   /**
-   * Prepares a stream for being closed by the server. Queues a progress notification for each synced watcher, then a
-   * marker response, which is returned. The caller closes the stream on reaching the marker. The client then resumes
-   * from the current revision instead of its last event, which may be compacted.
+   * Called before a compaction. Tells the current revision to the watchers that asked for progress, so that they can
+   * resume later. One that is still catching up is told when it is done.
+   * DIVERGES: etcd tells them only periodically, so a quiet watch that is resumed in between is cancelled (ADR 0069).
+   */
+  announceProgress(): void {
+    for (const stream of this.#streams) this.#offerProgressOn(stream);
+  }
+
+  #offerProgressOn(stream: WatchStream): void {
+    // A client that reads nothing must not collect notifications without limit.
+    stream.owesProgress = stream.full;
+    if (!stream.owesProgress) for (const watcher of stream.watchers.values()) this.#offerProgress(watcher);
+  }
+
+  #offerProgress(watcher: Watcher): void {
+    if (watcher.progressNotify) this.#tellProgress(watcher);
+  }
+
+  #tellProgress(watcher: Watcher): void {
+    if (!this.#isCurrent(watcher)) return;
+    const response = controlResponse(watcher.id, this.#revision);
+    response.isDroppable = true;
+    watcher.stream.enqueueControl(response);
+  }
+
+  /**
+   * Prepares a stream for being closed by the server. Queues a notification for each watcher that asked for progress,
+   * then a marker response, which is returned and must not be sent. The caller closes the stream on reaching it.
    */
   interrupt(stream: WatchStream): WatchResponse {
-    for (const watcher of stream.watchers.values())
-      if (this.#isCurrent(watcher)) stream.enqueueControl(controlResponse(watcher.id, this.#revision));
-    const marker = controlResponse(INVALID_WATCH_ID, this.#revision);
+    for (const watcher of stream.watchers.values()) this.#offerProgress(watcher);
+    const marker = controlResponse(INVALID_WATCH_ID, 0);
     stream.enqueueControl(marker);
     return marker;
+  }
+
+  /**
+   * For a stream that cannot stay. Tells their progress to the watchers that did not ask for it, but would otherwise be
+   * cancelled or get a surplus event when they resume. An empty response is the smaller harm.
+   */
+  protectResumption(stream: WatchStream, early: EarlyResumption): void {
+    for (const watcher of harmedByResuming(this.#source, stream, early))
+      if (!watcher.progressNotify) this.#tellProgress(watcher);
+  }
+
+  /** True if the stream could end after the responses taken so far, and no watch would repeat an event or fail. */
+  resumesUnnoticed(stream: WatchStream, early: EarlyResumption): boolean {
+    return harmedByResuming(this.#source, stream, early).next().done === true;
   }
 
   /**
@@ -318,14 +382,20 @@ export class WatchHub {
    * next call.
    */
   take(stream: WatchStream): WatchResponse | undefined {
-    const response = stream.shift();
+    if (stream.owesProgress && stream.hasSpace) this.#offerProgressOn(stream);
+    let response = stream.shift();
+    while (response?.isDroppable === true && !isNews(stream, response)) {
+      this.#unsynced.onResponseTaken(stream);
+      response = stream.shift();
+    }
     if (response === undefined) return undefined;
     const { watcher, eventCount } = response;
     if (watcher !== undefined) {
       watcher.progressDue = false;
       this.#pendingEvents -= eventCount;
       this.#eventsTotal += eventCount;
-    }
+      watcher.resumeAt((response.lastEventRevision || response.headerRevision) + 1, "event");
+    } else recordControl(stream, response);
     this.#unsynced.onResponseTaken(stream);
     return response;
   }
@@ -388,6 +458,8 @@ export class WatchHub {
         this.#unsynced.add(watcher);
       }
     }
+    // The snapshot may include a compaction.
+    this.announceProgress();
   }
 
   #isCurrent(watcher: Watcher): boolean {

@@ -12,6 +12,7 @@ export interface Recipient {
   readonly id: number;
   readonly fragment: boolean;
   progressDue: boolean;
+  resumeAt(nextRevision: number, after: "event"): void;
 }
 
 /** What a response needs of a bundle of watchers (`watcher-group.ts`). */
@@ -31,6 +32,10 @@ export class WatchResponse {
   watchId: number;
   /** Revision in the response header. It is 0 in a response that reports a compaction, as in etcd. */
   headerRevision: number;
+  /** The revision of the last event in a catch-up response. It is 0 in the others, where the header has it. */
+  lastEventRevision: number;
+  /** True for a progress notification that is dropped if the responses before it have told its watcher as much. */
+  isDroppable: boolean;
   created: boolean;
   canceled: boolean;
   compactRevision: number;
@@ -66,6 +71,8 @@ export class WatchResponse {
   constructor(watchId: number, headerRevision: number, watcher: Recipient | undefined, events: EncodedEvent[]) {
     this.watchId = watchId;
     this.headerRevision = headerRevision;
+    this.lastEventRevision = 0;
+    this.isDroppable = false;
     this.created = false;
     this.canceled = false;
     this.compactRevision = 0;

@@ -50,6 +50,14 @@ export interface WatchSpec {
   readonly fragment: boolean;
 }
 
+/** What the responses so far have told a watcher's client. */
+export interface ResumePoint {
+  /** The first revision that the client knows nothing about. */
+  readonly nextRevision: number;
+  /** The last response. A start revision counts as an event, because every client resumes exactly at it. */
+  readonly after: "event" | "creation" | "progress";
+}
+
 /** Creates a spec. Omitted fields get the defaults of a request that has only a key. */
 export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): WatchSpec {
   return {
@@ -69,7 +77,7 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
  * Heap size of a watcher, including its bundle (`watcher-group.ts`) and its map entries
  * (`test/memory/client-memory.test.ts`).
  */
-const WATCHER_BYTES = 384;
+const WATCHER_BYTES = 400;
 /** Heap size of the group object for the watchers of a single key, excluding the key string. */
 const KEY_GROUP_BYTES = 160;
 /** Heap size of the group object for a range, with its interval tree node and without its key strings. */
@@ -88,6 +96,8 @@ const Flag = {
   Gathering: 128,
   Interrupted: 256,
   SharesKey: 512,
+  AfterCreation: 1024,
+  AfterProgress: 2048,
 } as const;
 
 function withFlag(flags: number, flag: number, isSet: boolean): number {
@@ -123,6 +133,9 @@ export class Watcher extends WatchOptions {
   openLastRevision: number;
   /** The batch in which the watcher is catching up (`catch-up-batch.ts`). */
   batch: { remove(watcher: Watcher): void } | undefined;
+  #nextRevision: number;
+  /** The stream's `progressCount` when `#nextRevision` was set. */
+  #progressCount: number;
 
   constructor(stream: WatchStream, id: number, spec: WatchSpec, minRevision: number) {
     super(optionBits(spec) | Flag.ProgressDue | (spec.progressNotify ? Flag.ProgressNotify : 0));
@@ -138,6 +151,25 @@ export class Watcher extends WatchOptions {
     this.open = undefined;
     this.openLastRevision = 0;
     this.batch = undefined;
+    this.#nextRevision = minRevision;
+    this.#progressCount = stream.progressCount;
+    if (spec.startRevision === 0) this.flags |= Flag.AfterCreation;
+  }
+
+  get resumePoint(): ResumePoint {
+    const { stream, flags } = this;
+    if (stream.progressCount > this.#progressCount)
+      return { nextRevision: stream.progressRevision + 1, after: "progress" };
+    const after = flags & Flag.AfterCreation ? "creation" : flags & Flag.AfterProgress ? "progress" : "event";
+    return { nextRevision: this.#nextRevision, after };
+  }
+
+  /** Records a response to this watcher, as it is taken from the queue. */
+  resumeAt(nextRevision: number, after: ResumePoint["after"]): void {
+    const flag = after === "event" ? 0 : after === "creation" ? Flag.AfterCreation : Flag.AfterProgress;
+    this.flags = (this.flags & ~(Flag.AfterCreation | Flag.AfterProgress)) | flag;
+    this.#nextRevision = nextRevision;
+    this.#progressCount = this.stream.progressCount;
   }
 
   get progressNotify(): boolean {
@@ -226,6 +258,11 @@ export class WatchStream extends ResponseQueue {
   /** Watchers that are unsynced, or that were created with a future start revision. Only the hub changes it. */
   readonly notCurrent: Set<Watcher>;
   readonly signals: WatchSignals;
+  /** How many progress notifications for the whole stream were taken, and the last one's revision. */
+  progressCount: number = 0;
+  progressRevision: number = 0;
+  /** True if its queue was full when its watchers were to be told their progress. */
+  owesProgress: boolean = false;
   #nextId: number;
 
   constructor(serial: number, signals: WatchSignals, options: QueueOptions) {

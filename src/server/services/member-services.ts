@@ -120,7 +120,7 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
     maintenance,
     corruption,
     shedder: new ClientShedder(clock, {
-      moveWatches: (connections) => watches.interrupt(connections, movedError()),
+      moveWatches: (connections) => watches.move(connections, movedError()),
       shortestTtlSeconds: () => member.state.lessor.shortestTtlSeconds,
     }),
     methods,

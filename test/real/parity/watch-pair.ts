@@ -12,8 +12,13 @@ import { unequalParts } from "./unequal-parts.ts";
 const PATIENCE_MS = 3000;
 const PAUSE_MS = 5;
 
-/** Maps each watch ID to what it received, in order. */
-function told(messages: readonly Uint8Array[]): Record<string, string[]> {
+/**
+ * Maps each watch ID to what it received, in order. `asksProgress` has an element for each create request. A watch that
+ * asked for progress notifications may get any number, since ours also sends them before a compaction.
+ */
+function told(messages: readonly Uint8Array[], asksProgress: readonly boolean[]): Record<string, string[]> {
+  const asked = new Map<number, boolean | undefined>();
+  let creations = 0;
   const byWatch: Record<string, string[]> = {};
   for (const message of messages) {
     const response = WatchResponse.decode(message);
@@ -24,6 +29,8 @@ function told(messages: readonly Uint8Array[]): Record<string, string[]> {
       lines.push(JSON.stringify([event.type === EventType.PUT ? "put" : "delete", shown(kv), shown(prevKv)]));
     }
     if (events.length > 0 && !created && !canceled) continue;
+    if (created) asked.set(watchId, asksProgress[creations++] && !canceled);
+    else if (!canceled && asked.get(watchId) === true) continue;
     const revision = header?.revision;
     lines.push(JSON.stringify({ revision, created, canceled, compactRevision, cancelReason }));
   }
@@ -41,6 +48,7 @@ function shown(kv: object | undefined): unknown {
 export class WatchPair {
   readonly #real: GrpcStream;
   readonly #ours: GrpcStream;
+  readonly #asksProgress: boolean[] = [];
 
   constructor(twins: Twins, headers: (twin: Twin) => Headers = () => ({})) {
     const open = (twin: Twin): GrpcStream => twin.wire.open("/etcdserverpb.Watch/Watch", headers(twin));
@@ -50,6 +58,8 @@ export class WatchPair {
 
   send(request: WatchRequest): void {
     const bytes = WatchRequest.encode(request);
+    const { createRequest } = WatchRequest.decode(bytes);
+    if (createRequest !== undefined) this.#asksProgress.push(createRequest.progressNotify);
     this.#real.send(bytes);
     this.#ours.send(bytes);
   }
@@ -66,7 +76,8 @@ export class WatchPair {
   /** Waits until both streams have delivered the same. Returns the differences if they never do. */
   async differences(): Promise<readonly string[]> {
     for (;;) {
-      const parts = unequalParts(told(this.#real.messages), told(this.#ours.messages));
+      const asks = this.#asksProgress;
+      const parts = unequalParts(told(this.#real.messages, asks), told(this.#ours.messages, asks));
       if (parts.length === 0 || !(await this.#hearsMore())) return parts;
     }
   }

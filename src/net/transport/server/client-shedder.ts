@@ -27,6 +27,7 @@ import {
   isWatch,
   type MovableClient,
   movableClient,
+  recovers,
   resumesHere,
 } from "./movable-calls.ts";
 import { PING_PAUSE_MS, type Refusal, RefusalProbe } from "./refusal-probe.ts";
@@ -58,14 +59,16 @@ interface Client {
   stays: number;
   servedUntilMs: number;
   blindMoves: number;
+  /** The stream ID of the newest watch stream at the last blind move. */
+  blindWatchId: number;
   hasLeft: boolean;
   /** Calls that came back while the member hurries. They have not begun, and wait for the verdict. */
   readonly parked: { readonly call: GrpcServerCall; readonly request: Uint8Array }[];
 }
 
 interface ShedderParts {
-  /** Must end the watch streams of these connections with {@link movedError}, so that they resume. */
-  readonly moveWatches: (connections: ReadonlySet<ConnectionInfo>) => void;
+  /** Must end with {@link movedError} those watch streams of these connections that would resume unnoticed. */
+  readonly moveWatches: (connections: ReadonlyMap<ConnectionInfo, MovableClient>) => void;
   /** Returns the shortest TTL of any lease, or Infinity. */
   readonly shortestTtlSeconds: () => number;
 }
@@ -80,7 +83,7 @@ export class ClientShedder {
   /** The connections of the transport that serves gRPC. */
   connections: Iterable<ServerConnection>;
   readonly #clock: Clock;
-  readonly #moveWatches: (connections: ReadonlySet<ConnectionInfo>) => void;
+  readonly #moveWatches: ShedderParts["moveWatches"];
   readonly #dials: HeldDials;
   readonly #clients: Map<ServerConnection, Client>;
   /** Each connection's `stays`, which outlasts a period of shedding. */
@@ -88,7 +91,7 @@ export class ClientShedder {
   /** By method and checksum, for all connections: a client may have two endpoints that lead to this member. */
   readonly #refused: Map<string, { readonly refusal: Refusal; readonly client: Client; untilMs: number }>;
   /** The connections whose watches are moved at the end of this turn. */
-  #moving: Set<ConnectionInfo>;
+  #moving: Map<ConnectionInfo, MovableClient>;
   #sweeper: Timer | undefined;
   #isClosed: boolean;
 
@@ -103,7 +106,7 @@ export class ClientShedder {
     this.#clients = new Map();
     this.#stays = new WeakMap();
     this.#refused = new Map();
-    this.#moving = new Set();
+    this.#moving = new Map();
     this.#sweeper = undefined;
     this.#isClosed = false;
   }
@@ -205,6 +208,7 @@ export class ClientShedder {
       stays: this.#stays.get(connection) ?? 0,
       servedUntilMs: 0,
       blindMoves: 0,
+      blindWatchId: 0,
       hasLeft: false,
       parked: [],
     };
@@ -269,10 +273,12 @@ export class ClientShedder {
   }
 
   /** Ends the calls that a client with other endpoints repeats there. Writes that have begun stay. */
-  #moveCalls({ connection, kind }: Client): void {
+  #moveCalls(client: Client): void {
+    const { connection, kind } = client;
     for (const call of callsOf(connection)) {
-      if (isWatch(call.head)) this.#moveWatchesOf(connection);
-      else if (isKeepAlive(call.head)) call.interrupt(GrpcCode.Unavailable, movedError().message);
+      if (isWatch(call.head)) this.#moveWatchesOf(client);
+      else if (isKeepAlive(call.head) && recovers(kind, call.head))
+        call.interrupt(GrpcCode.Unavailable, movedError().message);
       else if (isRepeatedRead(kind, call.head) && !call.hasResponded)
         connection.resetStream(call, Http2ErrorCode.RefusedStream);
     }
@@ -280,25 +286,31 @@ export class ClientShedder {
 
   /** Moves the streams of a client that may reopen them here. */
   #moveBlindly(client: Client): void {
-    if (client.blindMoves >= BLIND_MOVES_MAX || client.probe.hasAnyReturned) return;
-    const heads = callsOf(client.connection).map(({ head }) => head);
+    if (client.probe.hasAnyReturned) return;
+    const calls = callsOf(client.connection);
+    const watchId = calls.reduce((newest, { id, head }) => (isWatch(head) ? Math.max(newest, id) : newest), 0);
+    // Streams that could not move unnoticed have not come back, so another attempt does not count.
+    if (watchId > 0 && watchId <= client.blindWatchId) this.#moveWatchesOf(client);
+    if (client.blindMoves >= BLIND_MOVES_MAX) return;
+    const heads = calls.map(({ head }) => head);
     const watches = heads.filter(isWatch);
     // A Go client waits half a second before it renews its leases again, so its keep-alives move only with a verdict.
     if (client.kind === "own" && heads.length > 0) this.#moveCalls(client);
-    else if (watches.length > 0 && watches.every(resumesHere)) this.#moveWatchesOf(client.connection);
+    else if (watches.length > 0 && watches.every(resumesHere)) this.#moveWatchesOf(client);
     else return;
-    client.blindMoves++;
+    if (watchId === 0 || watchId > client.blindWatchId) client.blindMoves++;
+    client.blindWatchId = Math.max(client.blindWatchId, watchId);
   }
 
-  #moveWatchesOf({ info }: ServerConnection): void {
+  #moveWatchesOf({ connection, kind }: Client): void {
     if (this.#moving.size === 0) {
       this.#clock.nextTurn(() => {
         const moving = this.#moving;
-        this.#moving = new Set();
+        this.#moving = new Map();
         this.#moveWatches(moving);
       });
     }
-    this.#moving.add(info);
+    this.#moving.set(connection.info, kind);
   }
 
   /** Moves the streams of clients that make no calls to judge them by, and forgets what is over. */

@@ -48,7 +48,25 @@ export function isRefusable(head: RequestHead, request: Uint8Array): boolean {
 
 /** True for a read that may be given up after it has begun: etcd's clients repeat it as often as necessary. */
 export function isRepeatedRead(client: MovableClient, head: RequestHead): boolean {
-  return head.path === KVService.range.path && (client === "own" || isEtcdClient(head));
+  return head.path === KVService.range.path && recovers(client, head);
+}
+
+/** True if the client repeats reads and reopens streams. A program that uses grpc-go directly may do neither. */
+export function recovers(client: MovableClient, head: RequestHead): boolean {
+  return client === "own" || isEtcdClient(head);
+}
+
+/**
+ * Returns the responses after which a client resumes a watch one revision early, or undefined if it is not known to
+ * resume. etcd's client stopped doing so after progress in 3.5.8, but `apiVersion` has no patch number.
+ */
+export function earlyResumption(
+  client: MovableClient,
+  apiVersion: string | undefined,
+): ReadonlySet<"creation" | "progress"> | undefined {
+  if (client === "own") return new Set();
+  if (apiVersion === undefined) return undefined;
+  return new Set(/^3\.([6-9]|\d\d)\b/.test(apiVersion) ? ["creation"] : ["creation", "progress"]);
 }
 
 /** True for a call of etcd's client, which adds retries of its own to grpc-go's. */

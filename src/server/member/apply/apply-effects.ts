@@ -112,7 +112,8 @@ export class MemberEffects implements ApplyEffects {
   }
 
   compactionAccepted(job: CompactionJob): void {
-    const { compactions, logger, state } = this.#member;
+    const { compactions, hub, logger, state } = this.#member;
+    hub.announceProgress();
     compactions.run(job, state.backend).catch((error: unknown) => {
       if (state !== this.#member.state)
         logger.warn("Failed compaction", { revision: job.revision, error: reasonOf(error) });
