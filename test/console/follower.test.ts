@@ -14,6 +14,7 @@ import type { Logger } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { callConsole } from "../support/console-process.ts";
 import { freePort } from "../support/free-port.ts";
+import { startLocalProxy } from "../support/local-proxy.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";
 
@@ -115,6 +116,32 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
   await client.maintenance.followPromote({ force: true, timeoutMs: 30_000 });
   await until(async () => (await session()).join() === "false,true", "the console offers writes");
   assert.doesNotMatch(JSON.stringify(await doctor(url)), /"follow"/);
+});
+
+test("a stopped standby that has the key `health` serves it, and fails every health check", async (t) => {
+  const port = await freePort();
+  let source = await startEtcd({ port });
+  t.after(() => source.close());
+  await using writer = new EtcdClient({ endpoints: [source.clientUrl] });
+  await writer.put("health", "ok");
+  await using standby = await startEtcd({ config: { follow: [source.clientUrl] } });
+  await using client = new EtcdClient({ endpoints: [standby.clientUrl] });
+  const proxy = await startLocalProxy([standby.clientUrl]);
+  t.after(() => proxy.close());
+  const checks = async (): Promise<unknown[]> => [
+    await client.maintenance.isServing(),
+    (await fetch(`http://127.0.0.1:${proxy.port}/health`)).status,
+    // `endpoint health` reads the key, and then lists the alarms.
+    (await client.get("health"))?.value,
+    await client.maintenance.alarms().catch((error: Error) => /has stopped/.exec(error.message)?.[0]),
+  ];
+  await source.close();
+  assert.deepEqual(await checks(), [true, 200, "ok", []]);
+  source = await startEtcd({ port });
+  await until(async () => (await client.maintenance.followStatus())?.state === "stopped");
+  assert.deepEqual(await checks(), [false, 503, "ok", "has stopped"]);
+  await client.maintenance.followPromote({ force: true, timeoutMs: 30_000 });
+  assert.deepEqual(await checks(), [true, 200, "ok", []]);
 });
 
 test("a follower at its quota does not claim to refuse a resource", async (t) => {

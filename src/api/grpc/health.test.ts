@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
+import { FakeCall, HandClock, OpenGate } from "../../../test/support/fake-call.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { HealthCheckResponse, ServingStatus } from "../../proto/generated/health.ts";
 import { HealthService } from "./health.ts";
 
 test("a rejected health Watch is not retained", () => {
@@ -18,6 +19,26 @@ test("a rejected health Watch is not retained", () => {
   service.close(etcdError("Stopped"));
   assert.equal(refused.error, error);
   assert.equal(watching.error?.message, "etcdserver: server stopped");
+});
+
+test("an unfit member reports NOT_SERVING to checks and to open Watch streams, until it is fit again", () => {
+  const clock = new HandClock();
+  let isUnfit = false;
+  const service = new HealthService(SILENT_LOGGER, { clock, isUnfit: () => isUnfit });
+  const methods = service.methods(new OpenGate());
+  const [check, watch] = ["Check", "Watch"].map((name) => methods.get(`/grpc.health.v1.Health/${name}`)!);
+  assert.ok(check?.kind === "unary" && watch?.kind === "stream");
+  const [checking, watching] = [new FakeCall(), new FakeCall()];
+  const statuses = ({ sent }: FakeCall): number[] => sent.map((bytes) => HealthCheckResponse.decode(bytes).status);
+  watch.open(watching);
+  watching.onMessage!(new Uint8Array(0));
+  isUnfit = true;
+  service.setStatus(ServingStatus.SERVING);
+  check.handle(checking, new Uint8Array(0));
+  isUnfit = false;
+  clock.advance(3000);
+  assert.deepEqual(statuses(checking), [ServingStatus.NOT_SERVING]);
+  assert.deepEqual(statuses(watching), [ServingStatus.SERVING, ServingStatus.NOT_SERVING, ServingStatus.SERVING]);
 });
 
 test("a member that rejects client calls, such as a learner, does not report SERVING", () => {

@@ -6,6 +6,7 @@
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
+import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from "../../proto/generated/health.ts";
@@ -14,7 +15,19 @@ import { malformedMessage } from "./malformed-message.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { decoded } from "./received-message.ts";
 
+const POLL_MS = 1000;
+
+/** A condition that overrides the status with NOT_SERVING. It is polled while a Watch stream is open. */
+export interface Fitness {
+  readonly clock: Clock;
+  isUnfit(): boolean;
+}
+
 export class HealthService {
+  readonly #fitness: Fitness | undefined;
+  #poll: Timer | undefined = undefined;
+  /** The status that the watchers have. */
+  #reported: ServingStatus = ServingStatus.SERVING;
   readonly #logger: Logger;
   #status: ServingStatus;
   /** All open Watch streams, including those for unknown service names. */
@@ -22,7 +35,8 @@ export class HealthService {
   /** The Watch streams for the service "", which receive status changes. */
   readonly #watchers: Set<ServerCall>;
 
-  constructor(logger: Logger) {
+  constructor(logger: Logger, fitness?: Fitness) {
+    this.#fitness = fitness;
     this.#logger = logger;
     this.#status = ServingStatus.SERVING;
     this.#streams = new OpenStreams();
@@ -34,14 +48,31 @@ export class HealthService {
     const message = "grpc service status changed";
     if (status === ServingStatus.SERVING) this.#logger.info(message, { service: "", status: "SERVING" });
     else this.#logger.warn(message, { service: "", status: "NOT_SERVING", reason });
-    if (status === this.#status) return;
     this.#status = status;
+    this.#report();
+  }
+
+  /** Returns the current status, and sends it to all watchers if it has changed. */
+  #report(): ServingStatus {
+    const status = this.#fitness?.isUnfit() === true ? ServingStatus.NOT_SERVING : this.#status;
+    if (status === this.#reported) return status;
+    this.#reported = status;
     for (const call of this.#watchers) call.send(HealthCheckResponse.encode({ status }));
+    return status;
+  }
+
+  #pollWhileWatched(): void {
+    if (this.#watchers.size > 0) this.#poll ??= this.#fitness?.clock.setRepeating(POLL_MS, () => this.#report());
+    else {
+      this.#poll?.cancel();
+      this.#poll = undefined;
+    }
   }
 
   /** Fails all current and future Watch streams. Called when the member stops. */
   close(error: EtcdError): void {
     this.#watchers.clear();
+    this.#pollWhileWatched();
     this.#streams.close(error);
   }
 
@@ -58,7 +89,7 @@ export class HealthService {
     if (request === undefined) return;
     const refusal = gate.admitUnary(call);
     if (refusal !== undefined) call.fail(refusal);
-    else if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#status }));
+    else if (request.service === "") call.reply(HealthCheckResponse.encode({ status: this.#report() }));
     else call.fail(textError(GrpcCode.NotFound, "unknown service"));
   }
 
@@ -66,7 +97,7 @@ export class HealthService {
     const refusal = gate.admitUnary(call);
     if (refusal !== undefined) call.fail(refusal);
     // An encoded HealthListResponse with one map entry. Protobuf writes the map key "" even though it is empty.
-    else call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status));
+    else call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#report()));
   }
 
   #openWatch(gate: CallGate, call: ServerCall): void {
@@ -79,6 +110,7 @@ export class HealthService {
       onMessage: (message) => this.#watch(call, message),
       onCancel: () => {
         this.#watchers.delete(call);
+        this.#pollWhileWatched();
         this.#streams.delete(call);
       },
     });
@@ -92,7 +124,9 @@ export class HealthService {
       return;
     }
     const isKnown = request.service === "";
+    const status = isKnown ? this.#report() : ServingStatus.SERVICE_UNKNOWN;
     if (isKnown) this.#watchers.add(call);
-    call.send(HealthCheckResponse.encode({ status: isKnown ? this.#status : ServingStatus.SERVICE_UNKNOWN }));
+    this.#pollWhileWatched();
+    call.send(HealthCheckResponse.encode({ status }));
   }
 }

@@ -16,6 +16,7 @@ import {
   type Promotion,
   type PromotionRefusal,
 } from "../../proto/follow-methods.ts";
+import { HealthService, ServingStatus } from "../../proto/generated/health.ts";
 import {
   AlarmAction,
   type AlarmMember,
@@ -215,6 +216,12 @@ export class MaintenanceClient {
     const timeoutMs = Math.min(SIZE_TIMEOUT_MS, this.#caller.timeoutMs || SIZE_TIMEOUT_MS);
     const status = await this.status({ ...options, timeoutMs }).catch(() => undefined);
     return onlyAttemptLimits(status?.dbSize);
+  }
+
+  /** @internal False if a member's gRPC health service reports that it does not serve. */
+  async isServing(options: CallOptions = {}): Promise<boolean> {
+    const { status } = await this.#caller.unary(HealthService.check, { service: "" }, "read", options);
+    return status !== ServingStatus.NOT_SERVING;
   }
 
   /** Lists the active alarms. */

@@ -76,8 +76,8 @@ export function proxyHttp(options: ProxyHttpOptions): { readonly client: HttpHan
   for (const router of [client, metrics]) {
     router.on("/metrics", (exchange) => passMetrics(exchange, fetches, options));
     router.on("/proxy/metrics", scrape);
-    health.installPage(router, "/health", () => clusterHealth(cluster));
-    health.installPage(router, "/proxy/health", () => ownHealth(self, clock));
+    health.installPage(router, "/health", async () => (await clusterHealth(cluster)) || memberHealth(cluster));
+    health.installPage(router, "/proxy/health", async () => (await ownHealth(self, clock)) || memberHealth(cluster));
   }
   if (options.enablePprof) installProfiles(client, new NodeProfiler(clock, process.argv.slice(0, 2)), clock);
   const access = new AccessControl({ hostWhitelist: [] }, logger);
@@ -93,6 +93,13 @@ async function clusterHealth(client: EtcdClient): Promise<string> {
     if (error instanceof EtcdError && error.kind === "PermissionDenied") return "";
     return `GET ERROR:${reasonOf(error)}`;
   }
+}
+
+/** A standby that has stopped following still serves reads, so ask its health service too. */
+async function memberHealth(client: EtcdClient): Promise<string> {
+  // A failure is no evidence: the read has just succeeded, and another proxy has no health service.
+  const isServing = await client.maintenance.isServing({ timeoutMs: HEALTH_TIMEOUT_MS }).catch(() => true);
+  return isServing ? "" : "NOT SERVING";
 }
 
 async function ownHealth(client: EtcdClient | undefined, clock: Clock): Promise<string> {

@@ -43,7 +43,7 @@ import type { Member } from "../member/member.ts";
 import { logTransfer } from "../member/raft/leadership-transfer.ts";
 import type { RequestCall } from "../member/raft/pending-requests.ts";
 import { isStalled } from "./stalled-members.ts";
-import { lacksCopy } from "./standby-calls.ts";
+import { lacksCopy, refuseAllClear } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /**
@@ -133,6 +133,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       // `etcdctl endpoint health` lists the alarms, and must not pass on a member whose disk has stalled.
       await member.state.backend.whenLogged;
     }
+    const refusal = reportedAlarms(member, AlarmType.NONE).length === 0 ? refuseAllClear(member) : undefined;
+    if (refusal !== undefined) throw refusal;
     return AlarmResponse.create({ alarms: [...reportedAlarms(member, request.alarm)] });
   }
 

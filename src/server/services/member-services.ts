@@ -27,6 +27,7 @@ import { MemberKvServer } from "./kv-server.ts";
 import { MemberLeaseServer } from "./lease-server.ts";
 import { MemberLocalKv } from "./local-kv-server.ts";
 import { MemberMaintenanceServer } from "./maintenance-server.ts";
+import { standbyProblem } from "./standby-calls.ts";
 
 export interface MemberServices {
   readonly gate: GateServer;
@@ -68,7 +69,7 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
     clientCertAuth: config.clientTls.clientCertAuth,
   });
   const gate = new GateServer(member, authenticator);
-  const health = new HealthService(logger);
+  const health = new HealthService(logger, { clock, isUnfit: () => standbyProblem(member) !== undefined });
   const kv = new MemberKvServer(member);
   const leases = new MemberLeaseServer(member, requests);
   const cluster = new MemberClusterServer(member, requests);

@@ -48,8 +48,18 @@ export function standbyProblem(member: StandbyHost): string | undefined {
 }
 
 /**
+ * Rejects an unhealthy standby's claim to have no alarms. `etcdctl endpoint health` lists them after its read, so it
+ * fails whatever keys exist. A list with alarms is served: it fails that check too, and `alarm disarm` needs it.
+ */
+export function refuseAllClear(member: StandbyHost): EtcdError | undefined {
+  const problem = standbyProblem(member);
+  return problem === undefined ? undefined : textError(GrpcCode.FailedPrecondition, problem);
+}
+
+/**
  * Rejects the health probe on an unhealthy standby. `etcdctl endpoint health`, including Go etcd's, is a linearizable
- * read of the key "health". If that key exists, the read is served, because all data must stay readable.
+ * read of the key "health". If that key exists, the read is served, because all data must stay readable. This gives
+ * Go's etcdctl the reason, which it does not print for the alarm list, and reaches versions that list no alarms.
  */
 export function refuseHealthRead(member: StandbyHost, request: RangeRequest): EtcdError | undefined {
   const { key, rangeEnd, serializable, countOnly, revision } = request;

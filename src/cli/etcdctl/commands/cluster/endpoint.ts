@@ -1,6 +1,7 @@
 /** `etcdctl endpoint health|status|hashkv`. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
 import { utf8 } from "../../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
+import { STOPPED_PREFIX } from "../../../../proto/follow-methods.ts";
 import {
   AlarmAction,
   AlarmType,
@@ -96,7 +97,7 @@ async function alarmText(connection: Connection, deadline: Deadline, onHeader: O
     return `Active Alarm(s): ${names.join("")}`;
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    return "Unable to fetch the alarm list";
+    return error.message.includes(STOPPED_PREFIX) ? error.message : "Unable to fetch the alarm list";
   }
 }
 
