@@ -313,7 +313,7 @@ export class SimulatedCluster {
   }
 }
 
-function isDiskError(error: unknown): boolean {
+export function isDiskError(error: unknown): boolean {
   const kinds = [FileError, WalWriteError, BackendFatalError, BackendOutOfSpaceError];
   return kinds.some((kind) => error instanceof kind);
 }

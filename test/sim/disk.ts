@@ -48,6 +48,8 @@ export class SimulatedDisk implements FileSystem {
   isMovedAway: boolean;
   /** Makes the disk lie: it reports success, and writes what this returns. Until the next crash. */
   alterWrite: ((path: string, write: DiskWrite) => DiskWrite) | undefined;
+  /** What `stat` reports for a file's identity. Some file systems lack creation times, or renumber their inodes. */
+  reportIdentity: (identity: string) => string = (identity) => identity;
   readonly #options: SimulatedDiskOptions;
   readonly #random: SeededRandom;
   #root: FolderNode;
@@ -144,6 +146,7 @@ export class SimulatedDisk implements FileSystem {
     this.#operations.die();
     const after = new SimulatedDisk({ ...this.#options, clock: options.clock ?? this.#options.clock });
     after.#capacityBytes = this.#capacityBytes;
+    after.reportIdentity = this.reportIdentity;
     if (powerLoss) {
       const kept = this.#changes.length === 0 ? 0 : this.#random.integer(this.#changes.length + 1);
       for (const change of this.#changes.slice(0, kept)) makeDurable(change);
@@ -215,7 +218,11 @@ export class SimulatedDisk implements FileSystem {
       const node = this.#node(path);
       if (node === undefined) return undefined;
       const isDirectory = node.kind === "folder";
-      return { size: isDirectory ? 4096 : node.content.size, isDirectory, identity: node.identity };
+      return {
+        size: isDirectory ? 4096 : node.content.size,
+        isDirectory,
+        identity: this.reportIdentity(node.identity),
+      };
     });
   }
 

@@ -1,6 +1,7 @@
 /**
  * The fault injector: from time to time it applies one of its configured faults to a simulated cluster.
- * {@link Nemesis.calm} undoes all faults, so that the final checks can run.
+ * {@link Nemesis.calm} undoes all faults, so that the final checks can run, and {@link Nemesis.heal} those of some
+ * members.
  */
 import { damageMetaPage } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
@@ -30,8 +31,8 @@ export class Nemesis {
   readonly #processes: ProcessHarm;
   readonly #operator: OperatorHarm;
   readonly calls: LongCalls;
-  /** The functions that end the faults of sick members. */
-  readonly #cures: Set<() => void> = new Set();
+  /** The functions that end the faults of sick members, with that member. A cut link has none. */
+  readonly #cures: Map<() => void, SimulatedNode | undefined> = new Map();
   #active: boolean;
   /** How often each fault was injected. */
   readonly counts: Map<Fault, number>;
@@ -212,8 +213,9 @@ export class Nemesis {
       () => losePackets(cluster, node),
       () => (other === node ? ignore : cutLink(cluster, node, other)),
     ];
-    const cure = faults[random.integer(faults.length)]!();
-    this.#cures.add(cure);
+    const dice = random.integer(faults.length);
+    const cure = faults[dice]!();
+    this.#cures.set(cure, dice === faults.length - 1 ? undefined : node);
     this.#later(10_000, () => this.#cures.delete(cure) && cure());
   }
 
@@ -321,11 +323,26 @@ export class Nemesis {
     this.#active = false;
   }
 
+  /** Ends the faults of these members and of the links among them. All other faults stay for good. */
+  heal(nodes: readonly SimulatedNode[]): void {
+    this.leave();
+    const { network } = this.#cluster;
+    for (const [cure, node] of this.#cures) if (node !== undefined && nodes.includes(node)) cure();
+    network.healAmong(nodes);
+    this.#links.clear();
+    network.weather.loss = 0;
+    for (const node of nodes) {
+      network.rejoin(node);
+      this.#disks.freeDiskSpace(node);
+      if (node.process.stopped) node.process.continue();
+    }
+  }
+
   /** Ends all faults: heals the network, and resumes or restarts processes. Nodes that no member knows are dropped. */
   calm(): void {
     this.#active = false;
     const { network, nodes } = this.#cluster;
-    for (const cure of this.#cures) cure();
+    for (const cure of this.#cures.keys()) cure();
     this.#cures.clear();
     network.healAll();
     for (const node of nodes) network.rejoin(node);

@@ -108,9 +108,17 @@ export class SimulatedNetwork {
   }
 
   healAll(): void {
-    for (const link of this.#blocked) this.#healedMs.set(link, this.world.now());
-    this.#blocked.clear();
-    this.#rejected.clear();
+    for (const link of this.#blocked) this.#heal(link);
+  }
+
+  /** Restores the links among these members, and no others. */
+  healAmong(nodes: readonly SimulatedNode[]): void {
+    for (const from of nodes) for (const to of nodes) this.#heal(`${from.name}>${to.name}`);
+  }
+
+  #heal(link: string): void {
+    if (this.#blocked.delete(link)) this.#healedMs.set(link, this.world.now());
+    this.#rejected.delete(link);
   }
 
   /** Cuts a member off until it rejoins. */

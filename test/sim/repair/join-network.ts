@@ -20,6 +20,8 @@ export class JoinNetwork {
   readonly #listeners = new WeakMap<ProcessClock, EmptyMember>();
   /** Partitions cut only the peer ports. */
   sparesClientPorts = false;
+  /** Members behind a Kubernetes Service that forwards only to ready pods: nothing reaches them until they serve. */
+  readonly behindService: Set<SimulatedNode> = new Set();
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -97,11 +99,16 @@ export class JoinNetwork {
 
   /** The running members that list this node and reach it. */
   dialers(node: SimulatedNode): SimulatedNode[] {
+    if (this.#isHidden(node)) return [];
     return this.#cluster.alive.filter(
       ({ name, running }) =>
         this.#cluster.network.isOpen(name, node.name) &&
         running!.cluster.members().some(({ peerURLs }) => peerURLs[0] === node.peerUrls[0]),
     );
+  }
+
+  #isHidden(node: SimulatedNode): boolean {
+    return this.behindService.has(node) && node.running?.member.isPublished !== true;
   }
 
   #stateOf(node: SimulatedNode): PeerState {
@@ -131,6 +138,7 @@ export class JoinNetwork {
     return new Promise((resolve, reject) => {
       process.setTimer(TIMEOUT_MS, () => reject(new Error("timed out")));
       network.carry(from, target.name, 0, () => {
+        if (this.#isHidden(target)) return;
         const response = handle(target);
         const reply = (): void => network.carry(target.name, from, 0, () => process.nextTurn(() => resolve(response)));
         response.then(reply, reply);

@@ -1,0 +1,147 @@
+/**
+ * A cluster whose members run the real start loop under a supervisor, which restarts any process that exits. It also
+ * records what has really happened to each member, which the members themselves can only infer.
+ */
+import { damageOf } from "../../../src/base/errors/damage-error.ts";
+import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
+import { LostEntriesError } from "../../../src/core/raft/lost-entries-error.ts";
+import { sleep } from "../../../src/io/clock.ts";
+import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
+import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
+import type { RunningMember } from "../../../src/server/start/running-member.ts";
+import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
+import { isDiskError } from "../cluster.ts";
+import type { SimulatedNode } from "../node.ts";
+import { RepairCluster } from "../repair/repair-cluster.ts";
+
+const RESTART_MS = 3000;
+const POLL_MS = 50;
+
+/** The state of one member's machine. */
+export class Machine {
+  /** A process has been started, and has not exited. */
+  isStarted = false;
+  /** An operator works on the member. */
+  isBusy = false;
+  /** The operator keeps the member stopped. */
+  isHeld = false;
+  /** The member is never started again. */
+  isGone = false;
+  hasServed = false;
+  /** The member served in its last run, and that run ended with a graceful stop on a working disk. */
+  hasStoppedCleanly = false;
+  /**
+   * What was done to the member's files since it last served. `moved`: they were copied whole. `outdated`: an earlier
+   * copy was put back, so they may lack acknowledged writes.
+   */
+  files: "own" | "moved" | "outdated" = "own";
+  hasCreationTimes = true;
+  /** The file system gives its files other inode numbers after each power loss. */
+  renumbers = false;
+  mounts = 0;
+  /** The operator's steps, for the report of a failure. */
+  readonly steps: string[] = [];
+  lastExit: Error | undefined = undefined;
+}
+
+export class SupervisedCluster extends RepairCluster {
+  /** The voters after the last membership change that is complete. */
+  voters: SimulatedNode[] = [...this.nodes];
+  /** True while a membership change may be under way. */
+  isChanging = false;
+  readonly #machines = new Map<SimulatedNode, Machine>();
+
+  machine(node: SimulatedNode): Machine {
+    return this.#machines.getOrInsertComputed(node, () => new Machine());
+  }
+
+  /** The voters that can return, and whose files have all that they acknowledged. */
+  get soundVoters(): SimulatedNode[] {
+    return this.voters.filter((node) => !this.machine(node).isGone && this.machine(node).files !== "outdated");
+  }
+
+  /** Whether a majority with every acknowledged write remains if one more voter loses its data. */
+  get canSpareVoter(): boolean {
+    return !this.isChanging && this.soundVoters.length > quorumOf(this.voters.length);
+  }
+
+  serves(node: SimulatedNode): boolean {
+    return node.alive && node.running!.member.isPublished;
+  }
+
+  note(node: string, message: string): void {
+    this.log.add({ atMs: this.world.now(), node: "operator", level: "info", message, fields: { node } });
+  }
+
+  /** Resolves once the condition holds. For work that goes on beside the simulation's main line. */
+  async until(condition: () => boolean): Promise<void> {
+    while (!condition()) await sleep(this.world, POLL_MS);
+  }
+
+  /** Does nothing if the member runs, or must stay down. */
+  override start(node: SimulatedNode): void {
+    const machine = this.machine(node);
+    if (machine.isStarted || machine.isHeld || machine.isGone) return;
+    machine.isStarted = true;
+    machine.hasStoppedCleanly = false;
+    this.mountDisk(node);
+    super.start(node);
+  }
+
+  /** Makes the node's disk report file identities as its machine's file system does. */
+  mountDisk(node: SimulatedNode): void {
+    const machine = this.machine(node);
+    node.disk.reportIdentity = (identity) => {
+      const [inode, time] = identity.split("@");
+      return `${machine.renumbers ? machine.mounts : 0}${inode}@${machine.hasCreationTimes ? time : 0}`;
+    };
+  }
+
+  override crash(node: SimulatedNode, powerLoss: boolean): void {
+    const machine = this.machine(node);
+    if (!machine.isStarted) return;
+    machine.isStarted = false;
+    if (powerLoss) machine.mounts++;
+    super.crash(node, powerLoss);
+    this.world.setTimer(RESTART_MS, () => this.start(node));
+  }
+
+  /** As SIGTERM: the member stops gracefully, and its process exits. */
+  override async stop(node: SimulatedNode): Promise<void> {
+    const { process } = node;
+    let isClean = this.serves(node) && !this.isDiskBlamed(node);
+    await node.stopInProcess().catch((error: unknown) => {
+      this.findings.check(isDiskError(error), () => `${node.name} does not stop: ${String(error)}`);
+      isClean = false;
+    });
+    if (!process.alive) return;
+    this.crash(node, false);
+    this.machine(node).hasStoppedCleanly = isClean;
+  }
+
+  protected override onStarted(node: SimulatedNode, { member }: RunningMember): void {
+    const { process } = node;
+    void member.ready.then(() => {
+      const machine = this.machine(node);
+      if (!process.alive || !member.isPublished) return;
+      machine.hasServed = true;
+      machine.files = "own";
+    });
+  }
+
+  protected override onExit(node: SimulatedNode, reason: unknown): void {
+    const { process } = node;
+    const machine = this.machine(node);
+    const isRemoval = reason instanceof MemberRemovedError || reason instanceof RecordedRemovalError;
+    // A refusal is no fault by itself. It becomes one if it keeps a healed member down.
+    const isRefusal = reason instanceof BootstrapError || reason instanceof LostEntriesError;
+    const isExpected = isRemoval
+      ? this.toBeRemoved.has(node)
+      : isRefusal || isDiskError(reason) || damageOf(reason) !== undefined;
+    this.findings.check(isExpected, () => `${node.name} exits: ${(reason as Error).stack}`);
+    machine.lastExit = reason as Error;
+    machine.isGone ||= isRemoval;
+    this.note(node.name, `sees the exit: ${String(reason)}`);
+    this.world.nextTurn(() => node.process === process && this.crash(node, false));
+  }
+}
