@@ -329,6 +329,7 @@ export class Nemesis {
     const { network } = this.#cluster;
     for (const [cure, node] of this.#cures) if (node !== undefined && nodes.includes(node)) cure();
     network.healAmong(nodes);
+    network.onVote = undefined;
     this.#links.clear();
     network.weather.loss = 0;
     for (const node of nodes) {
