@@ -18,8 +18,11 @@ import { WatchClient } from "../watch-client.ts";
 import { Operator, STEPS, type Step } from "./operator.ts";
 import { awaitProgress } from "./progress.ts";
 import { SupervisedCluster } from "./supervised-cluster.ts";
+import { vouchWhereUndecidable } from "./vouching.ts";
 
-const PROGRESS_MS = 90_000;
+const PROGRESS_MS = 60_000;
+/** How long the operator waits before looking for the command that vouches for a member. */
+const PATIENCE_MS = 10_000;
 /** The operator makes the membership changes here, so that the majority is known. */
 const MEMBERSHIP_FAULTS: readonly Fault[] = ["members", "replace"];
 
@@ -38,6 +41,8 @@ export interface LivenessResult {
   readonly steps: number;
   /** Members that were not healed. */
   readonly frozen: number;
+  /** Members for which the operator had to vouch. */
+  readonly vouched: number;
 }
 
 /** Rejects with SimulationFailure. */
@@ -70,7 +75,12 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     for (const node of frozen) freeze(cluster, node);
     cluster.note(names(healed), "heals only these members");
     nemesis.heal(healed);
-    const missing = await awaitProgress(cluster, voters, PROGRESS_MS);
+    let [missing, vouched] = [voters, 0];
+    for (const endMs = cluster.world.now() + PROGRESS_MS; cluster.world.now() < endMs;) {
+      missing = await awaitProgress(cluster, voters, PATIENCE_MS);
+      if (missing.length === 0) break;
+      vouched += await vouchWhereUndecidable(cluster, healed);
+    }
     if (missing.length > 0)
       throw new Violation(
         `${names(healed)} were healed, but ${names(missing)} served nothing in ${PROGRESS_MS} ms\n${report(cluster)}`,
@@ -82,6 +92,7 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
       crashes: cluster.crashes,
       steps: cluster.nodes.reduce((sum, node) => sum + cluster.machine(node).steps.length, 0),
       frozen: frozen.length,
+      vouched,
     };
   });
 }

@@ -141,7 +141,9 @@ export class Operator {
   }
 
   async #install(node: SimulatedNode, files: Image): Promise<void> {
-    node.wipe();
+    const { hasPower } = node;
+    node.swapDisk();
+    node.hasPower = hasPower;
     this.#cluster.mountDisk(node);
     await install(node.disk, { files });
   }
@@ -181,13 +183,24 @@ export class Operator {
     if (!cluster.serves(node)) return;
     const program = FORMER_PROGRAMS[this.#random.integer(FORMER_PROGRAMS.length)]!;
     const { address } = siteOf(node.running!.member.config);
-    await this.#whileDown(node, `upgrade from ${program}`, () => leaveAs(node.disk, program, address));
+    await this.#whileDown(node, `upgrade from ${program}`, async () => {
+      // No earlier release records its stop.
+      cluster.machine(node).witnesses.clear();
+      await leaveAs(node.disk, program, address);
+    });
   }
 
   async #runEtcd(node: SimulatedNode): Promise<void> {
     if (!this.#cluster.serves(node)) return;
-    await this.#whileDown(node, "change to etcd", () => hideMarkers(node.disk));
+    const machine = this.#cluster.machine(node);
+    await this.#whileDown(node, "change to etcd", async () => {
+      machine.isEtcd = true;
+      await hideMarkers(node.disk);
+    });
     await this.#pause(8000);
-    await this.#whileDown(node, "change from etcd", () => revealMarkers(node.disk));
+    await this.#whileDown(node, "change from etcd", async () => {
+      machine.isEtcd = false;
+      await revealMarkers(node.disk);
+    });
   }
 }

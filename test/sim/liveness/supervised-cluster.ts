@@ -10,7 +10,7 @@ import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
 import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
 import type { RunningMember } from "../../../src/server/start/running-member.ts";
 import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
-import { isDiskError } from "../cluster.ts";
+import { type ClusterOptions, isDiskError } from "../cluster.ts";
 import type { SimulatedNode } from "../node.ts";
 import { RepairCluster } from "../repair/repair-cluster.ts";
 
@@ -31,17 +31,40 @@ export class Machine {
   /** The member served in its last run, and that run ended with a graceful stop on a working disk. */
   hasStoppedCleanly = false;
   /**
-   * What was done to the member's files since it last served. `moved`: they were copied whole. `outdated`: an earlier
-   * copy was put back, so they may lack acknowledged writes.
+   * What was done to the member's files since it last served. `moved`: they were copied whole, or nothing in their
+   * identities is as before. `outdated`: an earlier copy was put back, so they may lack acknowledged writes.
    */
   files: "own" | "moved" | "outdated" = "own";
   hasCreationTimes = true;
   /** The file system gives its files other inode numbers after each power loss. */
   renumbers = false;
   mounts = 0;
+  /** What the file system reported at the last start: the numbering of its inodes, and whether it had creation times. */
+  seen: { readonly numbering: number; readonly hasCreationTimes: boolean } | undefined = undefined;
+  /** The member runs as etcd would, which tells its peers and its next run nothing. */
+  isEtcd = false;
+  /** The peers that have run, and could reach this machine, ever since the member stopped cleanly. */
+  witnesses: Set<SimulatedNode> = new Set();
+  /** The member has printed the command that vouches for it in its present run. */
+  asksForVouching = false;
   /** The operator's steps, for the report of a failure. */
   readonly steps: string[] = [];
   lastExit: Error | undefined = undefined;
+
+  get numbering(): number {
+    return this.renumbers ? this.mounts : 0;
+  }
+
+  /** Records a start. Files keep their identity if their inode numbers or their creation times can be compared. */
+  start(): void {
+    const { seen, numbering, hasCreationTimes } = this;
+    const isSame = seen === undefined || seen.numbering === numbering || (seen.hasCreationTimes && hasCreationTimes);
+    if (!isSame && this.files === "own") this.files = "moved";
+    this.seen = { numbering, hasCreationTimes };
+    this.isStarted = true;
+    this.hasStoppedCleanly = false;
+    this.asksForVouching = false;
+  }
 }
 
 export class SupervisedCluster extends RepairCluster {
@@ -50,6 +73,28 @@ export class SupervisedCluster extends RepairCluster {
   /** True while a membership change may be under way. */
   isChanging = false;
   readonly #machines = new Map<SimulatedNode, Machine>();
+
+  constructor(options: ClusterOptions) {
+    super(options);
+    const add = this.log.add.bind(this.log);
+    this.log.add = (line) => {
+      const node = line.level === "info" ? undefined : this.nodes.find(({ name }) => name === line.node);
+      if (node !== undefined && Object.values(line.fields).some((text) => String(text).includes("etcdutl vouch ")))
+        this.machine(node).asksForVouching = true;
+      add(line);
+    };
+    this.world.setRepeating(POLL_MS, () => {
+      for (const [node, { witnesses }] of this.#machines)
+        for (const peer of witnesses) if (!this.#watches(peer, node)) witnesses.delete(peer);
+    });
+  }
+
+  #watches(peer: SimulatedNode, node: SimulatedNode): boolean {
+    const { network } = this;
+    const isAwake = peer.alive && !peer.process.stopped && !this.machine(peer).isEtcd;
+    const isReliable = network.weather.loss < 0.01 && !network.lossy.has(peer.name) && !network.lossy.has(node.name);
+    return isAwake && isReliable && node.hasPower && network.openSinceMs(peer.name, node.name) !== undefined;
+  }
 
   machine(node: SimulatedNode): Machine {
     return this.#machines.getOrInsertComputed(node, () => new Machine());
@@ -82,8 +127,7 @@ export class SupervisedCluster extends RepairCluster {
   override start(node: SimulatedNode): void {
     const machine = this.machine(node);
     if (machine.isStarted || machine.isHeld || machine.isGone) return;
-    machine.isStarted = true;
-    machine.hasStoppedCleanly = false;
+    machine.start();
     this.mountDisk(node);
     super.start(node);
   }
@@ -93,7 +137,7 @@ export class SupervisedCluster extends RepairCluster {
     const machine = this.machine(node);
     node.disk.reportIdentity = (identity) => {
       const [inode, time] = identity.split("@");
-      return `${machine.renumbers ? machine.mounts : 0}${inode}@${machine.hasCreationTimes ? time : 0}`;
+      return `${machine.numbering}${inode}@${machine.hasCreationTimes ? time : 0}`;
     };
   }
 
@@ -101,6 +145,7 @@ export class SupervisedCluster extends RepairCluster {
     const machine = this.machine(node);
     if (!machine.isStarted) return;
     machine.isStarted = false;
+    machine.witnesses.clear();
     if (powerLoss) machine.mounts++;
     super.crash(node, powerLoss);
     this.world.setTimer(RESTART_MS, () => this.start(node));
@@ -116,7 +161,9 @@ export class SupervisedCluster extends RepairCluster {
     });
     if (!process.alive) return;
     this.crash(node, false);
-    this.machine(node).hasStoppedCleanly = isClean;
+    const machine = this.machine(node);
+    machine.hasStoppedCleanly = isClean;
+    if (isClean && !machine.isEtcd) machine.witnesses = new Set(this.nodes.filter((peer) => this.#watches(peer, node)));
   }
 
   protected override onStarted(node: SimulatedNode, { member }: RunningMember): void {
