@@ -95,6 +95,7 @@ export const LONG = [
   "test/sim/follow/",
   "test/sim/lasting-harm.test.ts",
   "test/sim/lineage-",
+  "test/sim/liveness/",
   "test/sim/long-lists.test.ts",
   "test/sim/lying-disk.test.ts",
   "test/sim/memory-limit.test.ts",

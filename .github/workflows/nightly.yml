@@ -17,6 +17,8 @@ jobs:
           # Each run has new seeds.
           - name: simulator
             command: npm run setup && npm run sim -- --hours 24 --seed "${GITHUB_RUN_NUMBER}00000"
+          - name: simulator's liveness mode
+            command: npm run setup && npm run sim -- --liveness --minutes 60 --keep-going --seed "${GITHUB_RUN_NUMBER}00000"
           - name: etcd and Kubernetes storage
             command: npm run test:etcd
           - name: Kubernetes conformance
