@@ -52,19 +52,19 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     const { random, shared } = cluster;
     // A few kinds at a time reach deeper states than all kinds at once.
     const faults = (Object.keys(FAULTS) as Fault[]).filter((each) => !MEMBERSHIP_FAULTS.includes(each));
-    const steps = (Object.keys(STEPS) as Step[]).filter((step) => step === "outage" || random.chance(0.3));
+    const steps = (Object.keys(STEPS) as Step[]).filter((step) => random.chance(step === "outage" ? 0.7 : 0.35));
     const some = faults.filter((fault) => fault === "compact" || random.chance(0.25));
     const nemesis = new Nemesis(cluster, { random: random.fork(), faults: some, meanMs: 500 + random.integer(4000) });
     const operator = new Operator(cluster, random.fork());
-    const clients = ["c0", "c1"].map((name) => new KvClient(name, shared, random.fork()));
+    const clients = (random.chance(0.2) ? ["c0", "c1"] : ["c0"]).map((name) => new KvClient(name, shared, random.fork()));
     for (const node of cluster.nodes) cluster.machine(node).hasCreationTimes = random.chance(0.8);
     cluster.startAll();
     // Some faults strike during the first start.
     if (random.chance(0.9)) await cluster.require("all members serve", () => cluster.isWhole);
     for (const client of [...clients, new WatchClient("w", shared, random.fork())]) client.start();
     nemesis.start();
-    operator.start(steps, 400 + random.integer(2000));
-    await cluster.run(2000 + random.integer(20_000));
+    if (steps.length > 0) operator.start(steps, 200 + random.integer(1000));
+    await cluster.run(2000 + random.integer(13_000));
     operator.stop();
     // A guard must not depend on other clients' writes to end.
     for (const client of clients) client.stop();

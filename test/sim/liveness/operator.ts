@@ -76,7 +76,7 @@ export class Operator {
     const machine = cluster.machine(node);
     switch (step) {
       case "outage":
-        return this.#whileDown(node, step, () => this.#pause(15_000));
+        return this.#whileDown(node, step, () => this.#pause(10_000));
       case "defragment":
         if (!cluster.serves(node)) return;
         this.#record(node, step);
