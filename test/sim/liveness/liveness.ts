@@ -52,10 +52,10 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     const { random, shared } = cluster;
     // A few kinds at a time reach deeper states than all kinds at once.
     const faults = (Object.keys(FAULTS) as Fault[]).filter((each) => !MEMBERSHIP_FAULTS.includes(each));
-    const steps = (Object.keys(STEPS) as Step[]).filter((step) => random.chance(step === "outage" ? 0.7 : 0.35));
+    const steps = (Object.keys(STEPS) as Step[]).filter((step) => step === "outage" || random.chance(0.35));
     const some = faults.filter((fault) => fault === "compact" || random.chance(0.25));
     const nemesis = new Nemesis(cluster, { random: random.fork(), faults: some, meanMs: 500 + random.integer(4000) });
-    const operator = new Operator(cluster, random.fork());
+    const operator = new Operator(cluster, { random: random.fork(), steps });
     const clients = (random.chance(0.2) ? ["c0", "c1"] : ["c0"]).map((name) => new KvClient(name, shared, random.fork()));
     for (const node of cluster.nodes) cluster.machine(node).hasCreationTimes = random.chance(0.8);
     cluster.startAll();
@@ -63,8 +63,11 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     if (random.chance(0.9)) await cluster.require("all members serve", () => cluster.isWhole);
     for (const client of [...clients, new WatchClient("w", shared, random.fork())]) client.start();
     nemesis.start();
-    if (steps.length > 0) operator.start(steps, 200 + random.integer(1000));
+    operator.start(200 + random.integer(1000));
     await cluster.run(2000 + random.integer(13_000));
+    // A step is most dangerous while its member has not caught up since.
+    for (let left = random.integer(4); left > 0; left--) operator.step();
+    await cluster.run(random.integer(500));
     operator.stop();
     // A guard must not depend on other clients' writes to end.
     for (const client of clients) client.stop();
@@ -102,7 +105,7 @@ function configOf(seed: number): Partial<MemberConfig> {
   const random = new SeededRandom(~seed);
   const variant = variantOf(seed);
   const features = { ...variant.features!, InitialCorruptCheck: random.chance(0.2) };
-  return { ...variant, features, preVote: true, quotaBackendBytes: -1, autoBootstrap: false };
+  return { ...variant, features, preVote: true, quotaBackendBytes: -1, autoBootstrap: random.chance(0.2) };
 }
 
 /**

@@ -29,23 +29,25 @@ export type Step = keyof typeof STEPS;
 export class Operator {
   readonly #cluster: SupervisedCluster;
   readonly #random: SeededRandom;
+  readonly #steps: readonly Step[];
   readonly #members: Reconfiguration;
   /** A file backup of each member, with the voters at that time. */
   readonly #backups = new Map<SimulatedNode, { readonly files: Image; readonly voters: readonly SimulatedNode[] }>();
   #addresses = 0;
   #isActive = false;
 
-  constructor(cluster: SupervisedCluster, random: SeededRandom) {
+  constructor(cluster: SupervisedCluster, { random, steps }: { random: SeededRandom; steps: readonly Step[] }) {
+    this.#steps = steps;
     this.#cluster = cluster;
     this.#random = random;
     this.#members = new Reconfiguration(cluster, random.fork());
   }
 
-  start(steps: readonly Step[], meanMs: number): void {
+  start(meanMs: number): void {
     const next = (): void => {
       this.#cluster.world.setTimer(this.#random.integer(2 * meanMs), () => {
         if (!this.#isActive) return;
-        this.#begin(steps[this.#random.integer(steps.length)]!);
+        this.step();
         next();
       });
     };
@@ -58,8 +60,10 @@ export class Operator {
     this.#isActive = false;
   }
 
-  #begin(step: Step): void {
+  /** Begins a random step on a random member, unless that member is not ready for one. */
+  step(): void {
     const cluster = this.#cluster;
+    const step = this.#steps[this.#random.integer(this.#steps.length)]!;
     const node = cluster.nodes[this.#random.integer(cluster.nodes.length)]!;
     const machine = cluster.machine(node);
     if (machine.isBusy || machine.isGone || !machine.hasServed) return;
