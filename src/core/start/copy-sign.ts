@@ -6,7 +6,8 @@ import type { RecordValues } from "./markers.ts";
 
 /**
  * Compares two space-separated lists of identities, as far as both reach. Creation times decide where the file system
- * has them, because some file systems renumber their inodes at each mount.
+ * has them, because some file systems renumber their inodes at each mount. The same inode with and without a creation
+ * time is one file under two kernels.
  */
 export function copySign(files: {
   readonly recorded: string;
@@ -17,8 +18,9 @@ export function copySign(files: {
   );
   const signs = recorded!.slice(0, present!.length).map(([inode, time = "0"], at) => {
     const [presentInode, presentTime = "0"] = present![at]!;
-    if (time === "0" && presentTime === "0") return inode === presentInode ? undefined : "renumbered";
-    return time === presentTime ? undefined : "created";
+    if (time !== "0" && presentTime !== "0") return time === presentTime ? undefined : "created";
+    if (inode === presentInode) return undefined;
+    return time === presentTime ? "renumbered" : "created";
   });
   return signs.includes("created") ? "created" : signs.find((sign) => sign !== undefined);
 }
