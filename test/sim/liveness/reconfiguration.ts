@@ -54,12 +54,15 @@ export class Reconfiguration {
     cluster.note(node.name, isLearner ? "adds a learner" : "adds a voter");
     cluster.machine(node).isHeld = true;
     const member = createMember({ id, peerURLs: node.peerUrls, isLearner });
-    await this.#repeat(
-      (members) => members.some((each) => each.id === id),
-      (running) => running.cluster.addMember(member),
-    );
-    cluster.machine(node).isHeld = false;
-    cluster.start(node);
+    // The new voter may be needed to elect the next leader, so it is started as soon as any member lists it.
+    const isListed = (members: readonly Member[]): boolean => members.some((each) => each.id === id);
+    void cluster
+      .until(() => cluster.alive.some(({ running }) => isListed(running!.cluster.members())))
+      .then(() => {
+        cluster.machine(node).isHeld = false;
+        cluster.start(node);
+      });
+    await this.#repeat(isListed, (running) => running.cluster.addMember(member));
     await this.#repeat(
       (members) => members.some((each) => each.id === id && !each.isLearner),
       (running) => running.cluster.promoteMember(id, undefined),
