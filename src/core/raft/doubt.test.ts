@@ -45,6 +45,18 @@ test("an applied position beyond the end of the log restricts the node's vote an
   );
 });
 
+test("a voter that sends no vote requests shows by a granted pre-vote that it has no later log", () => {
+  const { doubt, hear } = doubtOf();
+  const respond = (reject: boolean): boolean => {
+    doubt.observe({ ...newMessage(MessageType.MsgPreVoteResp, 1n), from: 3n, reject });
+    return doubt.allows({ index: 10, term: 2 });
+  };
+  hear(2n, 9, 2);
+  assert.equal(respond(false), false, "the response is to no request of this run");
+  doubt.announce();
+  assert.deepEqual([respond(true), respond(false)], [false, true]);
+});
+
 test("no time that passes lets a node in doubt vote", () => {
   const { doubt, tick } = doubtOf();
   tick(1000 * ELECTION_TICKS);

@@ -4,8 +4,8 @@
  *
  * Such a node votes only once it knows the last log position of every other voter, and then only for a candidate whose
  * log is at least as up to date as all of them. It learns those positions from the voters' vote requests. While it may
- * not campaign, it still sends pre-vote requests and ignores the responses, so that other nodes in doubt learn its
- * position.
+ * not campaign, it still sends pre-vote requests, so that other nodes in doubt learn its position. A voter that grants
+ * one has no later log. That is all that a voter can tell which does not know yet that it is one.
  */
 import { type Message, MessageType, newMessage } from "./types.ts";
 
@@ -60,6 +60,8 @@ export class Doubt {
   readonly #node: Node;
   readonly #options: DoubtOptions;
   readonly #positions: Map<bigint, Position>;
+  /** The position in this node's last pre-vote requests. */
+  #announced: Position | undefined = undefined;
   #transferPauseTicks: number;
   #transfers: number;
 
@@ -76,9 +78,12 @@ export class Doubt {
     this.#transferPauseTicks--;
   }
 
-  /** Records the sender's last log position. Call it for every vote or pre-vote request, whatever its term. */
-  observe({ from, index, logTerm }: Message): void {
-    this.#positions.set(from, { index, term: logTerm });
+  /** Records what a message shows of its sender's last log position. Call it for every message, whatever its term. */
+  observe({ type, from, index, logTerm, reject }: Message): void {
+    if (type === MessageType.MsgVote || type === MessageType.MsgPreVote)
+      this.#positions.set(from, { index, term: logTerm });
+    else if (type === MessageType.MsgPreVoteResp && !reject && this.#announced !== undefined)
+      this.#positions.set(from, this.#positions.get(from) ?? this.#announced);
   }
 
   /** Whether this node may vote for a candidate (possibly itself) whose log ends at the given position. */
@@ -98,6 +103,7 @@ export class Doubt {
     const last = { index: node.log.lastIndex(), term: node.log.lastTerm() };
     const { applied } = this.#options;
     const { index, term } = isBefore(last, applied) ? applied : last;
+    this.#announced = { index, term };
     for (const id of this.#otherVoters())
       node.send({ ...newMessage(MessageType.MsgPreVote, id), term: node.term + 1, index, logTerm: term });
   }

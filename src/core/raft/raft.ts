@@ -103,8 +103,7 @@ export class Raft extends RaftState {
    * Returns an error if a proposal was dropped, otherwise undefined.
    */
   step(message: Message): RaftError | undefined {
-    if (this.doubt !== undefined && (message.type === MessageType.MsgVote || message.type === MessageType.MsgPreVote))
-      this.doubt.observe(message);
+    this.doubt?.observe(message);
     if (message.term !== 0 && message.term !== this.term && !this.#admitTerm(message)) return undefined;
     switch (message.type) {
       case MessageType.MsgHup:
