@@ -56,7 +56,9 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     const some = faults.filter((fault) => fault === "compact" || random.chance(0.25));
     const nemesis = new Nemesis(cluster, { random: random.fork(), faults: some, meanMs: 500 + random.integer(4000) });
     const operator = new Operator(cluster, { random: random.fork(), steps });
-    const clients = (random.chance(0.2) ? ["c0", "c1"] : ["c0"]).map((name) => new KvClient(name, shared, random.fork()));
+    const clients = (random.chance(0.2) ? ["c0", "c1"] : ["c0"]).map(
+      (name) => new KvClient(name, shared, random.fork()),
+    );
     for (const node of cluster.nodes) cluster.machine(node).hasCreationTimes = random.chance(0.8);
     cluster.startAll();
     // Some faults strike during the first start.
