@@ -131,13 +131,15 @@ function freeze(cluster: SupervisedCluster, node: SimulatedNode): void {
     machine.isGone = true;
     cluster.crash(node, powerLoss);
   };
-  const fates = Object.entries({
-    "loses its power": () => die(true),
+  const fates = Object.entries<() => void>({
+    "loses its power": (): void => die(true),
     "is killed": () => die(false),
     "is cut off": () => network.isolate(node),
     "hears nobody": () => others.forEach((other) => void network.block(other.name, node.name)),
     "is heard by nobody": () => others.forEach((other) => void network.block(node.name, other.name)),
-    "stays as it is": () => void (machine.isGone ||= !machine.isStarted),
+    "stays as it is": (): void => {
+      machine.isGone ||= !machine.isStarted;
+    },
   });
   const [fate, apply] = fates[random.integer(fates.length)]!;
   machine.steps.push(`${fate} for good`);

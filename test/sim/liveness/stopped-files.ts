@@ -61,7 +61,7 @@ export async function leaveAs(
   if (program === "etcd") return removeMarkers(disk);
   await removeMarkers(disk, { except: "wal-mark" });
   const path = `${MEMBER}/${program === "0.5.0" ? "identity" : "record.json"}`;
-  const identity = async (of: string): Promise<string> => (await disk.stat(of))!.identity;
+  const identity = async (of: string): Promise<string> => (await disk.stat(of))!.identity!;
   await overwrite(disk, path, 0, "cut");
   const files = `${await identity(path)} ${await identity(`${MEMBER}/snap`)}`;
   const claim = { files, database: await identity(`${MEMBER}/snap/db`), address, listedUrls: [] };
