@@ -28,8 +28,9 @@ export type JoinStep =
   | { readonly kind: "wait" | "refuse"; readonly reason: string; readonly conflictId?: bigint };
 
 /**
- * Decides the joiner's next step. `members` must come from a linearizable read, which proves that there is a quorum.
- * Before a removal, the caller must also check `missingQuorum()`.
+ * Decides the joiner's next step. `members` must come from a linearizable read, which proves that there is a quorum,
+ * unless the caller only adopts an ID that `isAwaitedVoter()` allows. Before a removal,
+ * the caller must also check `missingQuorum()`.
  */
 export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
   const conflict = members.find((member) => conflicts(joiner, member));

@@ -25,3 +25,15 @@ export function newcomerVerdict(
   if (peers.some(({ members }) => hasRun(own.memberId, members))) return "known";
   return peers.length + 1 >= quorumOf(otherVoters.length + 1) ? "new" : "unknown";
 }
+
+/**
+ * True if the voters that respond lack only this new member for a quorum, and it can do no harm even if it has lost a
+ * disk unknown to them. That takes an even number of voters: any two quorums then share another member.
+ */
+export function isAwaitedVoter(
+  own: { readonly clusterId: bigint; readonly memberId: bigint },
+  otherVoters: readonly PeerState[],
+): boolean {
+  const running = otherVoters.filter((state) => state.kind === "member" && state.clusterId === own.clusterId);
+  return 2 * running.length === otherVoters.length + 1 && newcomerVerdict(own, otherVoters) === "new";
+}

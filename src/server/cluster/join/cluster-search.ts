@@ -171,7 +171,8 @@ class ClusterSearch implements EmptyMember {
     if (found.kind === "none") return this.#bootstrap(found.peers);
     const { clusterId, members } = found.cluster;
     if (proposal !== undefined && clusterId === plannedId) return { kind: "start", proposal };
-    return this.#join([...new Set(voterEndpoints(members, config.name))], clusterId);
+    const joined = await this.enrollment.completeQuorum({ clusterId, members });
+    return joined ?? this.#join([...new Set(voterEndpoints(members, config.name))], clusterId);
   }
 
   async #bootstrap(peers: ReadonlyMap<string, PeerState>): Promise<EnrollmentResult | SearchResult> {

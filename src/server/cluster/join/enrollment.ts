@@ -5,11 +5,13 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
-import { type Joiner, type JoinStep, joinStep } from "../../../core/membership/join-step.ts";
-import type { Member } from "../../../core/membership/member.ts";
+import { hasSameUrls, type Joiner, type JoinStep, joinStep } from "../../../core/membership/join-step.ts";
+import { isStarted, type Member } from "../../../core/membership/member.ts";
+import { isAwaitedVoter } from "../../../core/membership/newcomer.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import type { InitialCluster } from "../../member/bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../../member/metrics/maintenance-metrics.ts";
+import { probeMembers } from "../repair/peer-search.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { etcdctlWords } from "./printed-commands.ts";
 import { removalRefusal } from "./remaining-quorum.ts";
@@ -83,13 +85,7 @@ export class Enrollment {
         return { kind: "wait", reason: step.reason };
       case "adopt":
         await this.#requireCompatible(members);
-        this.actions.push("join");
-        this.#environment.logger.info("joining the cluster", {
-          reason: "the data directory is empty",
-          "local-member-id": idHex(step.id),
-          "cluster-id": idHex(clusterId),
-        });
-        return { kind: "joined", cluster: { clusterId, members, localId: step.id } };
+        return this.#adopt({ clusterId, members, localId: step.id });
       case "remove": {
         await this.#requireCompatible(members);
         const reason = await removalRefusal(this.#environment, { clusterId, members }, step.id);
@@ -106,6 +102,33 @@ export class Enrollment {
       default:
         return unreachable(step);
     }
+  }
+
+  /**
+   * Joins by the member list of the peer ports, if this member was added as a voter and the others have no quorum
+   * without it. They can then give no linearizable list. Resolves to undefined in any other case.
+   */
+  async completeQuorum({ clusterId, members }: Omit<InitialCluster, "localId">): Promise<EnrollmentResult | undefined> {
+    const environment = this.#environment;
+    const voters = members.filter(({ isLearner }) => !isLearner);
+    const own = voters.find((member) => hasSameUrls({ peerUrls: this.#peerUrls }, member) && !isStarted(member));
+    if (own === undefined) return undefined;
+    const others = voters.filter((member) => member !== own);
+    const states = [...(await probeMembers(environment, others)).values()];
+    if (!isAwaitedVoter({ clusterId, memberId: own.id }, states)) return undefined;
+    if (joinStep(await this.#joiner(), members).kind !== "adopt") return undefined;
+    const isCompatible = await environment.peers.isCompatible(others).catch(() => false);
+    return isCompatible ? this.#adopt({ clusterId, members, localId: own.id }) : undefined;
+  }
+
+  #adopt(cluster: InitialCluster): EnrollmentResult {
+    this.actions.push("join");
+    this.#environment.logger.info("joining the cluster", {
+      reason: "the data directory is empty",
+      "local-member-id": idHex(cluster.localId),
+      "cluster-id": idHex(cluster.clusterId),
+    });
+    return { kind: "joined", cluster };
   }
 
   async #joiner(): Promise<Joiner> {
