@@ -142,6 +142,7 @@ export const DRILLS = [
   "test/real/kubernetes/quota-drill.test.ts",
   "test/real/kubernetes/stalled-disk-drill.test.ts",
   "test/real/kubernetes/undelete-drill.test.ts",
+  "test/real/liveness/liveness-drill.test.ts",
   "test/upgrade/upgrade.test.ts",
 ];
 

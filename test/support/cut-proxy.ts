@@ -37,9 +37,9 @@ export class CutProxy {
     });
   }
 
-  static async start(targetPort: number): Promise<CutProxy> {
+  static async start(targetPort: number, port = 0): Promise<CutProxy> {
     const proxy = new CutProxy(targetPort);
-    await new Promise<void>((resolve) => proxy.#server.listen(0, "127.0.0.1", resolve));
+    await new Promise<void>((resolve) => proxy.#server.listen(port, "127.0.0.1", resolve));
     return proxy;
   }
 

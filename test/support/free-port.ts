@@ -39,7 +39,13 @@ async function* portsOfThisProcess(): AsyncGenerator<number, never> {
 }
 
 const ports = portsOfThisProcess();
+const released: number[] = [];
 
 export async function freePort(): Promise<number> {
-  return (await ports.next()).value;
+  return released.shift() ?? (await ports.next()).value;
+}
+
+/** Allows a port to be allocated again. A long run would otherwise use up all blocks. */
+export function releasePort(port: number): void {
+  released.push(port);
 }

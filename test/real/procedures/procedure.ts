@@ -23,8 +23,11 @@ export class Harm extends Error {
   }
 }
 
+/** A member exited, or did not serve in time. */
+export class Outage extends Error {}
+
 /** A member exited with code 1. */
-export class Refusal extends Error {}
+export class Refusal extends Outage {}
 
 /** Undefined for a run that served the right data. */
 export type Outcome = Error | undefined;

@@ -24,7 +24,12 @@ async function snapshotAndStop(site: Site, machines: readonly [Machine, ...Machi
 }
 
 /** Later flags replace earlier ones. By default the machine becomes a cluster of one. */
-async function restore(etcdutl: readonly string[], file: string, machine: Machine, ...flags: string[]): Promise<void> {
+export async function restore(
+  etcdutl: readonly string[],
+  file: string,
+  machine: Machine,
+  ...flags: string[]
+): Promise<void> {
   const { name, dataDir, peerUrl } = machine;
   const usual = [`--name=${name}`, `--data-dir=${dataDir}`, `--initial-advertise-peer-urls=${peerUrl}`];
   machine.flags = [`--initial-cluster=${clusterOf([machine])}`];

@@ -7,20 +7,29 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { freePort } from "../../support/free-port.ts";
+import { freePort, releasePort } from "../../support/free-port.ts";
+import { starvation } from "../chaos/starvation.ts";
 import { OUR_ETCD, reference, temporaryFolder } from "../reference.ts";
-import { Harm, Refusal } from "./procedure.ts";
+import { Harm, Outage, Refusal } from "./procedure.ts";
 
 export type Kind = "etcd" | "ours";
 
 export interface Machine {
   readonly name: string;
-  readonly dataDir: string;
+  dataDir: string;
   readonly clientUrl: string;
-  readonly peerUrl: string;
+  peerUrl: string;
+  /** Default: the peer URL. */
+  listenPeerUrl?: string;
   /** Given at every start, after the usual ones. */
   flags: readonly string[];
   running: { readonly child: ChildProcess; readonly ended: Promise<void> } | undefined;
+}
+
+interface ListedMember {
+  readonly ID: string;
+  readonly peerURLs: readonly string[];
+  readonly isLearner?: boolean;
 }
 
 export interface StartOptions {
@@ -32,7 +41,7 @@ export interface StartOptions {
 
 /** A timeout that only a failing run reaches. */
 const PATIENCE_MS = 60_000;
-const QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false"];
+const QUICK = ["--heartbeat-interval=50", "--election-timeout=500"];
 
 export const base64 = (text: string): string => Buffer.from(text).toString("base64");
 export const clusterOf = (machines: readonly Machine[]): string =>
@@ -49,11 +58,17 @@ export class Site {
   readonly etcdutl: readonly string[];
   /** The keys that every member must have. A procedure that goes back in time resets it. */
   acknowledged: readonly string[] = [];
+  /** How long {@link insist} tries. Waiting for a CPU extends that, up to six times. */
+  patienceMs: number = PATIENCE_MS;
+  readonly #flags: readonly string[];
   readonly #machines: Machine[] = [];
+  readonly #ports: number[] = [];
   readonly #removeFolder: () => void;
   #written = 0;
 
-  constructor(kind: Kind) {
+  /** Every member starts with `flags`, and with short election timeouts. */
+  constructor(kind: Kind, flags: readonly string[] = ["--strict-reconfig-check=false"]) {
+    this.#flags = [...QUICK, ...flags];
     const { path, remove } = temporaryFolder(`procedure-${kind}`);
     this.folder = path;
     this.#removeFolder = remove;
@@ -62,9 +77,15 @@ export class Site {
     this.etcdutl = kind === "ours" ? [node, join(dirname(etcd), "etcdutl.js")] : [reference("etcdutl")!];
   }
 
+  async freeUrl(): Promise<string> {
+    const port = await freePort();
+    this.#ports.push(port);
+    return `http://127.0.0.1:${port}`;
+  }
+
   async machine(name: string): Promise<Machine> {
-    const clientUrl = `http://127.0.0.1:${await freePort()}`;
-    const peerUrl = `http://127.0.0.1:${await freePort()}`;
+    const clientUrl = await this.freeUrl();
+    const peerUrl = await this.freeUrl();
     const flags = [`--initial-cluster=${name}=${peerUrl}`];
     const machine = { name, dataDir: join(this.folder, name), clientUrl, peerUrl, flags, running: undefined };
     this.#machines.push(machine);
@@ -81,11 +102,11 @@ export class Site {
   }
 
   start(machine: Machine, { flags = [], command = this.server, uid }: StartOptions = {}): void {
-    const { name, dataDir, clientUrl, peerUrl } = machine;
+    const { name, dataDir, clientUrl, peerUrl, listenPeerUrl = peerUrl } = machine;
     const usual = [
-      ...[`--name=${name}`, `--data-dir=${dataDir}`, ...QUICK],
+      ...[`--name=${name}`, `--data-dir=${dataDir}`, ...this.#flags],
       ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
-      ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+      ...[`--listen-peer-urls=${listenPeerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
     ];
     const log = openSync(`${dataDir}.log`, "w");
     const child = spawn(command[0]!, [...command.slice(1), ...usual, ...machine.flags, ...flags], {
@@ -120,20 +141,28 @@ export class Site {
 
   /** Retries the attempt until it succeeds. Gives up at once if a member has exited unexpectedly. */
   async insist<T>(machine: Machine, attempt: () => Promise<T>): Promise<T> {
-    for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(100)) {
+    let starvedMs: (() => number) | undefined;
+    for (const endMs = performance.now() + this.patienceMs; ; await sleep(100)) {
       try {
         return await attempt();
       } catch (error) {
         this.#requireRunning(machine);
-        if (performance.now() > endMs) throw new Error(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
+        starvedMs ??= starvation(this.#machines.map(({ running }) => running?.child.pid));
+        if (performance.now() > endMs + Math.min(starvedMs(), 5 * this.patienceMs))
+          throw new Outage(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
       }
     }
   }
 
   /** Writes a new key, and adds it to {@link acknowledged}. */
-  async write(machine: Machine): Promise<void> {
+  write(machine: Machine): Promise<void> {
+    return this.insist(machine, () => this.writeOnce(machine));
+  }
+
+  /** One attempt to {@link write}. */
+  async writeOnce(machine: Machine): Promise<void> {
     const key = `/k/${this.#written++}`;
-    await this.insist(machine, () => this.call(machine, "kv/put", { key: base64(key), value: base64(key) }));
+    await this.call(machine, "kv/put", { key: base64(key), value: base64(key) });
     this.acknowledged = [...this.acknowledged, key];
   }
 
@@ -160,20 +189,51 @@ export class Site {
   async grow(first: Machine, others: readonly Machine[]): Promise<void> {
     const members = [first];
     for (const machine of others) {
-      const request = { peerURLs: [machine.peerUrl], isLearner: true };
-      type Added = { member: { ID: string } };
-      const { member } = await this.insist(first, () => this.call<Added>(first, "cluster/member/add", request, 20_000));
+      await this.join(members, machine);
       members.push(machine);
-      machine.flags = [`--initial-cluster=${clusterOf(members)}`, "--initial-cluster-state=existing"];
-      this.start(machine);
-      await this.insist(first, () => this.call(first, "cluster/member/promote", { ID: member.ID }, 20_000));
       await this.serve(members);
     }
+  }
+
+  /** Adds an empty machine as a learner, starts it and promotes it. A call that timed out may have had its effect. */
+  async join(members: readonly Machine[], machine: Machine): Promise<void> {
+    const first = members[0]!;
+    await this.insist(first, async () => {
+      if ((await this.listed(first, machine)) !== undefined) return;
+      await this.call(first, "cluster/member/add", { peerURLs: [machine.peerUrl], isLearner: true }, 20_000);
+    });
+    // The new member asks any of the others for the member list.
+    for (const member of members) await this.insist(member, () => this.listed(member, machine));
+    machine.flags = [`--initial-cluster=${clusterOf([...members, machine])}`, "--initial-cluster-state=existing"];
+    this.start(machine);
+    await this.insist(first, async () => {
+      const { ID, isLearner } = (await this.listed(first, machine))!;
+      if (isLearner) await this.call(first, "cluster/member/promote", { ID }, 20_000);
+    });
+  }
+
+  /** The entry with the peer URL of `machine` in the member list, from a linearizable read at `asked`. */
+  async listed(asked: Machine, machine: Machine): Promise<ListedMember | undefined> {
+    const request = { linearizable: true };
+    const { members } = await this.call<{ members: ListedMember[] }>(asked, "cluster/member/list", request);
+    return members.find(({ peerURLs }) => peerURLs.includes(machine.peerUrl));
+  }
+
+  /** The log of the machine's last run. */
+  log({ dataDir }: Machine): string {
+    return readFileSync(`${dataDir}.log`, "utf8");
+  }
+
+  /** The ends of the logs of the members that should be running. */
+  logEnds(): string {
+    const started = this.#machines.filter(({ running }) => running !== undefined);
+    return started.map((machine) => `--- ${machine.name}\n${this.#logEnd(machine)}`).join("");
   }
 
   async close(): Promise<void> {
     await this.stop(this.#machines, "SIGKILL");
     this.#removeFolder();
+    for (const port of this.#ports.splice(0)) releasePort(port);
   }
 
   /**
@@ -185,11 +245,11 @@ export class Site {
       const end = machine.running?.child.exitCode ?? machine.running?.child.signalCode ?? undefined;
       if (end === undefined || (end === 0 && machine !== asked)) continue;
       const message = `${machine.name} exited with ${end}\n${this.#logEnd(machine)}`;
-      throw end === 1 ? new Refusal(message) : new Error(message);
+      throw end === 1 ? new Refusal(message) : new Outage(message);
     }
   }
 
-  #logEnd({ dataDir }: Machine): string {
-    return readFileSync(`${dataDir}.log`, "utf8").slice(-2500);
+  #logEnd(machine: Machine): string {
+    return this.log(machine).slice(-2500);
   }
 }
