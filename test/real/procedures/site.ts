@@ -41,6 +41,7 @@ export interface StartOptions {
 
 /** A timeout that only a failing run reaches. */
 const PATIENCE_MS = 60_000;
+const STARVED_MS_MAX = 300_000;
 const QUICK = ["--heartbeat-interval=50", "--election-timeout=500"];
 
 export const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -58,7 +59,7 @@ export class Site {
   readonly etcdutl: readonly string[];
   /** The keys that every member must have. A procedure that goes back in time resets it. */
   acknowledged: readonly string[] = [];
-  /** How long {@link insist} tries. Waiting for a CPU extends that, up to six times. */
+  /** How long {@link insist} tries. Time in which the members wait for a CPU does not count. */
   patienceMs: number = PATIENCE_MS;
   readonly #flags: readonly string[];
   readonly #machines: Machine[] = [];
@@ -148,8 +149,10 @@ export class Site {
       } catch (error) {
         this.#requireRunning(machine);
         starvedMs ??= starvation(this.#machines.map(({ running }) => running?.child.pid));
-        if (performance.now() > endMs + Math.min(starvedMs(), 5 * this.patienceMs))
-          throw new Outage(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
+        const lateMs = performance.now() - endMs;
+        if (lateMs > starvedMs()) throw new Outage(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
+        if (lateMs > STARVED_MS_MAX)
+          throw new Error(`this machine is too busy to tell whether ${machine.name} serves: ${String(error)}`);
       }
     }
   }
