@@ -29,10 +29,14 @@ export class RevisionLog {
   readonly #now: () => number;
   readonly #revisions: Map<number, Revision>;
   readonly #byKey: Map<string, Change[]>;
+  /** For the first revision of each range that was skipped, the last one. */
+  readonly #gaps: Map<number, number> = new Map();
   /** The newest revision that any member made. */
   newest: number;
   /** Called once for each change, when it is first applied. */
   onChange: ((change: Change, atMs: number) => void) | undefined;
+  /** Whether this member has a reason to raise its revision at a start. */
+  mayRaise: (name: string) => boolean = () => false;
 
   constructor(findings: Findings, now: () => number) {
     this.#findings = findings;
@@ -53,6 +57,14 @@ export class RevisionLog {
       this.#remember(made.changes);
     }
     this.newest = newest;
+  }
+
+  /** Records that the member has raised the revision without any change. */
+  #raised(name: string, revision: number): void {
+    if (revision <= this.newest) return;
+    this.#findings.check(this.mayRaise(name), () => `${name} raised the revision from ${this.newest} to ${revision}`);
+    this.#gaps.set(this.newest + 1, revision);
+    this.newest = revision;
   }
 
   #remember(changes: readonly Change[]): void {
@@ -87,7 +99,10 @@ export class RevisionLog {
     const position = { revision: Math.max(1, store.compactRevision) + 1, subRevision: 0 };
     while (position.revision <= store.revision)
       store.scanEvents(position, store.revision, 1000, { wants: () => true, visit });
-    for (const [revision, events] of made) this.#applied(`the replay of ${name}/${life}`, events, revision);
+    // An empty key marks a raised revision.
+    for (const [revision, events] of made)
+      if (events[0]!.key === "") this.#raised(name, revision);
+      else this.#applied(`the replay of ${name}/${life}`, events, revision);
   }
 
   #applied(who: string, events: readonly WatchEvent[], revision: number): void {
@@ -127,7 +142,7 @@ export class RevisionLog {
   /** Changes of keys with a prefix, in revisions from..to. */
   changesOf(prefix: string, from: number, to: number): Change[] {
     const found: Change[] = [];
-    for (let revision = from; revision <= to; revision++)
+    for (let revision = from; revision <= to; revision = (this.#gaps.get(revision) ?? revision) + 1)
       for (const change of this.changesAt(revision)) if (change.key.startsWith(prefix)) found.push(change);
     return found;
   }

@@ -35,7 +35,7 @@ export interface LivenessOptions {
 
 export interface LivenessResult {
   readonly simulatedMs: number;
-  readonly revisions: number;
+  readonly answered: number;
   readonly crashes: number;
   /** The operator's steps. */
   readonly steps: number;
@@ -93,7 +93,7 @@ export function runLiveness({ seed, members, plant }: LivenessOptions): Promise<
     checkHistory(cluster, 1);
     return {
       simulatedMs: cluster.world.now(),
-      revisions: cluster.revisions.newest,
+      answered: shared.answered,
       crashes: cluster.crashes,
       steps: cluster.nodes.reduce((sum, node) => sum + cluster.machine(node).steps.length, 0),
       frozen: frozen.length,

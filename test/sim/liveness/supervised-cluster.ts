@@ -39,7 +39,7 @@ export class Machine {
   /** The file system gives its files other inode numbers after each power loss. */
   renumbers = false;
   mounts = 0;
-  /** What the file system reported at the last start: the numbering of its inodes, and whether it had creation times. */
+  /** What the file system reported at the last start. */
   seen: { readonly numbering: number; readonly hasCreationTimes: boolean } | undefined = undefined;
   /** The member runs as etcd would, which tells its peers and its next run nothing. */
   isEtcd = false;
@@ -79,10 +79,12 @@ export class SupervisedCluster extends RepairCluster {
     const add = this.log.add.bind(this.log);
     this.log.add = (line) => {
       const node = line.level === "info" ? undefined : this.nodes.find(({ name }) => name === line.node);
-      if (node !== undefined && Object.values(line.fields).some((text) => String(text).includes("etcdutl vouch ")))
+      if (node !== undefined && Object.values(line.fields).some(offersVouching))
         this.machine(node).asksForVouching = true;
       add(line);
     };
+    this.revisions.mayRaise = (name) =>
+      this.voters.every((node) => node.name === name && this.machine(node).files === "moved");
     this.world.setRepeating(POLL_MS, () => {
       for (const [node, { witnesses }] of this.#machines)
         for (const peer of witnesses) if (!this.#watches(peer, node)) witnesses.delete(peer);
@@ -166,8 +168,11 @@ export class SupervisedCluster extends RepairCluster {
     if (isClean && !machine.isEtcd) machine.witnesses = new Set(this.nodes.filter((peer) => this.#watches(peer, node)));
   }
 
-  protected override onStarted(node: SimulatedNode, { member }: RunningMember): void {
+  protected override onStarted(node: SimulatedNode, running: RunningMember): void {
+    const { member } = running;
     const { process } = node;
+    // The only member applies the rest of its WAL and raises its revision when it starts on a copy (ADR 0061).
+    if (this.revisions.mayRaise(node.name)) this.revisions.checkReplayed(node.name, node.lives, running);
     void member.ready.then(() => {
       const machine = this.machine(node);
       if (!process.alive || !member.isPublished) return;
@@ -191,4 +196,8 @@ export class SupervisedCluster extends RepairCluster {
     this.note(node.name, `sees the exit: ${String(reason)}`);
     this.world.nextTurn(() => node.process === process && this.crash(node, false));
   }
+}
+
+function offersVouching(field: unknown): boolean {
+  return typeof field === "string" && field.includes("etcdutl vouch ");
 }
