@@ -115,7 +115,8 @@ export class LogRuns {
   #addSegment(file: File, bytes: Buffer, previousCrc: number | undefined): number | undefined {
     let crc = previousCrc;
     let isAfterZeros = false;
-    for (let at = 0; at + FRAME_LENGTH_BYTES <= bytes.length;) {
+    const end = usedLength(bytes);
+    for (let at = 0; at + FRAME_LENGTH_BYTES <= end;) {
       const frame = frameAt(bytes, at);
       if (frame === undefined) {
         if (bytes.readInt32LE(at) === 0) isAfterZeros = true;
@@ -185,6 +186,15 @@ export class LogRuns {
 
 function endOf({ after, entries }: LogRun): number {
   return after + entries.length;
+}
+
+/** Returns the length without the last blocks of zeros. They make up most of a preallocated segment. */
+function usedLength(bytes: Buffer): number {
+  const zeros = Buffer.alloc(BLOCK_BYTES);
+  let end = Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES;
+  const isZero = (block: Buffer): boolean => block.equals(zeros.subarray(0, block.length));
+  while (end > 0 && isZero(bytes.subarray(end - BLOCK_BYTES, end))) end -= BLOCK_BYTES;
+  return Math.min(end, bytes.length);
 }
 
 /** Reads a whole segment. Blocks that the disk cannot read are left as zeros. */
