@@ -37,6 +37,7 @@ export const LONG = [
   "test/cli/failed-connections.test.ts",
   "test/cli/failed-starts.test.ts",
   "test/cli/default-restore.test.ts",
+  "test/cli/foreign-wal.test.ts",
   "test/cli/one-step-restore.test.ts",
   "test/cli/own-archive-restore.test.ts",
   "test/cli/member-activity.test.ts",

@@ -31,7 +31,7 @@ export async function checkNewMember(
 }
 
 /** Resolves the symbolic links in the part of the path that exists. */
-function resolved(path: string): Promise<string> {
+export function resolved(path: string): Promise<string> {
   const parent = dirname(path);
   return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
 }

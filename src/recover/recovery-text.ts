@@ -57,7 +57,7 @@ function directoryText({ dataDir, members, identity, last, commitIndex, repair }
 
 function archiveText({ history, index, timeMs, state }: ArchiveSource): string {
   const term = state === undefined ? "" : `term ${state.last.term}, `;
-  return `backup archive (history ${history}): ${term}last entry ${index}, ${new Date(timeMs).toISOString()}`;
+  return `backup archive (${history}): ${term}last entry ${index}, ${new Date(timeMs).toISOString()}`;
 }
 
 function risks({ archive, chosen, directories, absentVoters, isComplete }: RecoveryPlan): string[] {

@@ -35,6 +35,7 @@ import { ownerOf } from "../storage/survey/log-survey.ts";
 import { type Survey, surveyDataDir } from "../storage/survey/survey.ts";
 import type { IntactLog } from "../storage/wal/wal-check.ts";
 import { selectSegments } from "../storage/wal/wal-reader.ts";
+import { requireOwnLog } from "./foreign-log.ts";
 import { withAddedMembers } from "./log-members.ts";
 
 export interface StoppedMemberOptions {
@@ -159,6 +160,7 @@ async function readFiles(
   const damage = facts.problem ?? missing;
   // Run the startup checks, which can find that even an intact WAL has lost entries.
   const found = assess(survey, DEFAULT_MODE);
+  await requireOwnLog(survey, found, segmentFiles);
   const isOwnMark = log.owner === undefined || log.owner.memberId === markers.walMark.value?.memberId;
   const mark = isOwnMark && found.log !== "whole" ? markers.walMark.value : undefined;
   const markedIndex = mark === undefined ? 0 : Math.max(mark.heldIndex === LOST ? 0 : mark.heldIndex, mark.doubtIndex);

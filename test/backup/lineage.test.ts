@@ -83,7 +83,7 @@ test("after an empty restart every reader refuses, the suggested command works, 
   const member = ["--name=m", `--initial-cluster=m=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
   const refused = await pasted(["etcdutl", "backup", "restore", url, `--data-dir=${folder}/new`, ...member]);
   assert.deepEqual([refused.code, existsSync(`${folder}/new`)], [1, false]);
-  assert.match(refused.stderr, /until \S+Z \(revision 2\)\n.* in all.*the first history\n.*\n.*\n.*\n.*began empty\n/);
+  assert.match(refused.stderr, /until \S+Z \(revision 2\)\n.* in all.*the first backup\n.*\n.*\n.*\n.*began empty\n/);
   assert.equal((await pasted(commandsIn(refused.stderr)[0]!)).code, 0);
   assert.equal(await live("later", {}, `${folder}/new`), "real");
   const after = await pasted(["etcdctl", "get", "key", "--from", url, "--print-value-only"]);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
 import { openArchive } from "../../src/backup/open-archive.ts";
 import { EtcdClient } from "../../src/client/index.ts";
@@ -93,6 +94,50 @@ test("etcd's form gives three machines one state, and a second time stops where 
   await all((at) => run(...etcdForm(at), ...flags));
   await start();
   await assertRestored(seen);
+});
+
+test("three members never repeat a revision after their data is deleted, whichever commands restore them", async (t) => {
+  const { snapshot, all, use, put, dirOf, stop, start, assertRestored } = await site(t, 3);
+  const restore = (at: number) => ["snapshot", "restore", snapshot, `--member=m${at}`, `--data-dir=${dirOf(at)}`];
+  // The revision follows the clock in whole seconds.
+  const nextSecond = () => setTimeout(1010 - (Date.now() % 1000));
+  const withPrinted = async (): Promise<void> => {
+    await nextSecond();
+    const { stdout } = await etcdutl(...restore(0));
+    for (const [, line] of stdout.matchAll(/^ {2}etcdutl (.*)$/gm)) await run(...line!.split(" "));
+  };
+  const eachByItself = async (): Promise<void> => {
+    for (const at of [0, 1, 2]) await nextSecond().then(() => run(...restore(at)));
+  };
+  for (const restoreAll of [withPrinted, withPrinted, eachByItself]) {
+    const seen = await put("lost");
+    await stop();
+    for (const at of [0, 1, 2]) rmSync(dirOf(at), { recursive: true });
+    await restoreAll();
+    await start();
+    await assertRestored(seen);
+    const revisions = await all((at) => use(async (client) => (await client.delete("none")).header.revision, at));
+    assert.equal(new Set(revisions).size, 1);
+  }
+});
+
+test("after a restore from a snapshot file, no command doubts the backup or speaks of histories", async (t) => {
+  const { folder, archive, put, etcdForm, dirOf, stop, start } = await site(t, 1, true);
+  await untilArchived(archive, await put("lost"));
+  await stop();
+  rmSync(dirOf(0), { recursive: true });
+  await run(...etcdForm(0));
+  await start();
+  await untilArchived(archive, await put("new"));
+  for (const command of [
+    ["etcdutl", "backup", "list", archive],
+    ["etcdutl", "backup", "restore", archive, "--member=m0", `--data-dir=${folder}/again`],
+    ["etcdctl", "get", "key", `--from=${archive}`],
+  ]) {
+    const { code, stdout, stderr } = await pasted(command);
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout + stderr, /warning|histor|lineage|rival/i);
+  }
 });
 
 test("members that start from one snapshot file a second time agree on a revision above the first time's", async (t) => {

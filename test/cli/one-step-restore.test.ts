@@ -84,7 +84,11 @@ async function ownerIn(path: string, walDir = ""): Promise<unknown> {
 /** Runs the printed lines and starts all members. Resolves to the values of `key` and `lock`. */
 async function served(output: string): Promise<(string | undefined)[]> {
   assert.equal(printed(output).length, 2, output);
-  for (const line of printed(output)) await run(...line);
+  for (const line of printed(output)) {
+    const report = await run(...line);
+    assert.match(report, /Member m\d is done/);
+    assert.doesNotMatch(report, /etcdutl|each other/);
+  }
   await all((member) => cluster.startMember(member, { backupUrl: "" }));
   try {
     await using client = connect(2);
@@ -108,8 +112,9 @@ test("backup restore --member rewinds three members, and says what it leaves beh
   mkdirSync(join(dirOf(1), "set-aside/7/member/snap"), { recursive: true });
   writeFileSync(join(dirOf(1), "set-aside/7/member/snap/db"), "no database");
   const again = ["snapshot", "restore", SNAPSHOT, "--member=m1", `--data-dir=${dirOf(1)}`];
-  for (const _attempt of [2, 3]) assert.match(await run(...again), /The revision is now 2000000003,/);
-  assert.match(await refusal(...again, "--bump-revision=1000000000"), /would repeat\n.*--bump-revision=2000000000/);
+  const revisionIn = (text: string): number => Number(/The revision is now (\d+),/.exec(text)![1]);
+  for (const _attempt of [2, 3]) assert.ok(revisionIn(await run(...again)) > revisionIn(output) + 1);
+  assert.match(await refusal(...again, "--bump-revision=1000000000"), /would repeat\n.*--bump-revision=\d{13,}/);
   assert.match(await refusal(...printed(output)[0]!), /has already run after this same restore\n.*is for one use/);
 });
 
@@ -178,6 +183,30 @@ test("a restore stops for an etcd that has waited for the old database's lock, a
   await waiter;
   await database.close();
   assert.deepEqual(readdirSync(path), ["member"]);
+});
+
+test("recover stops for an etcd that has waited for the lock of the directory that it reads and replaces", async () => {
+  const path = oldData("awaited-source");
+  const { environment } = processContext();
+  const database = await environment.fileSystem.open(dataDir(path, "").db, "read");
+  const recovery = refusal("recover", path, "--member=m0", `--data-dir=${path}`, "--yes");
+  const waiter = (async () => {
+    while (!existsSync(join(path, "restore.lock")) || !(await database.lock())) await sleep(environment.clock, 1);
+  })();
+  assert.match(await recovery, /a member still runs here/);
+  await waiter;
+  await database.close();
+  assert.deepEqual(readdirSync(path), ["member"]);
+});
+
+test("a restore fails if an etcd takes the old database just as it is moved", async () => {
+  const path = oldData("raced");
+  const { environment } = processContext();
+  const database = await environment.fileSystem.open(dataDir(path, "").db, "read");
+  const restore = refusal("snapshot", "restore", SNAPSHOT, "--member=m0", `--data-dir=${path}`);
+  while (!existsSync(join(path, "set-aside")) || !(await database.lock())) await sleep(environment.clock, 1);
+  assert.match(await restore, /runs on the old database in "\S+restore-1"/);
+  await database.close();
 });
 
 test("an old --wal-dir is set aside, also by the attempt after an interrupted one", async () => {

@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
+import { pasted } from "../support/pasted.ts";
 import { until } from "../support/until.ts";
 
 test("a printed command restores from the machine's own archive, or says what to copy", async (t) => {
@@ -63,6 +64,10 @@ test("a printed command restores from the machine's own archive, or says what to
 
 const commandsIn = (text: string) => [...text.matchAll(/^ {2}etcdutl (.*)$/gm)].map(([, line]) => line!.split(" "));
 
+/** On its own machine, each member has its archive at the same path. */
+const on = (member: number, words: string[]) =>
+  etcdutl(...words.map((word) => word.replace(/archive-\d$/, `archive-${member}`)));
+
 /** `write` runs only the given members, until each has backed up the value. */
 async function withOwnArchives(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-own-archive-"));
@@ -99,11 +104,11 @@ test("the line that recover prints stops where the member's own archive is newer
   const first = await etcdutl("recover", dirOf(0), "--member=m0", `--data-dir=${dirOf(0)}`, "--yes");
   const [second, third] = commandsIn(first.stdout) as [string[], string[]];
   const refused = await etcdutl(...second);
-  assert.match(refused.stderr, /is newer than the snapshot.*revision 3.*leave out --expect-newest/s);
+  assert.match(refused.stderr, /has later writes.*revision 3.*add --expect-newest=false/s);
   assert.ok(!existsSync(join(dirOf(1), "set-aside")));
   renameSync(archive(2), join(folder, "unmounted"));
-  assert.match((await etcdutl(...third)).stderr, /cannot compare the snapshot with this member's backup/);
-  assert.equal((await etcdutl(...third.filter((word) => word !== "--expect-newest"))).code, 0);
+  assert.match((await etcdutl(...third)).stderr, /cannot read this member's backup/);
+  assert.equal((await etcdutl(...third, "--expect-newest=false")).code, 0);
 
   const again = await etcdutl(...commandsIn(refused.stderr)[0]!, "--yes");
   assert.equal(again.code, 0, again.stderr);
@@ -117,9 +122,6 @@ test("the line that recover prints stops where the member's own archive is newer
 
 test("the line that recover prints finds the newer archive of a member that has lost its directory", async (t) => {
   const { cluster, archive, dirOf, connect, write } = await withOwnArchives(t);
-  /** On its own machine, each member has its archive at the same path. */
-  const on = (member: number, words: string[]) =>
-    etcdutl(...words.map((word) => word.replace(/archive-\d$/, `archive-${member}`)));
   await write([0, 1, 2], "early", 2);
   await write([1, 2], "late", 3);
   for (const path of [dirOf(1), dirOf(2), archive(2)]) rmSync(path, { recursive: true });
@@ -128,7 +130,7 @@ test("the line that recover prints finds the newer archive of a member that has 
   const [second, third] = commandsIn(first.stdout) as [string[], string[]];
   assert.equal((await on(2, third)).code, 0, "a new machine has no archive");
   const refused = await on(1, second);
-  assert.match(refused.stderr, /is newer than the snapshot.*revision 3.*leave out --expect-newest/s);
+  assert.match(refused.stderr, /has later writes.*revision 3.*add --expect-newest=false/s);
 
   const again = await etcdutl(...commandsIn(refused.stderr)[0]!);
   assert.equal(again.code, 0, again.stderr);
@@ -141,4 +143,51 @@ test("the line that recover prints finds the newer archive of a member that has 
     await using client = connect(member);
     assert.equal((await client.get("key"))?.value, "late");
   }
+});
+
+test("a restore that begins on a stale archive stops at the first machine with later writes", async (t) => {
+  const { folder, archive, dirOf, write } = await withOwnArchives(t);
+  const restoreOn = (member: number, url: string, ...flags: string[]) =>
+    etcdutl("backup", "restore", url, `--member=m${member}`, `--data-dir=${dirOf(member)}`, ...flags);
+  const valueOn = async (member: number) =>
+    (await pasted(["etcdctl", "get", "key", `--from=${dirOf(member)}`, "--print-value-only"])).stdout;
+  await write([0, 1, 2], "early", 2);
+  await write([1, 2], "late", 3);
+  rmSync(dirOf(1), { recursive: true });
+  const [second] = commandsIn((await restoreOn(0, archive(0))).stdout) as [string[]];
+  const refused = await on(1, second);
+  assert.match(refused.stderr, /backup at \S+archive-1 has later writes.*revision 3.*add --expect-newest=false/s);
+  assert.equal((await etcdutl(...commandsIn(refused.stderr)[0]!)).code, 0);
+  assert.equal(await valueOn(1), "late\n");
+
+  // Without any newer archive, the member's own data still has the write.
+  rmSync(archive(2), { recursive: true });
+  cpSync(dirOf(2), join(folder, "kept"), { recursive: true });
+  const recovery = ["recover", join(dirOf(0), "set-aside/restore-1"), "--member=m2", `--data-dir=${dirOf(2)}`, "--yes"];
+  assert.match((await etcdutl(...recovery)).stderr, /data in \S+ has later writes/);
+  const { stderr } = await restoreOn(2, archive(0));
+  assert.match(stderr, /data in \S+ has later writes.*add --expect-newest=false/s);
+  assert.equal((await etcdutl(...commandsIn(stderr)[0]!, "--yes")).code, 0);
+  assert.equal(await valueOn(2), "late\n");
+  for (const choice of ["--expect-newest=false", "--to-revision=2"]) {
+    rmSync(dirOf(2), { recursive: true });
+    cpSync(join(folder, "kept"), dirOf(2), { recursive: true });
+    assert.doesNotMatch((await restoreOn(2, archive(0), choice)).stdout, /--expect-newest/);
+    assert.equal(await valueOn(2), "early\n");
+  }
+});
+
+test("an election that only the other machines have logged does not stop a restore", async (t) => {
+  const { cluster, archive, dirOf, connect, write } = await withOwnArchives(t);
+  await write([0, 1, 2], "only", 2);
+  await Promise.all([1, 2].map((at) => cluster.startMember(at, { backupUrl: archive(at), backupIntervalMs: 100 })));
+  await using client = connect(1);
+  await client.get("key");
+  const endOf = async (member: number) =>
+    JSON.parse((await etcdutl("backup", "list", archive(member), "-w=json")).stdout).histories.at(-1).end.index;
+  await until(async () => (await endOf(1)) > (await endOf(0)), "the election is uploaded", 60_000);
+  await Promise.all([1, 2].map((member) => cluster.stopMember(member)));
+  const first = await etcdutl("backup", "restore", archive(0), "--member=m0", `--data-dir=${dirOf(0)}`);
+  const { code, stderr } = await on(1, commandsIn(first.stdout)[0]!);
+  assert.equal(code, 0, stderr);
 });

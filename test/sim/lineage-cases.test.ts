@@ -123,7 +123,7 @@ test("--force-new-cluster continues its own history, and warns if the archive ha
   const { history } = await world.write();
   const plan = await planned(world);
   assert.equal(plan.history, history);
-  assert.match(plan.warnings.join(), new RegExp(`nothing records that history ${history} continues ${forced.history}`));
+  assert.match(plan.warnings.join(), new RegExp(`set back after .* the earlier backup ${forced.history} has`));
 });
 
 test("a damaged choice leads to a refusal, not to the state that it had set aside", async () => {

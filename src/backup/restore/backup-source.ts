@@ -3,7 +3,7 @@ import { parseConfChangeContext } from "../../core/membership/conf-change-contex
 import { changesIn } from "../../core/membership/logged-roles.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
-import { ConfChangeType } from "../../proto/generated/raft.ts";
+import { ConfChangeType, type Entry } from "../../proto/generated/raft.ts";
 import { type Archive, orObjectError, type StoredSegment } from "../archive/archive.ts";
 import { ObjectError } from "../archive/envelope.ts";
 import { readLog } from "../archive/log-reader.ts";
@@ -42,16 +42,34 @@ export function archiveBump({ highestRevision, point }: RestorePlan): number {
   return bumpAbove({ latest: point.revision, seen: highestRevision });
 }
 
-/** Skips damaged objects, which may be the very reason for restoring an earlier state. */
 async function readLaterChanges(
   archive: Archive,
-  { history: { id, end } }: RestorePlan,
+  { history }: RestorePlan,
   index: number,
   { onProgress }: ProgressOptions,
 ): Promise<LaterChanges> {
   const removedIds = new Set<bigint>();
   const added: Member[] = [];
-  if (index >= end.index) return { removedIds, added };
+  for await (const entries of readLaterEntries(archive, history, index)) {
+    for (const { type, nodeId, context } of changesIn(entries)) {
+      if (type === ConfChangeType.ConfChangeRemoveNode) removedIds.add(nodeId);
+      else added.push(...[parseConfChangeContext(context)?.member ?? []].flat());
+    }
+    onProgress?.(`looking for later membership changes: entry ${entries.at(-1)!.index} of ${history.end.index}`);
+  }
+  return { removedIds, added: added.filter((member) => !removedIds.has(member.id)) };
+}
+
+/**
+ * Yields a backup history's entries after `index`, in batches that are not empty. Skips damaged objects, which may be
+ * the very reason for restoring an earlier state.
+ */
+export async function* readLaterEntries(
+  archive: Archive,
+  { id, end }: Pick<RestorePlan["history"], "id" | "end">,
+  index: number,
+): AsyncGenerator<Entry[]> {
+  if (index >= end.index) return;
   const isWanted = (stored: StoredSegment): boolean => stored.index > Math.max(index, stored.afterIndex);
   const query = { history: id, from: { index: index + 1, timeMs: 0 }, untilIndex: end.index, isWanted };
   for await (const { stored, read } of readLog(archive, query)) {
@@ -59,12 +77,7 @@ async function readLaterChanges(
     for (const segment of segments instanceof ObjectError ? [] : segments) {
       const decoded = await orObjectError(archive.decodeSegment(segment));
       const entries = decoded instanceof ObjectError ? [] : decoded.entries.filter((entry) => entry.index > index);
-      for (const { type, nodeId, context } of changesIn(entries)) {
-        if (type === ConfChangeType.ConfChangeRemoveNode) removedIds.add(nodeId);
-        else added.push(...[parseConfChangeContext(context)?.member ?? []].flat());
-      }
+      if (entries.length > 0) yield entries;
     }
-    onProgress?.(`looking for later membership changes: entry ${stored.index} of ${end.index}`);
   }
-  return { removedIds, added: added.filter((member) => !removedIds.has(member.id)) };
 }

@@ -101,11 +101,12 @@ export function originTexts({ outlines, links, heads }: Lineage, id: string): st
   const parent = parentOf(outline);
   const texts: string[] = [];
   if (parent !== undefined) texts.push(`restored from ${parent.history} at revision ${parent.revision}`);
-  else if (beganEmpty(outline)) texts.push(outline === outlines[0] ? "the first history" : "began empty");
+  else if (beganEmpty(outline)) texts.push(outline === outlines[0] ? "the first backup" : "began empty");
   const claimants = links.filter((link) => link.history === id && link.relation !== "twin");
   const current = claimants.findLast(({ isInForce }) => isInForce);
-  if (current !== undefined)
-    texts.push(`${current.relation === "rejected" ? "set aside for" : "continued by"} ${current.claimant}`);
+  const verb =
+    current?.relation === "rejected" ? "set aside for" : current?.isUncertain ? "followed by" : "continued by";
+  if (current !== undefined) texts.push(`${verb} ${current.claimant}`);
   else if (heads.includes(id) && claimants.some(({ end }) => end.index < outline.end.index))
     texts.push(`went on after revision ${claimants.at(-1)!.end.revision}, where it had been replaced`);
   return texts;

@@ -5,18 +5,27 @@
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { isStarted } from "../../core/membership/member.ts";
+import { isStarted, type Member } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import { clockRevision } from "../../core/mvcc/clock-revision.ts";
 import { withClosing } from "../../io/closing.ts";
 import { ReplayedDatabase } from "../../offline/replay/replayed-database.ts";
 import { stateDigest } from "../../offline/replay/state-digest.ts";
-import { clusterFromFlags, type NewCluster } from "../../offline/snapshot/restored-files.ts";
+import { clusterFromFlags, type NewCluster, type RevisionBump } from "../../offline/snapshot/restored-files.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { presentMembers } from "./left-out-members.ts";
 import type { RevisionFacts } from "./new-revision.ts";
-import { type Evidence, interruptedMove, type OldData, readCopies, readOldData } from "./old-data.ts";
+import {
+  type Evidence,
+  interruptedMove,
+  isOfCluster,
+  knowsAnyOf,
+  type OldData,
+  readCopies,
+  readOldData,
+} from "./old-data.ts";
 import type { NamedByFlags, NamedBySource, RestoreSource, SourceFindings } from "./restore-options.ts";
-import { requireSeat, restoredCluster, seatsOf } from "./restored-cluster.ts";
+import { requireSeat, restoredCluster, seatsOf, tokenTimeMs } from "./restored-cluster.ts";
 
 export interface NamedMembers {
   readonly peers: RevisionFacts["peers"];
@@ -24,8 +33,10 @@ export interface NamedMembers {
   readonly peerURLs: readonly string[];
   /** The old data in the member's directories. */
   readonly known: readonly Evidence[];
+  /** The time in the cluster token, which all members end up with. */
+  readonly agreedMs?: number | undefined;
   /** Derives the IDs. Throws ToolError if this cluster must not be written here. */
-  cluster(revisionBump: number): NewCluster;
+  cluster(bump: RevisionBump): NewCluster;
 }
 
 /** Names the members for the source's database at `path`, which it may change. */
@@ -47,22 +58,20 @@ export function namingBySource(
   source: RestoreSource,
 ): MemberNaming {
   const { name, initialClusterToken: token, dropsLeases, expectedState } = options;
+  const agreedMs = tokenTimeMs(token);
   if (options.seats !== undefined) requireSeat(options.seats, { name, listName: "--initial-cluster" });
   return async (path) => {
     const { index, revision, members, removedIds, digest, leases } = await readState(environment, path, dropsLeases);
     if (options.seats === undefined) requireSeat(seatsOf(members), { name, listName: "the source" });
     const interrupted = await interruptedMove(environment, options);
-    const old = await readOldData(environment, interrupted?.moved === "all" ? interrupted.aside : options, index.index);
+    const old = await readOldData(environment, interrupted?.moved === "all" ? interrupted.aside : options, index);
     const known = [...(old === undefined ? [] : [old]), ...(await readCopies(environment, options))];
     const { clusterId } = source;
     const { seats, removed } =
       options.seats === undefined
         ? presentMembers({ members, removedIds, clusterId, later: await source.laterChanges?.() }, known, options)
         : { seats: options.seats, removed: [] };
-    const isSourceCluster =
-      old?.owner !== undefined && clusterId !== undefined
-        ? old.owner.clusterId.toString(16) === clusterId
-        : members.some(({ id }) => id === old?.owner?.memberId || old?.members.some((each) => each.id === id));
+    const isSourceCluster = old !== undefined && isOfCluster(old, { clusterId, members });
     // A replay cannot tell a learner that never started from one that --max-learners refused. Neither has a vote.
     const neverStarted = (options.seats === undefined ? members : []).filter(
       (member) =>
@@ -74,14 +83,17 @@ export function namingBySource(
       peers: seats.length === 1 ? "none" : "told",
       peerURLs: seats.find((seat) => seat.name === name)!.peerURLs,
       known,
-      cluster(revisionBump): NewCluster & SourceFindings & { readonly revision: number } {
+      agreedMs,
+      cluster({ latest, amount }): NewCluster & SourceFindings & { readonly revision: number } {
+        // Machines that restore at different times keep equal member IDs, and agree on one revision at their start.
+        const revisionBump = amount > 0 && latest + amount === clockRevision(agreedMs ?? 0) ? "clock" : amount;
         const cluster = restoredCluster(seats, { name, token, contents: [index, digest, revisionBump, dropsLeases] });
         if (expectedState !== undefined && expectedState !== cluster.state)
           throw new ToolError(`this restore gives the state ${cluster.state}, not ${goQuote(expectedState)}`).withHint(
             "use the same source and flags as on the first machine: a copy of its file or archive, and the line that it " +
               "printed.",
           );
-        if (old !== undefined) requireOwnData(old, cluster, options);
+        if (old !== undefined) requireOwnData(old, cluster, members, options);
         requireFirstUse(known, cluster, options, interrupted === undefined ? old : undefined);
         return { ...cluster, revision, leases, neverStarted, removed, old: old && { ...old, isSourceCluster } };
       },
@@ -107,7 +119,18 @@ async function readState(environment: ToolEnvironment, path: string, dropsLeases
   });
 }
 
-function requireOwnData(old: OldData, { members }: NewCluster, { name, dataDir, walDir }: NamedBySource): void {
+function requireOwnData(
+  old: OldData,
+  { members }: NewCluster,
+  sourceMembers: readonly Member[],
+  { name, dataDir, walDir }: NamedBySource,
+): void {
+  const known = { ...old, members: [...old.members, ...sourceMembers, ...members] };
+  // Without this check, the WAL of the machine's other cluster would be set aside.
+  if (walDir !== "" && old.owner !== undefined && old.hasDatabaseRun && !knowsAnyOf(known, old.loggedIds))
+    throw new ToolError(`${goQuote(walDir)} holds the WAL of another cluster than ${goQuote(dataDir)}`).withHint(
+      `give the --data-dir and --wal-dir of ${goQuote(name)}. If these are right, move that WAL elsewhere.`,
+    );
   // Search the new members too: a --wal-dir may hold the WAL that this same restore wrote for another member.
   const holder = [...old.members, ...members].find(({ id }) => id === old.owner?.memberId)?.name;
   if (holder === undefined || holder === name || !members.some((each) => each.name === holder)) return;

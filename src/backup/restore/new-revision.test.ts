@@ -54,6 +54,13 @@ test("independent members that agreed on a time take their revision from it", ()
   assert.equal(FACTS.latest + amount, clockRevision(NOW_MS - 5));
 });
 
+test("members that are told their revision take it from the token's time, unless the old data is above that", () => {
+  const told = { ...FACTS, peers: "told" as const, agreedMs: NOW_MS };
+  assert.equal(FACTS.latest + chooseBump(told).amount, clockRevision(NOW_MS));
+  const localSeen = clockRevision(NOW_MS) + 5;
+  assert.ok(FACTS.latest + chooseBump({ ...told, localSeen }).amount > localSeen + 1);
+});
+
 test("a requested amount is exact unless the evidence contradicts it, and 0 always is", () => {
   assert.deepEqual(chooseBump({ ...FACTS, requested: 100, localSeen: 105 }), { amount: 100 });
   assert.deepEqual(chooseBump({ ...FACTS, requested: 100, localSeen: 106, peers: "told" }), {

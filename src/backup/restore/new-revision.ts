@@ -23,7 +23,7 @@ export interface RevisionFacts {
    */
   readonly peers: "none" | "told" | "independent";
   readonly nowMs: number;
-  /** A time that all members were given, if there is one. */
+  /** A time that all members are given, or agree on before they start, if there is one. */
   readonly agreedMs?: number | undefined;
 }
 
@@ -56,7 +56,7 @@ function bumpFor({ latest, requested, sourceSeen, localSeen, peers, nowMs, agree
   };
   if (peers === "none")
     return { amount: requested !== undefined && clears(requested, seen) ? requested : byClock(nowMs, seen) };
-  if (requested === undefined && peers === "told") return { amount: enough };
+  if (requested === undefined && peers === "told") return { amount: byClock(agreedMs, seen) };
   // A requested amount is not compared with the source, whose archive may by now hold the restored cluster's writes.
   const amount = requested ?? byClock(agreedMs, sourceSeen);
   return clears(amount, localSeen) ? { amount } : { amount, needed: enough };

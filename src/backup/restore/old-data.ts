@@ -14,11 +14,13 @@ import { dirname, resolve, sep } from "node:path";
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { changesIn } from "../../core/membership/logged-roles.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
+import type { LogPosition } from "../../core/start/facts.ts";
 import { RESTORE_TERM } from "../../core/start/findings.ts";
 import { FORMER_ROOT_FILES } from "../../core/start/former-markers.ts";
 import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
@@ -53,6 +55,10 @@ export interface OldData {
   readonly revision: number | undefined;
   /** True if a member has run on this data and seen an election. False for freshly restored files. */
   readonly hasRun: boolean;
+  /** True if the database is intact, and shows that by itself. */
+  readonly hasDatabaseRun: boolean;
+  /** The IDs of the WAL's owner, and of the members that its entries add or remove. */
+  readonly loggedIds: readonly bigint[];
   /**
    * The index of the last entry after the restored index that may be a write. Meaningful only if the old data and the
    * source share a Raft log.
@@ -60,7 +66,21 @@ export interface OldData {
   readonly laterWriteIndex: number | undefined;
 }
 
-export type Evidence = Omit<OldData, "laterWriteIndex">;
+export type Evidence = Omit<OldData, "laterWriteIndex" | "hasDatabaseRun" | "loggedIds">;
+
+/** True if a database lists one of these IDs as a member, or as a removed one. */
+export function knowsAnyOf(database: Pick<Evidence, "members" | "removedIds">, ids: readonly bigint[]): boolean {
+  return ids.some((id) => database.removedIds.has(id) || database.members.some((member) => member.id === id));
+}
+
+/** True if the old data is from the source's cluster. `clusterId` is hexadecimal, and undefined for a snapshot. */
+export function isOfCluster(
+  old: Evidence,
+  { clusterId, members }: { readonly clusterId: string | undefined; readonly members: readonly Member[] },
+): boolean {
+  if (old.owner !== undefined && clusterId !== undefined) return old.owner.clusterId.toString(16) === clusterId;
+  return members.some(({ id }) => id === old.owner?.memberId || old.members.some((each) => each.id === id));
+}
 
 /**
  * The entries of the data directory to move. Left in place, the two marker files, which record a rejoin and the first
@@ -110,7 +130,7 @@ export async function withOldDataLocked<T>(
 export async function readOldData(
   environment: ToolEnvironment,
   dirs: MemberDirs,
-  restoredIndex: number,
+  restored: LogPosition,
 ): Promise<OldData | undefined> {
   const { fileSystem } = environment;
   const path = databasePath(dirs.dataDir);
@@ -119,15 +139,20 @@ export async function readOldData(
   const database = await orUnreadable(surveyDatabase(environment, path, { isThorough: false }));
   const files = new SegmentFiles(fileSystem);
   return await withClosing(files, async () => {
-    const log = await orUnreadable(LogRuns.read(files, logDir(dirs), { fromIndex: restoredIndex }));
+    const log = await orUnreadable(LogRuns.read(files, logDir(dirs), { fromIndex: restored.index }));
     const entries = log?.runs.flatMap((run) => run.entries) ?? [];
+    const owner = log?.metadata && ownerOf(log.metadata);
+    // Later entries of an earlier term are a deposed leader's, and were never committed.
+    const current = entries.filter(({ term }) => term >= restored.term);
     return {
-      owner: log?.metadata && ownerOf(log.metadata),
+      owner,
+      loggedIds: [...(owner === undefined ? [] : [owner.memberId]), ...changesIn(entries).map(({ nodeId }) => nodeId)],
+      hasDatabaseRun: database?.state === "intact" && database.term > RESTORE_TERM,
       members: database?.members ?? [],
       removedIds: database?.removedIds ?? new Set<bigint>(),
       revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
       hasRun: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0) > RESTORE_TERM,
-      laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
+      laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries: current }, restored.index),
     };
   });
 }
@@ -207,7 +232,7 @@ function orUnreadable<T>(reading: Promise<T>): Promise<T | undefined> {
   );
 }
 
-async function revisionOf({ fileSystem, clock }: ToolEnvironment, path: string): Promise<number> {
+export async function revisionOf({ fileSystem, clock }: ToolEnvironment, path: string): Promise<number> {
   const revisions = new StoredRevisions();
   const visit: EntryVisitor = (bucket, entry) => void (bucket === Bucket.Key && revisions.add(entry));
   const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit });

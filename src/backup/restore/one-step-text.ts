@@ -36,14 +36,17 @@ export function oneStepLines(restored: Result, options: NamedBySource, source: S
   const commands = otherCommands(restored, options, source);
   const needed = [...(source.file === undefined ? [] : [source.file]), ...(source.keyFiles ?? [])];
   const copy = needed.length === 0 ? "" : `Copy ${needed.join(" and ")} to each other machine. `;
+  const start = "start all members with their usual flags or configuration files.";
   const next =
-    commands.length === 0
+    members.length === 1
       ? ["Start the member with its usual flags or configuration file."]
-      : [
-          wrappedText(`${copy}Restore each other member with its line, after checking the directories in it:`),
-          ...commands.map((command) => `  ${shellCommand(command)}`),
-          "Then start all members with their usual flags or configuration files. They serve once a majority runs.",
-        ];
+      : commands.length === 0
+        ? [wrappedText(`Member ${local.name} is done. When every other machine is done too, ${start}`)]
+        : [
+            wrappedText(`${copy}Restore each other member with its command, after checking the directories in it:`),
+            ...commands.map((command) => `  ${shellCommand(command)}`),
+            `Then ${start} They serve once a majority runs.`,
+          ];
   return [
     ...sentences.map((sentence) => wrappedText(sentence)),
     "",
@@ -100,6 +103,8 @@ export function otherCommands(
   { command }: SourceText,
 ): PrintedCommand[] {
   const { dataDir, walDir, initialClusterToken: token, dropsLeases } = options;
+  // This is one of the commands that the first machine has printed.
+  if (options.expectedState !== undefined) return [];
   const seats = removed.length > 0 ? members : options.seats;
   const cluster = seats && initialClusterOf(seats);
   const others = members.map(({ name }) => name).filter((name) => name !== local.name);

@@ -38,13 +38,14 @@ import { databasePath, makeDurableDirectory } from "../../storage/data-dir.ts";
 import { addressesOf, type Origin, saveOrigin } from "../lineage/origin.ts";
 import { type MemberNaming, namingByFlags, namingBySource } from "./member-naming.ts";
 import { chooseBump } from "./new-revision.ts";
+import { requireNewest } from "./newest-state.ts";
 import { logDir, type MemberDirs, readMovedData, setOldDataAside, withOldDataLocked } from "./old-data.ts";
 import type { NamedBySource, Restored, RestoreOptions, RestoreSource, SourceFindings } from "./restore-options.ts";
 
 /** The page cache size while the database is rewritten. It can be small, because the walk reads each page once. */
 const CACHE_BYTES = 32 << 20;
 /** etcd tries a locked database again every 50 ms. */
-const LOCK_WAITER_MS = 150;
+const LOCK_WAITER_MS = 250;
 
 interface Built {
   readonly result: Omit<Restored, "aside">;
@@ -79,13 +80,23 @@ export async function restoreMember(
   await source.check?.();
   const use = async (staging: Staging): Promise<Restored> => {
     const { result, origin, obstacles } = await withOldDataLocked(environment, options, async () => {
-      await source.fill(staging.databasePath);
-      return await build(environment, staging.databasePath, { options, source, naming });
+      const path = staging.databasePath;
+      await source.fill(path);
+      if ("seats" in options && options.newest !== undefined)
+        await requireNewest(environment, options, options.newest, { path, clusterId: source.clusterId });
+      return await build(environment, path, { options, source, naming });
     });
-    const aside = await install(environment, staging, options, result, origin);
+    // An etcd that waits for the lock has the old database open, and would go on with it after the move. Leave the lock
+    // free for a moment, so that it shows itself. In an empty directory, too, a member may have started meanwhile.
+    await source.release?.();
+    if ((await fileSystem.stat(databasePath(dataDir))) !== undefined) await sleep(environment.clock, LOCK_WAITER_MS);
+    const aside = await withOldDataLocked(environment, options, () =>
+      install(environment, staging, options, result, origin),
+    );
     for (const obstacle of obstacles) environment.logger.warn(obstacle);
     const added = aside === undefined ? [] : [joinPath(dataDir, SET_ASIDE_FOLDER)];
     await handOverMember(environment, { dataDir, dataRoot, logRoots, added });
+    if (aside !== undefined) await requireUnused(environment, aside);
     return { ...result, aside };
   };
   return await withStaging(fileSystem, dataDir, { check, use });
@@ -143,9 +154,9 @@ async function build(
       localSeen,
       peers: named.peers,
       nowMs: clock.wallNow(),
-      agreedMs: source.agreedMs,
+      agreedMs: source.agreedMs ?? named.agreedMs,
     });
-    const cluster = named.cluster(amount);
+    const cluster = named.cluster({ latest, amount });
     if (needed !== undefined) throw revisionRefusal(localSeen, needed, options);
     // Every restore without a peer URL stores the default one, so that says nothing about where a cluster runs.
     const origin = source.origin(addressesOf(loadMembers(backend).values()).filter((url) => url !== DEFAULT_PEER_URL));
@@ -169,6 +180,17 @@ function revisionRefusal(seen: number, needed: number, options: RestoreOptions):
   );
 }
 
+/** Throws ToolError if an etcd was started just as the files moved, and has the old database now. */
+async function requireUnused(environment: ToolEnvironment, aside: MemberDirs): Promise<void> {
+  await sleep(environment.clock, LOCK_WAITER_MS);
+  await withOldDataLocked(environment, aside, async () => undefined).catch((error: unknown) => {
+    if (!(error instanceof ToolError)) throw error;
+    throw new ToolError(
+      `a member was started during the restore, and runs on the old database in ${goQuote(aside.dataDir)}`,
+    ).withHint("stop it, and keep it from restarting. Then restore all members again.");
+  });
+}
+
 async function install(
   environment: ToolEnvironment,
   staging: Staging,
@@ -178,10 +200,6 @@ async function install(
 ): Promise<MemberDirs | undefined> {
   const { fileSystem } = environment;
   const { dataDir } = options;
-  // Check the lock again: if the directory was empty, nothing was locked, and a member may have started meanwhile. An
-  // etcd that waits for the lock has the old database open, and would go on with it after the move. Let it show itself.
-  if ((await fileSystem.stat(databasePath(dataDir))) !== undefined) await sleep(environment.clock, LOCK_WAITER_MS);
-  await withOldDataLocked(environment, options, async () => undefined);
   return await staging.whileUnfinished(async (mark) => {
     const aside = "seats" in options ? await setOldDataAside(environment, options, mark) : undefined;
     const snapDir = parentOf(databasePath(dataDir));

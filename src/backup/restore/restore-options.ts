@@ -28,8 +28,32 @@ export interface NamedBySource extends CommonOptions {
   readonly dropsLeases: boolean;
   /** The digest from --expect-state. The restore fails if its state has a different digest. */
   readonly expectedState: string | undefined;
+  /** Set if the restore must fail where this machine has later writes (`newest-state.ts`). */
+  readonly newest?: NewestCheck | undefined;
   /** Builds the command for a new attempt with this value of --initial-cluster. */
   readonly commandWith: (initialCluster: string) => PrintedCommand;
+}
+
+/** An archive, and a backup history of the cluster in it or in another machine's archive at the same URL. */
+export interface BackupPlace {
+  readonly url: string;
+  readonly history: string;
+}
+
+export interface NewestCheck {
+  /**
+   * How to treat the backup that the member's directory names. `required`: it must be readable. `optional`: it is
+   * compared if it is a directory on this machine.
+   */
+  readonly ownBackup: "required" | "optional" | "skipped";
+  /** Further archives to compare, which a new machine may lack. */
+  readonly archives: readonly BackupPlace[];
+  /** The archive and the data directories that the source has read. */
+  readonly readUrl: string | undefined;
+  readonly directories: readonly string[];
+  /** The private key files, and the flags that pass them to a printed command. */
+  readonly identityFiles: readonly string[];
+  readonly keyFlags: readonly string[];
 }
 
 export type RestoreOptions = NamedByFlags | NamedBySource;
@@ -46,6 +70,8 @@ export interface RestoreSource {
   readonly check?: () => Promise<void>;
   /** Writes the source's database, without a checksum, to `path`. */
   readonly fill: (path: string) => Promise<void>;
+  /** Releases the source's locks. Called after `fill`. */
+  readonly release?: () => Promise<void>;
   /** Returns the record of where the data came from, given its members' URLs. Called after `fill`. */
   readonly origin: (addresses: readonly string[]) => Origin | undefined;
   /** The source's cluster ID in hexadecimal. Undefined for a snapshot file, which does not record it. */

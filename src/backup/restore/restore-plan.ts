@@ -184,12 +184,18 @@ function endOf(history: History): Found {
   return { history, period, point, warnings: history.end.index > point.index ? [lost] : [] };
 }
 
+/**
+ * Warns if the cluster went back to revisions that an earlier backup history has too. A restore that raises the
+ * revision was the operator's choice, and repeats none.
+ */
 function uncertaintyWarnings({ histories, lineage }: Catalog, head: string): string[] {
-  const doubted = histories.filter(({ id }) => uncertainAncestors(lineage, head).includes(id));
-  return doubted.map(
-    ({ id, end }) =>
-      `nothing records that history ${head} continues ${id}, which ends at ${pointText(end)}; use --history if you need that one`,
-  );
+  const { first } = lineage.outlines.find(({ id }) => id === head)!;
+  return histories
+    .filter(({ id, end }) => uncertainAncestors(lineage, head).includes(id) && first.revision <= end.revision)
+    .map(
+      ({ id, end }) =>
+        `the cluster was set back after ${pointText(end)}, and may lack writes from before then, which the earlier backup ${id} has`,
+    );
 }
 
 /** Returns the goal's locations in these backup histories. Rejects with ToolError if there is none. */

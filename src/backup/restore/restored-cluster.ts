@@ -91,11 +91,17 @@ export function newToken(unixMs: number, randomHex: string): string {
   );
 }
 
+/** Returns the time in a token from {@link newToken}, or undefined for any other token. */
+export function tokenTimeMs(token: string): number | undefined {
+  return /^[0-9a-f]{16}$/.test(token) ? Number.parseInt(token.slice(0, 8), 16) * 1000 : undefined;
+}
+
 /**
  * Derives the cluster ID. Its high bits are the time from {@link newToken}, so members that settle on the highest ID
  * pick the newest restore attempt.
  */
 function clusterIdFor(digest: string, token: string): bigint {
   const hash = sha1Id(utf8(`${digest} ${token}`));
-  return /^[0-9a-f]{16}$/.test(token) ? (BigInt(`0x${token.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash) : hash;
+  const timeMs = tokenTimeMs(token);
+  return timeMs === undefined ? hash : (BigInt(timeMs / 1000) << 32n) | BigInt.asUintN(32, hash);
 }

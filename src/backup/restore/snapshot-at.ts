@@ -41,6 +41,8 @@ export async function writeSnapshot(
   try {
     const reached = await buildDatabase(environment, archive, plan, partial, options);
     await appendChecksum(fileSystem, partial);
+    // A long replay leaves time for another command to save a file there.
+    if ((await fileSystem.stat(path)) !== undefined) throw new ToolError(`${path} already exists`);
     await fileSystem.rename(partial, path);
     await fileSystem.syncDirectory(parentOf(path));
     return reached;

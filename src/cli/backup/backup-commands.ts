@@ -3,7 +3,7 @@ import type { CommandContext } from "../../offline/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
-import { MEMBER_FLAGS } from "../etcdutl/member-flags.ts";
+import { MEMBER_FLAGS, USUAL_BACKUP_FLAGS } from "../etcdutl/member-flags.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
 import { ARCHIVE_FLAGS, MOMENT_FORMS } from "./archive-flags.ts";
 
@@ -67,6 +67,7 @@ for each other member is printed. With --output it only writes a snapshot file, 
     flags: [
       ...RESTORE_FLAGS.map((flag) => ({ ...flag, ...RESTORE_CHANGES[flag.name] })),
       ...MEMBER_FLAGS,
+      ...USUAL_BACKUP_FLAGS,
       {
         name: "to-time",
         aliases: ["at"],

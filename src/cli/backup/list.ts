@@ -51,7 +51,7 @@ function lineageLines(lineage: Lineage, id: string): string[] {
   if (lineage.outlines.length < 2) return [];
   const role = lineage.heads.length === 1 ? "has the newest state" : "a candidate for the newest state";
   const texts = [...originTexts(lineage, id), ...(lineage.heads.includes(id) ? [role] : [])];
-  return texts.length === 0 ? [] : [`  lineage     ${texts.join("; ")}`];
+  return texts.length === 0 ? [] : [`  status      ${texts.join("; ")}`];
 }
 
 function historyLines(history: TimedHistory): string[] {
@@ -70,7 +70,7 @@ function historyLines(history: TimedHistory): string[] {
       ? periods.map(({ from }, i) => `  snapshot    ${pointText(from)}, ${humanBytes(bases[i]!.bytes)}`)
       : stretches.sort((a, b) => comparePositions(a.from, b.from)).map(({ text }) => text);
   return [
-    `History ${id}`,
+    `Backup ${id}`,
     `  cluster ${clusterId}, ${humanBytes(bytes)}, objects: ${objects}, bases: ${bases.length}, ${encryption}`,
     ...(rows.length > 0 ? rows : ["  nothing is restorable: there is no complete base"]),
     ...firstLines("  the clock went back", clockSteps.map(periodText)),

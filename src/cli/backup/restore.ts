@@ -8,6 +8,7 @@ import { sha256 } from "../../backup/archive/envelope.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { archiveBump, backupSource } from "../../backup/restore/backup-source.ts";
 import { bumpForFile } from "../../backup/restore/new-revision.ts";
+import { isLocalArchive, newestFlags } from "../../backup/restore/newest-state.ts";
 import { oneStepLines, otherCommands, revisionSentence, type SourceText } from "../../backup/restore/one-step-text.ts";
 import { planPrintedCommand, withCopyHint } from "../../backup/restore/own-archive.ts";
 import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
@@ -26,12 +27,12 @@ import type { CommandContext, ToolEnvironment } from "../../offline/tool-environ
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
-import { isOneStep, requestedBump } from "../etcdutl/member-flags.ts";
-import { etcdOptions, oneStepOptions } from "../etcdutl/one-step-options.ts";
+import { expectsNewest, isOneStep, requestedBump, usualBackup } from "../etcdutl/member-flags.ts";
+import { etcdOptions, identityFlags, newestCheck, oneStepOptions } from "../etcdutl/one-step-options.ts";
 import { copyToStdout, TERMINAL_OUTPUT_ERROR } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
-import { csvField, repeatedCommand, withHistoryCommands } from "./history-commands.ts";
+import { repeatedCommand, withHistoryCommands } from "./history-commands.ts";
 
 const REPEATED_RESTORE_ADVICE =
   "If this state was restored and started before, restore all members again with a new --initial-cluster-token. " +
@@ -152,15 +153,23 @@ async function toFile(
 async function toMember(request: Request): Promise<Outcome> {
   const { environment, archive, url, flags, target, onProgress } = request;
   const plan = await (flags.changed("expect-state") ? planPrintedCommand : listAndPlan)(archive, target, onProgress);
-  const options = oneStepOptions(request.invocation, request.fixed);
+  const read = { url, history: target.history ?? plan.history.id };
+  // A printed command may run on a machine that has its own archive at this URL.
+  const archives = [...(flags.changed("expect-state") && isLocalArchive(url) ? [read] : []), ...usualBackup(flags)];
+  const hasTarget = Object.values(target).some((value) => value !== undefined);
+  const newest = expectsNewest(flags, !hasTarget)
+    ? newestCheck(flags, { ownBackup: "optional", archives, readUrl: url })
+    : undefined;
+  const options = { ...oneStepOptions(request.invocation, request.fixed), newest };
   const backup = backupSource(environment, archive, plan, { onProgress });
   const restored = await restoreMember(withWarningsOnly(environment), options, backup);
   const { revisionBump, newRevision } = restored;
   const reached = backup.reached();
   const same = [
-    ...flags.list("identity").map((path) => `--identity=${csvField(resolve(path))}`),
+    ...identityFlags(flags.list("identity")),
     `--history=${reached.history}`,
     target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`,
+    ...(newest === undefined ? [] : newestFlags({ url, history: reached.history })),
   ];
   const source: SourceText = {
     state: pointText(reached),
@@ -186,7 +195,7 @@ function laterWrites({ history: { id, end }, origin }: RestorePlan, { revision, 
   const others = origin.sightings.filter(({ history, isDiscarded }) => history !== id && isDiscarded);
   return [
     ...(end.index > index ? [own] : []),
-    ...others.map((other) => `The writes of history ${other.history}, which ends at ${pointText(other.end)}.`),
+    ...others.map((other) => `The writes of the backup ${other.history}, which ends at ${pointText(other.end)}.`),
     `Any writes after ${momentText(end.timeMs)} that never reached the archive. Only the members' old data can tell.`,
   ];
 }

@@ -3,7 +3,7 @@
  * a backup or a recovery. `snapshot restore`, `backup restore` and `recover` share them.
  */
 import { parseHistoryId } from "../../backup/archive/object-names.ts";
-import type { BackupPlace } from "../../backup/restore/own-backup.ts";
+import type { BackupPlace } from "../../backup/restore/restore-options.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
@@ -31,33 +31,38 @@ export const MEMBER_FLAGS: readonly FlagSpec[] = [
     usage: "With --member: refuse unless the result is this state, as printed for the other members",
     isExtension: true,
   },
-];
-
-/** Only `snapshot restore` has these flags. */
-export const EXPECT_NEWEST_FLAGS: readonly FlagSpec[] = [
   {
     name: "expect-newest",
     kind: "bool",
     default: "false",
-    usage: "With --member: refuse if this machine's backup is newer, as printed by recover",
-    isExtension: true,
-  },
-  {
-    name: "usual-backup",
-    kind: "string",
-    default: "",
-    usage: "For --expect-newest: the backup if the data directory names none, as HISTORY@URL",
+    usage: "With --member: refuse if this machine has later writes. On for recover, and for a backup without a target",
     isExtension: true,
   },
 ];
 
-/** Returns the value of --usual-backup. Throws ToolError. */
-export function usualBackup(flags: FlagSet): BackupPlace | undefined {
-  if (!flags.changed("usual-backup")) return undefined;
+/** Only the commands that are printed for the other members have this flag. */
+export const USUAL_BACKUP_FLAGS: readonly FlagSpec[] = [
+  {
+    name: "usual-backup",
+    kind: "string",
+    default: "",
+    usage: "For --expect-newest: the backup that the first machine has read, as HISTORY@URL",
+    isExtension: true,
+  },
+];
+
+/** Returns the value of --expect-newest, or `byDefault` if it is not given. */
+export function expectsNewest(flags: FlagSet, byDefault: boolean): boolean {
+  return flags.changed("expect-newest") ? flags.bool("expect-newest") : byDefault;
+}
+
+/** Returns the value of --usual-backup, as a list of one or none. Throws ToolError. */
+export function usualBackup(flags: FlagSet): BackupPlace[] {
+  if (!flags.changed("usual-backup")) return [];
   const [, history = "", url = ""] = /^([^@]*)@(.+)$/s.exec(flags.text("usual-backup")) ?? [];
   if (parseHistoryId(history) === undefined)
-    throw new ToolError("--usual-backup needs HISTORY@URL, as recover prints it", ExitCode.BadArgs);
-  return { history, url };
+    throw new ToolError("--usual-backup needs HISTORY@URL, as the first machine prints it", ExitCode.BadArgs);
+  return [{ history, url }];
 }
 
 /** True if --member is given. Throws ToolError if the related flags conflict. */

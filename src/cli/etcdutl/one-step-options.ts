@@ -1,12 +1,13 @@
 /** Converts the flags of a restore to its options: with --member, or with etcd's flags. */
 import { randomBytes } from "node:crypto";
-import type { NamedByFlags, NamedBySource } from "../../backup/restore/restore-options.ts";
+import { resolve } from "node:path";
+import type { NamedByFlags, NamedBySource, NewestCheck } from "../../backup/restore/restore-options.ts";
 import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import { repeatedCommand } from "../backup/history-commands.ts";
+import { csvField, repeatedCommand } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { requestedBump } from "./member-flags.ts";
@@ -48,6 +49,17 @@ export function oneStepOptions(invocation: Invocation, fixed: Readonly<Record<st
       return changing`${repeated}`;
     },
   };
+}
+
+/** Returns the options of `newest-state.ts`, with the keys from --identity. */
+export function newestCheck(flags: FlagSet, check: Pick<NewestCheck, "ownBackup"> & Partial<NewestCheck>): NewestCheck {
+  const identityFiles = flags.lookup("identity") === undefined ? [] : flags.list("identity");
+  const keyFlags = identityFlags(identityFiles);
+  return { archives: [], readUrl: undefined, directories: [], identityFiles, keyFlags, ...check };
+}
+
+export function identityFlags(paths: readonly string[]): string[] {
+  return paths.map((path) => `--identity=${csvField(resolve(path))}`);
 }
 
 /** DIVERGES: for an empty --data-dir, as from an unset shell variable, etcdutl restores to the default (ADR 0071). */

@@ -4,11 +4,11 @@
  * saved as a snapshot, from which they restore the same cluster.
  */
 import { resolve } from "node:path";
+import { newestFlags } from "../../backup/restore/newest-state.ts";
 import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
 import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
-import type { NamedBySource } from "../../backup/restore/restore-options.ts";
-import { absoluteArchiveUrl, parseArchiveUrl } from "../../backup/store/archive-url.ts";
+import type { BackupPlace, NamedBySource } from "../../backup/restore/restore-options.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { changing } from "../../base/text/printed-command.ts";
@@ -49,16 +49,28 @@ export async function requireSourceInPlace(
   );
 }
 
-/**
- * Restores the member. Resolves to the recovered revision (before --bump-revision is added) and the report to print.
- * `givenUrl` is --backup-url. An empty one means going on without the backup, which then holds for all machines.
- */
+export interface Recovered {
+  /** The recovered revision, before it is raised. */
+  readonly revision: number;
+  readonly text: string;
+}
+
+export interface RecoveryChoices {
+  /** The value of --backup-url, if it was given. */
+  readonly givenUrl: string | undefined;
+  /** True if the other machines are to check for later writes. */
+  readonly expectsNewest: boolean;
+  /** Unlocks the member's own data directory, if it is one of the sources. */
+  readonly release: () => Promise<void>;
+}
+
+/** Restores the member, and resolves to the report to print. */
 export async function recoverMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
   options: NamedBySource,
-  givenUrl: string | undefined,
-): Promise<{ readonly revision: number; readonly text: string }> {
+  { givenUrl, expectsNewest, release }: RecoveryChoices,
+): Promise<Recovered> {
   const { fileSystem } = environment;
   const file = resolve(options.dataDir, `recovered-${plan.id}.db`);
   const partial = `${file}.part`;
@@ -72,6 +84,7 @@ export async function recoverMember(
         await withClosing(database.file, () => copySnapshot(fileSystem, database, partial));
         await appendChecksum(fileSystem, partial);
       },
+      release,
       checkEntry: entryCheck(plan.chosen.databasePath),
     });
     const { revision } = source.reached();
@@ -82,7 +95,7 @@ export async function recoverMember(
       const owner = await ownerOf(environment, options.dataDir);
       if (owner !== undefined) await handOver(environment, [file], owner);
     }
-    const newest = givenUrl === "" ? [] : ["--expect-newest", ...usualBackupFlag(plan, givenUrl)];
+    const newest = expectsNewest ? newestFlags(usualBackup(plan, givenUrl)) : [];
     const lines = oneStepLines(restored, options, {
       state: `revision ${revision}`,
       leftBehind: ['The writes under "What may be lost" above.'],
@@ -97,11 +110,8 @@ export async function recoverMember(
   }
 }
 
-/** Names the backup for machines that have lost their data directory. A bucket is shared, and was read already. */
-function usualBackupFlag({ archive, directories }: RecoveryPlan, givenUrl: string | undefined): string[] {
+/** Names the backup for machines that have lost their data directory. */
+function usualBackup({ archive, directories }: RecoveryPlan, givenUrl: string | undefined): BackupPlace | undefined {
   const url = directories.find(({ backup }) => backup?.url !== undefined)?.backup?.url ?? givenUrl;
-  if (archive === undefined || url === undefined) return [];
-  const parsed = parseArchiveUrl(url);
-  const isLocal = parsed.ok && parsed.location.kind === "file";
-  return isLocal ? [`--usual-backup=${archive.history}@${absoluteArchiveUrl(url)}`] : [];
+  return archive === undefined || url === undefined ? undefined : { url, history: archive.history };
 }

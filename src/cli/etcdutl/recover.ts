@@ -1,6 +1,6 @@
 /**
  * `etcdutl recover`: builds a new cluster from the data directories of stopped members. These sources stay locked from
- * the moment they are read until the new member is written.
+ * the moment they are read until the new member's database is built.
  */
 
 import { randomUUID } from "node:crypto";
@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { isMissingLocation } from "../../backup/open-archive.ts";
 import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
 import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
-import type { NamedByFlags, RestoreOptions } from "../../backup/restore/restore-options.ts";
+import type { NamedByFlags, NamedBySource, RestoreOptions } from "../../backup/restore/restore-options.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -16,6 +16,7 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
+import { runAllSteps } from "../../io/closing.ts";
 import { saveLossReport } from "../../offline/salvage/loss-report.ts";
 import { type Scratch, withScratch } from "../../offline/salvage/scratch.ts";
 import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
@@ -23,7 +24,7 @@ import { ConflictError } from "../../recover/agreement.ts";
 import { readArchiveSource } from "../../recover/archive-source.ts";
 import { ARCHIVE_NAME, knownLoss, planFromSources, sourceName } from "../../recover/chosen-sources.ts";
 import { requireClusterDown } from "../../recover/live-members.ts";
-import { checkNewMember, recoverySource } from "../../recover/new-member.ts";
+import { checkNewMember, recoverySource, resolved } from "../../recover/new-member.ts";
 import { planRecovery, type RecoveryPlan } from "../../recover/recovery-plan.ts";
 import { nextStepsText, planText } from "../../recover/recovery-text.ts";
 import { openStoppedMember, type StoppedMember } from "../../recover/stopped-member.ts";
@@ -34,9 +35,9 @@ import { givenArchiveFlag, historyOf, withArchive } from "../backup/archive-flag
 import { csvField, repeatedCommand, withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
-import { isOneStep, requestedBump } from "./member-flags.ts";
-import { oneStepOptions } from "./one-step-options.ts";
-import { recoverMember, requireSourceInPlace } from "./recover-member.ts";
+import { expectsNewest, isOneStep, requestedBump } from "./member-flags.ts";
+import { identityFlags, newestCheck, oneStepOptions } from "./one-step-options.ts";
+import { type Recovered, recoverMember, requireSourceInPlace } from "./recover-member.ts";
 import { requireTextOutput } from "./result-output.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
 
@@ -86,7 +87,11 @@ export async function runRecover(commandContext: CommandContext, invocation: Inv
       const plan = await withHistoryCommands(invocation, { url, commandFor }, () =>
         makePlan(environment, directories, url, flags, scratch),
       );
-      await executePlan(commandContext, plan, member, flags);
+      await executePlan(commandContext, plan, member, flags, () =>
+        "seats" in member
+          ? recoverInPlace(environment, plan, member, { flags, directories, url })
+          : recoverAlone(environment, plan, member),
+      );
     } catch (error) {
       throw error instanceof ConflictError ? withCommands(error, invocation, url, directories) : error;
     } finally {
@@ -187,7 +192,9 @@ function narrowedCommand(
   const args = invocation.args.filter(isKept);
   if (args.length === 0) return archiveRestore(flags, url, fixed.history ?? historyOf(flags));
   const walDirs = flags.list("source-wal-dir").filter(isKept).map(absolutePath).map(csvField).join(",");
-  const repeated = repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
+  // Whoever leaves out a directory gives up its writes, also on that directory's machine.
+  const choice = isOneStep(flags) && kept.includes(false) ? { "expect-newest": "false" } : {};
+  const repeated = repeatedCommand({ ...invocation, args }, { ...fixed, ...choice, "source-wal-dir": walDirs }).filter(
     (word) => word !== "--source-wal-dir=" && !word.startsWith("--plan="),
   );
   return changing`${repeated}`;
@@ -199,8 +206,9 @@ function archiveRestore(flags: FlagSet, url: string, history: string | undefined
   const options = [
     ...shared.filter((each) => flags.changed(each)).map((each) => `--${each}=${absoluteValue(each, flags.text(each))}`),
     ...(flags.bool("drop-leases") ? ["--drop-leases"] : []),
+    ...(lone === undefined ? ["--expect-newest=false"] : []),
     ...(history === undefined ? [] : [`--history=${history}`]),
-    ...flags.list("identity").map((path) => `--identity=${csvField(absolutePath(path))}`),
+    ...identityFlags(flags.list("identity")),
     ...(lone === undefined ? [] : [`--initial-cluster=${lone.initialCluster}`]),
   ];
   return changing`etcdutl backup restore ${absoluteArchiveUrl(url)} ${options}`;
@@ -211,6 +219,7 @@ async function executePlan(
   plan: RecoveryPlan,
   member: RestoreOptions,
   flags: FlagSet,
+  write: () => Promise<Recovered>,
 ): Promise<void> {
   await requireClusterDown(environment.clock, plan, flags.list("assume-down"));
   stdout(planText(plan, member));
@@ -228,19 +237,47 @@ async function executePlan(
     stdout(`Nothing was written. To go ahead, repeat the command with: ${consent}--yes --plan=${plan.id}\n`);
     return;
   }
-  const { revision, text } = await ("seats" in member
-    ? recoverMember(environment, plan, member, flags.changed("backup-url") ? flags.text("backup-url") : undefined)
-    : recoverAlone(environment, plan, member));
+  const { revision, text } = await write();
   await saveLossReport(flags.text("salvage-report"), knownLoss(plan, revision));
   if (loss !== plan.chosen.loss) stdout(`Revisions after ${revision} are lost.\n`);
   stdout(text);
+}
+
+async function recoverInPlace(
+  environment: ToolEnvironment,
+  plan: RecoveryPlan,
+  member: NamedBySource,
+  { flags, directories, url }: { flags: FlagSet; directories: readonly StoppedMember[]; url: string },
+): Promise<Recovered> {
+  const givenUrl = flags.changed("backup-url") ? flags.text("backup-url") : undefined;
+  const own: StoppedMember[] = [];
+  const ownPath = await resolved(member.dataDir);
+  for (const each of directories) if ((await resolved(each.dataDir)) === ownPath) own.push(each);
+  // The plan has ranked the sources and their backup. That leaves the member's own directory, unless it is a source.
+  const check = newestCheck(flags, {
+    ownBackup: "skipped",
+    readUrl: url || undefined,
+    directories: flags.changed("source-wal-dir") ? [] : directories.map(({ dataDir }) => resolve(dataDir)),
+  });
+  const newest = own.length === 0 && expectsNewest(flags, true) ? check : undefined;
+  return await recoverMember(
+    environment,
+    plan,
+    { ...member, newest },
+    {
+      givenUrl,
+      // Going on without the backup holds for all machines.
+      expectsNewest: expectsNewest(flags, givenUrl !== ""),
+      release: () => runAllSteps(own.map((each) => () => each.close())),
+    },
+  );
 }
 
 async function recoverAlone(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
   member: NamedByFlags,
-): Promise<{ readonly revision: number; readonly text: string }> {
+): Promise<Recovered> {
   const checkEntry = entryCheck(plan.chosen.databasePath);
   const source = recoverySource(environment, plan);
   await restoreMember(withWarningsOnly(environment), member, { ...source, checkEntry });

@@ -10,7 +10,7 @@ import { type CommandContext, requireFile } from "../../offline/tool-environment
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
-import { EXPECT_NEWEST_FLAGS, MEMBER_FLAGS } from "./member-flags.ts";
+import { MEMBER_FLAGS, USUAL_BACKUP_FLAGS } from "./member-flags.ts";
 import { outputForm, resultText } from "./result-output.ts";
 import { SALVAGE_FLAGS, wantsSalvage } from "./salvage-flags.ts";
 
@@ -154,7 +154,7 @@ function restoreCommand(commandContext: CommandContext, isStream = false): Comma
     use: "restore <filename> --data-dir {output dir} [options]",
     args: { max: Infinity },
     short: "Restores an etcd member snapshot to an etcd directory",
-    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS, ...MEMBER_FLAGS, ...EXPECT_NEWEST_FLAGS],
+    flags: [...RESTORE_FLAGS, ...SALVAGE_FLAGS, ...MEMBER_FLAGS, ...USUAL_BACKUP_FLAGS],
     async run(invocation) {
       if (invocation.args.length !== 1)
         throw new ToolError("snapshot restore requires exactly one argument", ExitCode.BadArgs);

@@ -2,7 +2,6 @@
 import { join, relative, resolve } from "node:path";
 import { isInMember, logDir } from "../../backup/restore/old-data.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
-import { requireNewest } from "../../backup/restore/own-backup.ts";
 import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
 import type { RestoreSource } from "../../backup/restore/restore-options.ts";
 import { snapshotSource } from "../../backup/restore/snapshot-source.ts";
@@ -19,8 +18,8 @@ import { entryCheck } from "../../server/member/entry-check.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
-import { isOneStep, usualBackup } from "./member-flags.ts";
-import { etcdOptions, oneStepOptions } from "./one-step-options.ts";
+import { expectsNewest, isOneStep, usualBackup } from "./member-flags.ts";
+import { etcdOptions, newestCheck, oneStepOptions } from "./one-step-options.ts";
 import { requireTextOutput } from "./result-output.ts";
 import { wantsSalvage } from "./salvage-flags.ts";
 
@@ -89,15 +88,12 @@ async function withMemberFlag(
   const { args, flags } = invocation;
   const path = args[0]!;
   requireTextOutput(flags);
-  const options = oneStepOptions(invocation);
-  const usual = usualBackup(flags);
+  const archives = usualBackup(flags);
+  const newest = expectsNewest(flags, false) ? newestCheck(flags, { ownBackup: "required", archives }) : undefined;
+  const options = { ...oneStepOptions(invocation), newest };
   await requireFile(environment.fileSystem, path);
   environment.ensureHeapForKeys?.(path);
-  const fill = async (target: string): Promise<void> => {
-    await source.fill(target);
-    if (flags.bool("expect-newest")) await requireNewest(environment, options, target, usual);
-  };
-  const restored = await restoreMember(withWarningsOnly(environment), options, { ...source, fill });
+  const restored = await restoreMember(withWarningsOnly(environment), options, source);
   const { aside, revision } = restored;
   const file = resolve(
     aside && isInMember(options, path) ? join(aside.dataDir, relative(options.dataDir, path)) : path,
@@ -105,7 +101,7 @@ async function withMemberFlag(
   const kept = ["skip-hash-check", "salvage", "expect-newest"]
     .filter((name) => flags.bool(name))
     .map((name) => `--${name}`);
-  if (usual !== undefined) kept.push(`--usual-backup=${flags.text("usual-backup")}`);
+  if (archives.length > 0) kept.push(`--usual-backup=${flags.text("usual-backup")}`);
   const lines = oneStepLines(restored, options, {
     state: `revision ${revision} of ${isStream ? "stdin" : path}`,
     leftBehind: ["All writes after the snapshot was saved. The snapshot cannot tell whether there were any."],

@@ -4,6 +4,7 @@
  * DIVERGES: etcd ends with "discovery failed" after nearly every failed start. Our line follows that one.
  */
 
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -15,6 +16,7 @@ import { codeOf, NoInodesError } from "../../io/node/file-error.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import { ListenError } from "../../server/cluster/listeners.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
+import { memberPaths, moveCommand } from "../../server/start/move-advice.ts";
 import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { selfSignedDirectory } from "../../tls/self-signed.ts";
@@ -50,18 +52,14 @@ export function failureAdvice(error: unknown, config: ServerConfig): Advice | un
 export function removalStep(config: ServerConfig): string {
   return (
     `to add it again, first add \`${JOIN}\` to its flags: without that, an empty member may found a second cluster. ` +
-    `Then run ${moveAside(config, "removed")}, and start it`
+    `Then run ${moveCommands(config, "removed")}, and start it`
   );
 }
 
-/**
- * Returns the commands that move the member's data aside. They move `member/` and the WAL, because the data directory
- * itself is often a mount point.
- */
-function moveAside(config: ServerConfig, suffix: string): string {
-  const { member, wal } = dataDir(resolve(config.dataDir), config.walDir && resolve(config.walDir));
-  const paths = config.walDir === "" ? [member] : [wal.replace(/\/+$/, ""), member];
-  return paths.map((path) => inlineCommand(changing`mv ${path} ${path}.${suffix}`)).join(" and ");
+function moveCommands(config: ServerConfig, suffix: string): string {
+  return memberPaths(config)
+    .map((path) => moveCommand(path, suffix, existsSync))
+    .join(" and ");
 }
 
 function tlsAdvice(error: Error, { clientTls, peerTls, dataDir }: ServerConfig): Advice {
@@ -161,7 +159,7 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
     {
       text: /found data inconsistency with peers/,
       cause: "the member's data differs from its peers'",
-      step: `if \`etcdctl doctor\` finds that the others agree and have a quorum, run ${moveAside(config, "damaged")}, and start it with \`${JOIN} --join-replace\``,
+      step: `if \`etcdctl doctor\` finds that the others agree and have a quorum, run ${moveCommands(config, "damaged")}, and start it with \`${JOIN} --join-replace\``,
     },
     {
       text: /^detected disallowed custom content in v2store/,

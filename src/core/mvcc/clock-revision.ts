@@ -11,3 +11,8 @@ export function clockRevision(nowMs: number): number {
   const revision = Math.floor(nowMs - CLOCK.epochMs) * CLOCK.revisionsPerMs;
   return revision > 0 && revision <= CLOCK.max ? revision : 0;
 }
+
+/** Returns the time at which a restore with --member made this cluster ID. Meaningless for any other ID. */
+export function restoreTimeMs(clusterId: bigint): number {
+  return Number(clusterId >> 32n) * 1000;
+}

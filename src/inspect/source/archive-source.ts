@@ -200,7 +200,7 @@ export class ArchiveSource implements Source {
     return this.#context.catalog.lineage.outlines.flatMap((outline) => {
       const parent = this.#timeline.some(({ history }) => history.id === outline.id) ? parentOf(outline) : undefined;
       if (parent?.history !== id || parent.revision >= revision) return [];
-      return `backup history ${id} is read too: a restore left its changes after revision ${parent.revision} behind`;
+      return `the earlier backup ${id} is read too: a restore left its changes after revision ${parent.revision} behind`;
     });
   }
 

@@ -1,5 +1,5 @@
 /** Builds the advice for the operator, with commands to run, that a member logs last when damage has stopped it. */
-import { resolve } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { unreachable } from "../../base/assert.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
@@ -13,6 +13,7 @@ import { dataDir } from "../../storage/data-dir.ts";
 import { type Location, surveyDataDir } from "../../storage/survey/survey.ts";
 import type { ServerConfig } from "../config/config.ts";
 import { redactUrls } from "../config/options/secrets.ts";
+import { memberPaths, moveCommand } from "./move-advice.ts";
 
 type Settings = Pick<
   ServerConfig,
@@ -74,7 +75,7 @@ export async function nextStep(
   // Suggest rebuilding the database from the WAL only if the WAL is complete. The database may be the only evidence
   // that the WAL has lost entries.
   if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
-    return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
+    return `the WAL holds the whole history: run ${await damagedMove(fileSystem, resolve(dirs.db))} and start the member again, which restores the database`;
   const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);
   const clusterCase = asked ?? (voters === "one" ? "alone" : voters);
   const command = (method: RebuildMethod): string => inlineCommand(rebuildCommand(method, config, clusterCase));
@@ -129,25 +130,15 @@ async function stepFor(
  * soon as its directory is empty.
  */
 async function replacementStep(config: Settings, fileSystem: FileSystem): Promise<string> {
-  const { member, wal } = dataDir(config.dataDir, config.walDir);
-  // Move `member` and not the data directory itself, which is often a mount point.
-  const moves = await Promise.all(
-    (config.walDir === "" ? [member] : [member, wal]).map((path) => moveAside(fileSystem, path)),
-  );
+  const moves = await Promise.all(memberPaths(config).map((path) => damagedMove(fileSystem, path)));
   const joinFlags = config.join.length > 0 ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
   const flags = config.autoBootstrap ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
   return `${flags}run ${moves.join(" and ")}, and start it again`;
 }
 
-/**
- * Returns an `mv` command with a target that does not exist yet. Otherwise `mv` would move the directory into one left
- * by an earlier move.
- */
-async function moveAside(fileSystem: FileSystem, given: string): Promise<string> {
-  const path = resolve(given);
-  let target = `${path}.damaged`;
-  for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
-  return inlineCommand(changing`mv ${path} ${target}`);
+async function damagedMove(fileSystem: FileSystem, path: string): Promise<string> {
+  const names = (await fileSystem.list(dirname(path)).catch(unlessFileError)) ?? [];
+  return moveCommand(path, "damaged", (target) => names.includes(basename(target)));
 }
 
 /** Returns the advice for a ForeignDatabaseError. */
@@ -222,10 +213,6 @@ function rebuildCommand(method: RebuildMethod, config: Settings, clusterCase: Cl
     return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`, ...key]} ${target}`;
   if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${key} ${target}`;
   return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;
-}
-
-async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
-  return (await fileSystem.stat(path).catch(unlessFileError)) !== undefined;
 }
 
 /** Ignores a file error. The disk may be failing, and the advice must still be printed. */

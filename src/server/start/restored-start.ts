@@ -23,6 +23,7 @@ import { readWal } from "../../storage/wal/wal-reader.ts";
 import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
 import { probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 import { waitLog } from "../member/wait-log.ts";
+import { adoptRevision } from "./restored-revision.ts";
 
 /**
  * How long a member waits if its cluster ID was derived from the restore's flags, as in etcd. There is no ID to agree
@@ -77,6 +78,7 @@ export async function adoptClusterId(
   await requireUnlocked(environment);
   const read = await readWal(fileSystem, dirs.wal, { index: 0, term: 0 });
   assert(read.ok && log.isRestored && readLog !== undefined, "only a restored log changes its cluster ID");
+  await adoptRevision(environment, { from: log.owner!.clusterId, to: clusterId });
   const directory = `${dirs.wal}/${STAGING_FOLDER}`;
   const name = segmentFileName(0, 0);
   await fileSystem.remove(`${directory}/${name}`);

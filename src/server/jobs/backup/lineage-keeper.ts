@@ -112,12 +112,6 @@ export class LineageKeeper {
     const isUnwritten = member.state.backend.get(Bucket.Key, revisionKey(point.revision, 0))?.length === 0;
     if (note !== undefined)
       await this.#put(history, isUnwritten ? { ...note, restoredRevision: point.revision } : note);
-    const guessed = note?.claims.filter(({ isUncertain }) => isUncertain).map((claim) => claim.history) ?? [];
-    if (guessed.length > 0)
-      member.logger.warn("cannot prove that this cluster continues the earlier backup history; restores will warn", {
-        history,
-        "earlier-histories": guessed,
-      });
     this.#begun = history;
     this.#unconfirmed = history;
     return history;
