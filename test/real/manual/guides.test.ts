@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
-import { codeBlocks } from "../../support/manual.ts";
 import { guide, runShell, serve, skip } from "./shell.ts";
 
 const STOP = "kill $!; wait $! || true";
@@ -35,8 +34,8 @@ test("audit-log.md", { skip }, () => {
 
 test("members.md adds a member, and recover.md rebuilds the cluster", { skip }, () => {
   const [join] = guide("members", "Add a member");
-  const [printed] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
-  const recover = printed!.trim().replaceAll("/var/lib/", "").replace("/mnt/b/etcd", "b.etcd");
+  const [printed] = guide("recover", "Several data directories");
+  const recover = printed!.trim().replace("sudo ", "").replaceAll("/var/lib/", "").replace("/mnt/b/etcd", "b.etcd");
   const output = runShell(
     serve("etcd --name a --data-dir etcd"),
     serve(join!, "127.0.0.1:22379"),

@@ -37,7 +37,7 @@ const greetings = (output: string): number | undefined => output.match(/^greetin
 
 /** The restore commands for member a, whose data directory is the default one here. */
 function restoreCommands(): { archive: string; snapshot: string } {
-  const [archive, snapshot] = guide("restore", "Steps")
+  const [archive, snapshot] = guide("restore")
     .filter((block) => block.includes("--member a"))
     .map((block) =>
       block

@@ -26,7 +26,8 @@ after(async () => {
   folder.remove();
 });
 
-const RESTORE_STEPS = guide("restore", "Steps");
+/** The last step of a restore or a recovery. A busy machine can cause warnings, which exit with 4. */
+const finalCheck = (block: string): string => `${block.trim()} || test $? = 4`;
 const ARCHIVE = "/var/lib/etcd-backup";
 let workstation: Machine;
 let members: Machine[] = [];
@@ -87,19 +88,20 @@ function lineFor({ name }: Machine, printed: string): string {
   return new RegExp(`etcdutl .*--member=${name} .*`).exec(printed)![0];
 }
 
-/** Steps 1 to 6 of the runbook, beginning on a. `adapt` returns the line to run on another machine. */
+/** The steps of restore.md, beginning on a. `adapt` returns the line to run on another machine. */
 function restore(adapt: (member: Machine, line: string) => string = (_member, line) => line): void {
-  const [stop, list, placeKey, fromArchive] = RESTORE_STEPS;
+  const [stop, placeKey, fromArchive, startAgain, check] = guide("restore", "Steps");
   for (const member of members) member.paste(stop!);
-  assert.match(members[0]!.paste(list!), /, encrypted\n/);
+  assert.match(members[0]!.paste(guide("restore", "Targets")[1]!), /, encrypted\n/);
   for (const member of members) {
     member.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
     member.paste(placeKey!);
   }
   const printed = members[0]!.paste(fromArchive!);
-  for (const member of members.slice(1)) member.paste(`sudo ${adapt(member, lineFor(member, printed))}`);
-  for (const member of members)
-    member.paste(RESTORE_STEPS.at(-1)!, "test ! -e /run/backup-key.txt -a ! -e ~/backup-key.txt");
+  for (const member of members.slice(1))
+    assert.match(member.paste(`sudo ${adapt(member, lineFor(member, printed))}`), /Member \w is done/);
+  for (const member of members) member.paste(startAgain!, "test ! -e /run/backup-key.txt -a ! -e ~/backup-key.txt");
+  workstation.paste(finalCheck(check!));
 }
 
 describe("the guides' path under systemd", { skip }, () => {
@@ -236,16 +238,19 @@ describe("the guides' path under systemd", { skip }, () => {
     const [a, ...others] = members as [Machine, ...Machine[]];
     for (const member of others)
       member.paste("sudo systemctl stop etcd; sudo rm -r /var/lib/etcd; sudo systemctl start --no-block etcd");
-    for (const member of members) member.paste(RESTORE_STEPS[0]!);
-    const [plan] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
-    const printed = a.paste(`sudo ${plan!.trim().replace(" /mnt/b/etcd", "")} --yes`);
+    const [stop, plan, startAgain, check] = guide("recover", "Steps");
+    for (const member of members) member.paste(stop!);
+    a.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
+    const [consent] = /--yes --plan=\w+/.exec(a.paste(plan!))!;
+    const printed = a.paste(`${plan!.trim().split("\n").at(-1)} ${consent}`);
     const [file] = /\S+recovered-\w+\.db/.exec(printed)!;
     a.paste(`sudo cat ${file} > ~/recovered.db`);
     for (const member of others) {
       member.receive(a.home("recovered.db"), "recovered.db");
-      member.paste(`sudo ${lineFor(member, printed).replace(file, "~/recovered.db")}`);
+      member.paste(`sudo cp ~/recovered.db ${file}`, `sudo ${lineFor(member, printed)}`);
     }
-    for (const member of members) member.paste(RESTORE_STEPS.at(-1)!);
+    for (const member of members) member.paste(startAgain!, `sudo test ! -e ${file}`);
+    workstation.paste(finalCheck(check!));
     checkCluster();
   });
 
