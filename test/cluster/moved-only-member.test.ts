@@ -25,7 +25,7 @@ test("after a move, the key history can be read, and a watcher and a standby get
   cpSync(`${folder}/old`, `${folder}/new`, { recursive: true });
   source = await startEtcd({ port, dataDir: `${folder}/new` });
   await until(
-    async () => (await copy.maintenance.status()).header.revision > 3,
+    async () => (await copy.maintenance.status()).header!.revision > 3,
     "the standby has the raised revision",
     60_000,
   );
