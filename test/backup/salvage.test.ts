@@ -48,8 +48,9 @@ async function write(
 
 /** The peer URL of an embedded member. `recover` finds nothing listening there. */
 const PEER = "http://127.0.0.1:0";
-const early = await write(fresh(), 0, 40);
-const whole = await write(copy(early), 40, 100);
+const whole = await write(fresh(), 0, 40);
+const early = copy(whole);
+await write(whole, 40, 100);
 const expected = (await contentsOf(whole)).keys;
 const restoredEarly = fresh();
 await etcdutl(
@@ -99,6 +100,12 @@ for (const [harm, inflict] of Object.entries(LOSSLESS))
     assert.deepEqual((await contentsOf(dataDir)).keys, expected);
     assert.match(await recoversAll(dataDir), /No acknowledged write/);
   });
+
+test("the WAL is not replayed across the revision that a copy has raised", async () => {
+  const dataDir = await write(copy(early), 40, 50);
+  rmSync(db(dataDir));
+  assert.match((await recover(dataDir)).stderr, /--salvage/);
+});
 
 test("a hole is filled from a WAL that does not reach back to an empty database", async () => {
   for (const text of ["value-70-", "value-99-"]) {
@@ -172,8 +179,9 @@ test("a WAL is replayed up to its damage, with --salvage", async () => {
 
 test("an older intact directory, or the archive, replaces a damaged database", async () => {
   const backupUrl = `file://${fresh()}`;
-  const older = await write(copy(restoredEarly), 40, 60, { backupUrl });
-  const dataDir = await write(copy(older), 60, 100);
+  const dataDir = await write(copy(restoredEarly), 40, 60, { backupUrl });
+  const older = copy(dataDir);
+  await write(dataDir, 60, 100);
   spoilPages(db(dataDir), "value-20-");
   assert.match(await recoversAll(dataDir, older), /its WAL continues the data of/);
   assert.match(await recoversAll(dataDir, `--backup-url=${backupUrl}`), /continues the data of the backup archive/);

@@ -281,12 +281,19 @@ export class ReplayedDatabase {
     return [...readLeaseRecords(this.backend, KEYS_PER_STEP)].flat().map(({ id }) => id);
   }
 
-  /** Raises the stored revision and marks it compacted, as `snapshot restore` does. Only {@link close} may follow. */
-  bumpRevision(amount: number): void {
+  /** Moves on to an index that no entry has, so that no replay of the Raft log can lead to this state. */
+  skipIndex(term: number): void {
+    this.#index++;
+    this.#term = term;
+    saveConsistentIndex(this.backend, this.#index, term);
+  }
+
+  /** Raises the stored revision, by default compacted as in `snapshot restore`. Only {@link close} may follow. */
+  bumpRevision(amount: number, { compacts }: { compacts: boolean } = { compacts: true }): void {
     const revision = this.revision + amount;
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${this.revision} cannot grow by ${amount}`);
     this.backend.put(Bucket.Key, revisionKey(revision, 0), EMPTY_BYTES);
-    writeScheduledCompact(this.backend, revision);
+    if (compacts) writeScheduledCompact(this.backend, revision);
     this.backend.endBatch();
   }
 

@@ -4,11 +4,7 @@
  *
  * DIVERGES: etcd goes on from the copy's revision.
  */
-import { saveConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { Bucket } from "../../core/mvcc/backend.ts";
 import { clockRevision } from "../../core/mvcc/clock-revision.ts";
-import { writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
-import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { isFaulty } from "../../core/start/facts.ts";
 import { ReplayedDatabase } from "../../offline/replay/replayed-database.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
@@ -33,21 +29,16 @@ export async function raiseRevision({ environment, survey, memory }: Round): Pro
   // Without proof that writes are lost, the directory may only have been moved, and keeps its key history.
   const compacts = markers.rewound.value === true;
   const options = { learnersMax: config.maxLearners, cacheBytes: config.backendCacheBytes };
-  const next = { index: log.lastIndex + 1, term: readLog.contents.hardState!.term };
   let revision = 0;
   await ReplayedDatabase.with(environment, database.path, options, async (replayed) => {
-    const { backend, store } = replayed;
     replayed.setMinLeaseTtl(minLeaseTtlSeconds(config));
     // The only voter commits every entry of its WAL.
     const range = { afterIndex: replayed.index, lastIndex: log.lastIndex };
     for await (const entries of entryBatches(fileSystem, readLog.contents.log, range)) await replayed.apply(entries);
-    revision = Math.max(clockRevision(clock.wallNow()), store.revision + RAISE_MIN);
-    backend.put(Bucket.Key, revisionKey(revision, 0), new Uint8Array(0));
-    if (compacts) writeScheduledCompact(backend, revision);
+    revision = Math.max(clockRevision(clock.wallNow()), replayed.revision + RAISE_MIN);
     // No entry leads to this state. So it gets an index of its own, from which the WAL goes on as from a snapshot.
-    saveConsistentIndex(backend, next.index, next.term);
-    backend.endBatch();
-    await backend.commit();
+    replayed.skipIndex(readLog.contents.hardState!.term);
+    replayed.bumpRevision(revision - replayed.revision, { compacts });
   });
   await continueFromDatabase(
     environment,
