@@ -33,3 +33,9 @@ test("a later run, a silent machine or a late witness shows nothing", () => {
 test("a stop that a clock step has put after the start is not covered", () => {
   assert.equal(isCovered(times(9, REFUSED), 60_000), false);
 });
+
+test("a clock that is a little behind at the start does not hide a move, but one that is far behind does", () => {
+  const seen = { memberId: 7n, fromAgeMs: 3600, toAgeMs: 0 };
+  const isCoveredAt = (fromAgeMs: number): boolean => covers(seen, { memberId: 7n, fromAgeMs, toAgeMs: 1600 });
+  assert.deepEqual([isCoveredAt(900), isCoveredAt(-1000)], [true, false]);
+});

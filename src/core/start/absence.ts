@@ -43,10 +43,14 @@ export class Absences {
   }
 }
 
-/** True if `seen` covers the whole of `own`, which reaches from a member's clean stop to its present start. */
+/**
+ * True if `seen` covers the whole of `own`, which reaches from a member's clean stop to its present start. The stop is
+ * dated by the wall clock, so after a quick move to a machine whose clock is a little behind, it seems the later one.
+ */
 export function covers(seen: Absence, own: Absence): boolean {
-  const isOwn = seen.memberId === own.memberId && own.fromAgeMs >= own.toAgeMs;
-  return isOwn && seen.fromAgeMs >= own.fromAgeMs - BLIND_MS_MAX && seen.toAgeMs <= own.toAgeMs + BLIND_MS_MAX;
+  const isOwn = seen.memberId === own.memberId && own.fromAgeMs >= own.toAgeMs - BLIND_MS_MAX;
+  const stopAgeMs = Math.max(own.fromAgeMs, own.toAgeMs);
+  return isOwn && seen.fromAgeMs >= stopAgeMs - BLIND_MS_MAX && seen.toAgeMs <= own.toAgeMs + BLIND_MS_MAX;
 }
 
 /** Formats absences for an HTTP header, as `ID:FROM:TO` separated by commas. */
