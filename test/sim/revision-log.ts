@@ -96,6 +96,8 @@ export class RevisionLog {
       if (!made.has(event.modRevision)) made.set(event.modRevision, []);
       made.get(event.modRevision)!.push({ ...event, kv: event.kv.slice() });
     };
+    // A raise that compacts leaves no event.
+    if (this.mayRaise(name)) this.#raised(name, store.compactRevision);
     const position = { revision: Math.max(1, store.compactRevision) + 1, subRevision: 0 };
     while (position.revision <= store.revision)
       store.scanEvents(position, store.revision, 1000, { wants: () => true, visit });

@@ -101,7 +101,8 @@ for (const command of COMMANDS) {
       for (let skip = 0; skip < operations; skip++) {
         const where = `${fault.code} after ${skip} operations`;
         const { disk, etcdutl } = await machine();
-        disk.inject({ ...fault, skip });
+        // A defragmentation goes on if it cannot read the record, so a failed close would be its first error.
+        disk.inject({ ...fault, skip, ...(command[0] === "defrag" && fault.followedBy && { path: "member/snap" }) });
         const result = await etcdutl(...command).catch((error: unknown) => assert.fail(`${where}: ${String(error)}`));
         if (result.code === 0) assert.deepEqual(result, expected, where);
         else {
