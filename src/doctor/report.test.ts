@@ -394,6 +394,18 @@ test("a join counts as stuck only after being blocked for 30 s, and an unreachab
   assert.deepEqual(codes(joining(30)), ["member-stuck", "no-fault-tolerance"]);
   assert.match(reportText(report(joining(30))), /m1 +1 +stuck.*etcd-ts 1\.2\.3: m1.*held up for 30s: no way/s);
   assert.match(reportText(report(silent({}))), /client-url-unreachable.*firewall/s);
+
+  const activity = {
+    kind: "waiting",
+    step: "it waits",
+    stepSeconds: 9,
+    obstacle: "a copy",
+    nextStep: "vouch",
+  } as const;
+  const leaderless = ["2", "3"].map((id) => member(id, "", { hasLeader: false }));
+  const { findings } = report(silent({ isLearner: false, activity }), ...leaderless);
+  const remedy = findings.find(({ code }) => code === "no-quorum")!.remedy.map(({ text }) => text);
+  assert.match(remedy.join("\n"), /advice of m1 below.*\nOnly if a majority is lost/);
 });
 
 test("doctor advises waiting for a damaged member that is repairing itself", () => {

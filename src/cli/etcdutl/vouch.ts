@@ -19,5 +19,8 @@ export async function runVouch({ environment, stdout }: CommandContext, { args, 
   if ((await fileSystem.stat(databasePath(root))) === undefined)
     throw new ToolError(`${goQuote(path)} is not a data directory: it has no member/snap/db`);
   await vouch({ fileSystem, dirs: { root } });
-  stdout(`Vouched for ${goQuote(path)}. A member that waits there goes on now. If it has exited, start it again.\n`);
+  stdout(
+    `Vouched for ${goQuote(path)}. This ends the wait of a member whose log has printed this command.\n` +
+      "If it has exited, start it again. A member that prints other advice keeps waiting: follow that.\n",
+  );
 }

@@ -115,6 +115,7 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
   const quorum = quorumOf(survey);
   const count = members.filter(({ isLearner }) => !isLearner).length;
   const evidence = members.filter((member) => !isServing(member)).map(outage);
+  const advised = survey.members.filter((member) => !isResponding(member) && member.activity?.nextStep !== undefined);
   if (quorum !== undefined)
     evidence.unshift(`${count} of ${quorum.voters} voters responded, and a quorum needs ${quorum.needed}`);
   return {
@@ -132,6 +133,9 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
               ? [{ text: "The members that are not reachable from here may have a quorum: run doctor on them too." }]
               : []),
             ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
+            ...(advised.length > 0
+              ? [{ text: `Follow the advice of ${namesOf(advised)} below, which may make a recovery needless.` }]
+              : []),
             ...recoverySteps(survey, "Only if a majority is lost for good:"),
           ],
   };

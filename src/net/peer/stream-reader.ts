@@ -150,7 +150,8 @@ export class StreamReader {
             "local-member-cluster-id": idHex(local.clusterId),
             error: reason,
             "next-step":
-              "check the peer URLs. If one of the two formed its own cluster by mistake, start that one on an empty data directory with --join",
+              "check the peer URLs. If a restore or a recovery has missed one of the two, run the command that was printed for it. " +
+              "If one formed its own cluster by mistake, start that one on an empty data directory with --join",
           });
         return new PeerResponseError(412, reason);
       }
