@@ -21,7 +21,7 @@ import {
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
-import { LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
+import { isResponding, LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
 import { lostMajority, recoverySteps, SEE_MAJORITY_LOST } from "./lost-majority.ts";
 import { sicknessText } from "./sickness.ts";
 
