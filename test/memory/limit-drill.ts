@@ -8,6 +8,7 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { EMPTY_BYTES, utf8 } from "../../src/base/bytes.ts";
+import { RECORD_PATH } from "../../src/core/start/markers.ts";
 import { metricValue, parseMetrics } from "../../src/doctor/metrics.ts";
 import {
   DeleteRangeRequest,
@@ -352,6 +353,8 @@ export class LimitDrill {
     await this.#cluster.stop(this.member, "SIGKILL");
     rmSync(this.member.dataDir, { recursive: true });
     cpSync(join(this.#cluster.folder, copy), this.member.dataDir, { recursive: true });
+    // With its record, the member would know the copy and raise its revision by the clock.
+    rmSync(join(this.member.dataDir, RECORD_PATH));
     await this.#spawn();
   }
 

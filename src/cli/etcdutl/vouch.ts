@@ -5,7 +5,7 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { joinPath } from "../../io/join-path.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";
 import { databasePath } from "../../storage/data-dir.ts";
-import { vouch } from "../../storage/vouch.ts";
+import { isVouchRequested, vouch } from "../../storage/vouch.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { requireTextOutput } from "./result-output.ts";
 
@@ -18,9 +18,11 @@ export async function runVouch({ environment, stdout }: CommandContext, { args, 
   const root = joinPath(path);
   if ((await fileSystem.stat(databasePath(root))) === undefined)
     throw new ToolError(`${goQuote(path)} is not a data directory: it has no member/snap/db`);
-  await vouch({ fileSystem, dirs: { root } });
-  stdout(
-    `Vouched for ${goQuote(path)}. This ends the wait of a member whose log has printed this command.\n` +
-      "If it has exited, start it again. A member that prints other advice keeps waiting: follow that.\n",
-  );
+  const location = { fileSystem, dirs: { root } };
+  if (!(await isVouchRequested(location)))
+    throw new ToolError(`no member has asked to be vouched for in ${goQuote(path)}`).withHint(
+      "start the member there, and follow the advice in its log.",
+    );
+  await vouch(location);
+  stdout(`Vouched for ${goQuote(path)}. A member that waits there goes on now. If it has exited, start it again.\n`);
 }

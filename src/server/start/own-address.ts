@@ -13,7 +13,8 @@ import type { ClusterSighting } from "../../core/membership/cluster-recognition.
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { registeredUrls, sharesAddress } from "../../core/start/site.ts";
 import { sleep } from "../../io/clock.ts";
-import { isVouched } from "../../storage/vouch.ts";
+import { ignoreFileError } from "../../io/discard.ts";
+import { isVouched, requestVouch } from "../../storage/vouch.ts";
 import { type JoinEnvironment, voterEndpoints } from "../cluster/join/join-environment.ts";
 import { etcdctlWords } from "../cluster/join/printed-commands.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
@@ -61,6 +62,7 @@ export function awaitOwnAddress(
       // Some networks cannot route a host's own address back to it. Peers dial only the stored URLs.
       const isAdvertised = sharesAddress(stored, advertised);
       if (isAdvertised && dialers.size > 0) return true;
+      await requestVouch(environment).catch(ignoreFileError);
       const hint = isAdvertised
         ? "check --listen-peer-urls, the name and the firewall. To run a copy as a cluster of its own, start it once with " +
           `--force-new-cluster. If those URLs lead only to a ready member, and ${LAST_COPY}, run ${vouchCommand(config)}`

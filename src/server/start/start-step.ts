@@ -10,6 +10,7 @@ import { ignoreFileError } from "../../io/discard.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { removeMarker } from "../../storage/marker-file.ts";
 import { surveyDataDir } from "../../storage/survey/survey.ts";
+import { requestVouch } from "../../storage/vouch.ts";
 import type { JoinPeers } from "../cluster/join/join-environment.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { entryCheck } from "../member/entry-check.ts";
@@ -52,6 +53,7 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   // The files of a running member can look damaged, so first rule out that another process is using them.
   if (found.problem !== undefined || (found.pending !== "none" && found.pending !== "backup"))
     await requireUnlocked(environment);
+  if (found.log === "short" && found.standing === "member") await requestVouch(environment).catch(ignoreFileError);
   if (isRepair) logger.warn("repairing this member", { damage: found.problem?.text });
   if (isRepair) environment.activity?.begin("repairing", "it has found damaged files");
   let refusal: string;

@@ -11,7 +11,7 @@ import type { Findings } from "../../core/start/findings.ts";
 import { type LogEvidence, voteDoubt } from "../../core/start/start-doubt.ts";
 import { ignoreFileError } from "../../io/discard.ts";
 import { removeMarker } from "../../storage/marker-file.ts";
-import { isVouched } from "../../storage/vouch.ts";
+import { isVouched, requestVouch } from "../../storage/vouch.ts";
 import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
 import { probeMembers } from "../cluster/repair/peer-search.ts";
 import type { Member } from "../member/member.ts";
@@ -76,6 +76,7 @@ export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, g
     const { config } = environment;
     // Vouching would give up the backup's later writes, which a recovery keeps.
     const mayVouch = given.archivedIndex === 0 && doubts?.isConfirmed === false;
+    if (mayVouch) await requestVouch(environment).catch(ignoreFileError);
     logWait(reason, mayVouch ? vouchStep(config) : noQuorumStep(config, given.archivedIndex));
   });
   return {

@@ -9,7 +9,7 @@ import { withClosing } from "../../../src/io/closing.ts";
 import { BoltBackend } from "../../../src/storage/bolt/backend.ts";
 import { keepingClaim } from "../../../src/storage/member-record.ts";
 import { surveyDataDir } from "../../../src/storage/survey/survey.ts";
-import { isVouched, vouch } from "../../../src/storage/vouch.ts";
+import { isVouched, isVouchRequested, vouch } from "../../../src/storage/vouch.ts";
 import type { Image } from "../../support/fault-plans.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
@@ -41,6 +41,7 @@ class MovingCluster extends PairCluster {
   }
 
   async vouchFor(node: SimulatedNode): Promise<void> {
+    assert.ok(await this.await(isVouchRequested(locationOf(node)), 5000, "the request"));
     await this.await(vouch(locationOf(node)), 5000, "the command");
   }
 

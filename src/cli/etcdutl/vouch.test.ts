@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import { test } from "node:test";
+import { etcdutl } from "../../../test/support/etcdutl.ts";
+import { scratchFolder } from "../../../test/support/scratch-folder.ts";
+import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { startEtcd } from "../../server/index.ts";
+import { isVouched, requestVouch } from "../../storage/vouch.ts";
+
+test("vouch fails unless a member has asked for it in that very directory", async (t) => {
+  const folder = scratchFolder(t);
+  const [asking, copy] = ["asking", "copy"].map((name) => ({
+    fileSystem: new NodeFileSystem(),
+    dirs: { root: `${folder}/${name}` },
+  }));
+  await (await startEtcd({ dataDir: `${folder}/asking` })).close();
+  assert.match((await etcdutl("vouch", `${folder}/asking`)).stderr, /no member has asked/);
+
+  await requestVouch(asking!);
+  cpSync(`${folder}/asking`, `${folder}/copy`, { recursive: true });
+  assert.equal(await isVouched(asking!), false);
+  assert.match((await etcdutl("vouch", `${folder}/copy`)).stderr, /no member has asked/);
+  assert.equal((await etcdutl("vouch", `${folder}/asking`)).code, 0);
+  await requestVouch(asking!);
+  assert.deepEqual([await isVouched(asking!), await isVouched(copy!)], [true, false]);
+});
