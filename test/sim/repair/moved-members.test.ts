@@ -60,7 +60,7 @@ class MovingCluster extends PairCluster {
     await this.run(30_000);
     assert.equal(this.keysAt(node), undefined);
     const last = this.log.lines.findLast((line) => line.node === node.name && "hint" in line.fields);
-    assert.match(String(last?.fields.hint), /etcdutl vouch \S+data`/);
+    assert.match(JSON.stringify(last?.fields.hint), /etcdutl vouch \S+data`/);
   }
 }
 
