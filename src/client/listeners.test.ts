@@ -1,7 +1,9 @@
 /** Tests listeners that throw or cancel their own source, and signals with many listeners. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { collectGarbage } from "../../test/support/garbage.ts";
 import { servedClient } from "../../test/support/served-client.ts";
+import { until } from "../../test/support/until.ts";
 import type { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { op } from "./kv/operation.ts";
@@ -152,6 +154,10 @@ test("locks and elections leave nothing on signals that outlive them", async () 
     Object.getOwnPropertySymbols(on)
       .map((name) => (on as unknown as Record<symbol, Set<unknown>>)[name]?.size ?? 0)
       .reduce((sum, size) => sum + size);
-  assert.deepEqual([kept(signal), kept(lease.signal)], [0, 0]);
+  // AbortSignal.any() leaves a weak reference, which goes with the derived signal.
+  await until(() => {
+    collectGarbage();
+    return kept(signal) + kept(lease.signal) === 0;
+  });
   await lease.revoke();
 });

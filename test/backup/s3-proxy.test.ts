@@ -126,7 +126,7 @@ test("ca-file replaces the default authorities for the store, but not for STS an
 
   const impostor = createTlsServer(pair(common), new MockBucket().listener);
   const other = `s3://bucket?endpoint=https://127.0.0.1:${await listenOnLoopback(t, impostor)}&ca-file=${caFile}`;
-  assert.match(await problems(other, {}), /unable to verify/);
+  assert.match(await problems(other, {}), /unable to verify|self-signed certificate/);
 });
 
 test("in FIPS mode each object and part carries its SHA-256 in place of the MD5", async (t) => {

@@ -84,7 +84,9 @@ export class AzureStore implements ObjectStore {
   async read(key: string, offset: number, length: number): Promise<Uint8Array> {
     if (length === 0) return EMPTY_BYTES;
     return await this.#request("read", key, async (abortSignal) => {
-      const { contentRange, readableStreamBody } = await this.#blob(key).download(offset, length, { abortSignal });
+      // The SDK's own retries would append whatever the store sends next, without checking its range.
+      const options = { abortSignal, maxRetryRequests: 0 };
+      const { contentRange, readableStreamBody } = await this.#blob(key).download(offset, length, options);
       const body = readableStreamBody as Readable;
       if (!contentRange?.startsWith(`bytes ${offset}-`)) {
         body.destroy();
@@ -203,16 +205,22 @@ export class AzureStore implements ObjectStore {
   }
 }
 
-async function firstPage<Page extends { readonly continuationToken?: string | undefined }>(
+interface ListedPage {
+  readonly continuationToken?: string | undefined;
+  readonly _response: { readonly bodyAsText?: string | undefined };
+}
+
+async function firstPage<Page extends ListedPage>(
   listing: { byPage(settings: { continuationToken?: string; maxPageSize: number }): AsyncIterator<Page> },
   { marker, keysMax }: { readonly marker: string | undefined; readonly keysMax: number },
 ): Promise<Page> {
   const pages = listing.byPage({ maxPageSize: keysMax, ...(marker && { continuationToken: marker }) });
+  // If the response body is not a listing, the SDK fails with a plain TypeError, or takes it for an empty one.
   const { value } = await pages.next().catch((error: unknown) => {
-    // The SDK fails with a plain TypeError if the response body is not a listing.
     throw error instanceof TypeError && !("code" in error) ? new Error(NOT_AZURE) : error;
   });
   const page = value as Page;
+  if (!page._response.bodyAsText?.includes("<EnumerationResults")) throw new Error(NOT_AZURE);
   if (marker !== undefined && page.continuationToken === marker)
     throw new ToolError("the store does not continue a truncated listing");
   return page;

@@ -93,9 +93,9 @@ function vouchCommand(commandContext: CommandContext): Extension {
         use: "vouch <data dir>",
         args: { max: Infinity },
         short: "Lets a member vote although it cannot show that its data is current",
-        long: `A member whose data was copied, or may lack writes, waits for all other voters. If one of them cannot return,
-run this on the member whose log prints it. The member may be running. No data is changed, but writes that only
-the missing voter has are lost.
+        long: `Lets a member vote although its data was copied, or may lack writes. Such a member waits for all other voters.
+If one of them cannot return, run this on the member whose log prints it. The member may be running. No data is
+changed, but writes that only the missing voter has are lost.
 `,
         example: "  etcdutl vouch /var/lib/etcd",
         formats: () => ["simple"],

@@ -213,7 +213,7 @@ test("rotated files older than the age limit are removed", async () => {
 });
 
 test("a program can exit even if its log pipe is no longer read", async () => {
-  const script = `import { openLogger } from ${JSON.stringify(import.meta.resolve("./zap-logger.ts"))};
+  const script = `import { openLogger } from ${JSON.stringify(import.meta.url.replace(".test.", "."))};
     const { logger } = openLogger({ level: "info", format: "json", outputs: ["stdout"], rotation: undefined });
     logger.info("x".repeat(1 << 20));
     setTimeout(() => { logger.fatal("the end"); process.exit(3); }, 100);`;

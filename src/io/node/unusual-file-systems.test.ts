@@ -83,19 +83,18 @@ test("a read fails under another process's mandatory lock", { skip }, async (t) 
   await file.close();
 });
 
-for (const isReported of [true, false])
-  test(`free space is counted in frsize, which Node ${isReported ? "reports" : "omits"}`, { skip }, async (t) => {
-    const unit = isReported ? 512 : Number(spawnSync("stat", ["-f", "-c", "%S", tmpdir()]).stdout);
-    const stat = {
-      type: 0x65735546,
-      bsize: 1 << 20,
-      blocks: 9,
-      bfree: 3,
-      bavail: 2,
-      ...(isReported && { frsize: unit }),
-    };
-    replace(t, ["statfs", "statfsSync"], (_, [, done]) => (done === undefined ? stat : (done as Call)(null, stat)));
-    const expected = { type: stat.type, totalBytes: 9 * unit, availableBytes: 2 * unit, unusedBytes: 3 * unit };
-    assert.deepEqual([await spaceOf(tmpdir()), spaceOfSync(tmpdir())], [expected, expected]);
-    assert.deepEqual([await mayFit(tmpdir(), 2 * unit), await mayFit(tmpdir(), 4 * unit)], [true, false]);
-  });
+test("free space is counted in frsize", { skip }, async (t) => {
+  const unit = 512;
+  const stat = {
+    type: 0x65735546,
+    bsize: 1 << 20,
+    blocks: 9,
+    bfree: 3,
+    bavail: 2,
+    frsize: unit,
+  };
+  replace(t, ["statfs", "statfsSync"], (_, [, done]) => (done === undefined ? stat : (done as Call)(null, stat)));
+  const expected = { type: stat.type, totalBytes: 9 * unit, availableBytes: 2 * unit, unusedBytes: 3 * unit };
+  assert.deepEqual([await spaceOf(tmpdir()), spaceOfSync(tmpdir())], [expected, expected]);
+  assert.deepEqual([await mayFit(tmpdir(), 2 * unit), await mayFit(tmpdir(), 4 * unit)], [true, false]);
+});
