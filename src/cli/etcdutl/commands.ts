@@ -74,8 +74,12 @@ function defragCommand({ environment }: CommandContext): CommandSpec {
       const { withDatabase } = await import("./member-database.ts");
       const { keepingClaim } = await import("../../storage/member-record.ts");
       const location = { fileSystem: environment.fileSystem, dirs: { root: dataDir } };
+      const { keepingOwner } = await import("../../offline/ownership.ts");
+      const { RECORD_PATH } = await import("../../core/start/markers.ts");
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) =>
-        keepingClaim(location, () => backend.defragment()).catch(fail),
+        keepingOwner(environment, `${dataDir}/${RECORD_PATH}`, () =>
+          keepingClaim(location, () => backend.defragment()),
+        ).catch(fail),
       );
     },
   };

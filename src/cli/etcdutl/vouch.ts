@@ -3,6 +3,7 @@ import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { joinPath } from "../../io/join-path.ts";
+import { keepOwnerOf } from "../../io/node/service-owner.ts";
 import type { CommandContext } from "../../offline/tool-environment.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { isVouchRequested, vouch } from "../../storage/vouch.ts";
@@ -23,6 +24,8 @@ export async function runVouch({ environment, stdout }: CommandContext, { args, 
     throw new ToolError(`no member has asked to be vouched for in ${goQuote(path)}`).withHint(
       "start the member there, and follow the advice in its log.",
     );
+  // Under sudo, the member must be able to read the file.
+  keepOwnerOf(root);
   await vouch(location);
   stdout(`Vouched for ${goQuote(path)}. A member that waits there goes on now. If it has exited, start it again.\n`);
 }

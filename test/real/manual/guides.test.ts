@@ -16,7 +16,7 @@ test("snapshots.md", { skip }, () => {
   const output = runShell(
     serve("etcd"),
     "etcdctl put greeting hello",
-    guide("snapshots"),
+    guide("snapshots")[0]!,
     "etcdctl put greeting mistake",
     STOP,
     "etcdctl snapshot restore backup.db --member default",
