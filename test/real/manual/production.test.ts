@@ -196,7 +196,7 @@ describe("the guides' path under systemd", { skip }, () => {
     awaitBackups();
     a.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
     const [plan] = guide("undelete", "On a member's machine");
-    a.paste(`${plan!.trimEnd()} --yes`, inline("undelete", "sudo rm /run/backup-key.txt"));
+    a.paste(`${plan!.trimEnd()} --yes`, "sudo rm /run/backup-key.txt");
     assert.equal(workstation.paste(`etcdctl del ${key}`), "1\n");
   });
 
