@@ -177,15 +177,17 @@ test("a restore that begins on a stale archive stops at the first machine with l
   }
 });
 
-test("an election that only the other machines have logged does not stop a restore", async (t) => {
+test("an election or a read of users that only the other machines have logged does not stop a restore", async (t) => {
   const { cluster, archive, dirOf, connect, write } = await withOwnArchives(t);
   await write([0, 1, 2], "only", 2);
   await Promise.all([1, 2].map((at) => cluster.startMember(at, { backupUrl: archive(at), backupIntervalMs: 100 })));
   await using client = connect(1);
-  await client.get("key");
+  await client.auth.users();
+  await client.auth.roles();
+  const { raftAppliedIndex } = await client.maintenance.status();
   const endOf = async (member: number) =>
     JSON.parse((await etcdutl("backup", "list", archive(member), "-w=json")).stdout).histories.at(-1).end.index;
-  await until(async () => (await endOf(1)) > (await endOf(0)), "the election is uploaded", 60_000);
+  await until(async () => (await endOf(1)) >= raftAppliedIndex, "the entries are uploaded", 60_000);
   await Promise.all([1, 2].map((member) => cluster.stopMember(member)));
   const first = await etcdutl("backup", "restore", archive(0), "--member=m0", `--data-dir=${dirOf(0)}`);
   const { code, stderr } = await on(1, commandsIn(first.stdout)[0]!);

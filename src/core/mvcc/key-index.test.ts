@@ -56,37 +56,42 @@ const neighboursGone = Array.from({ length: 500 }, (_, i) => ({ key: 1000 + i, p
 
 test("collect() and count() agree with a naive reference at every revision, whole and in slices", async () => {
   await fc.assert(
-    fc.property(changes, fc.integer({ min: 1, max: 700 }), fc.iterator(fc.nat()), (ops, slice, random) => {
-      const index = new KeyIndex();
-      const twin = new Twin();
-      let revision = 1;
-      for (const op of [...ops, ...neighboursGone]) {
-        const key = `k${op.key}`;
-        const entry = index.get(key);
-        revision++;
-        if (op.put) {
-          if (entry === undefined) index.create(key, { main: revision, sub: 0, created: revision, version: 1 }, 10);
-          else index.put(entry, revision, 0, 10);
-        } else if (entry === undefined || !index.tombstone(entry, revision, 0)) continue;
-        twin.record(key, revision, op.put);
-      }
-      const below = (n: number): number => random.next().value! % n;
-      let compacted = 0;
-      for (let i = 0; i < 8; i++) {
-        assert.equal(index.check(), undefined);
-        const at = compacted + below(revision - compacted + 1);
-        const from = `k${below(1500)}`;
-        const end = ["", FROM_KEY, `k${below(1500)}`, "kz"][below(4)]!;
-        const expected = twin.keys(from, end, at);
-        assert.deepEqual(keysOf(index, from, end, at, slice), expected);
-        assert.equal(index.count(from, end, at), expected.length);
-        assert.equal(countInSlices(index, from, end, at, slice), expected.length);
-        if (i % 3 !== 2) continue;
-        compacted = at;
-        let next: string | undefined = "";
-        while (next !== undefined) next = index.compactSome(next, at, slice, { kept: 0 });
-      }
-    }),
+    fc.property(
+      changes,
+      fc.integer({ min: 1, max: 700 }),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (ops, slice, random) => {
+        const index = new KeyIndex();
+        const twin = new Twin();
+        let revision = 1;
+        for (const op of [...ops, ...neighboursGone]) {
+          const key = `k${op.key}`;
+          const entry = index.get(key);
+          revision++;
+          if (op.put) {
+            if (entry === undefined) index.create(key, { main: revision, sub: 0, created: revision, version: 1 }, 10);
+            else index.put(entry, revision, 0, 10);
+          } else if (entry === undefined || !index.tombstone(entry, revision, 0)) continue;
+          twin.record(key, revision, op.put);
+        }
+        const below = (n: number): number => random.next().value! % n;
+        let compacted = 0;
+        for (let i = 0; i < 8; i++) {
+          assert.equal(index.check(), undefined);
+          const at = compacted + below(revision - compacted + 1);
+          const from = `k${below(1500)}`;
+          const end = ["", FROM_KEY, `k${below(1500)}`, "kz"][below(4)]!;
+          const expected = twin.keys(from, end, at);
+          assert.deepEqual(keysOf(index, from, end, at, slice), expected);
+          assert.equal(index.count(from, end, at), expected.length);
+          assert.equal(countInSlices(index, from, end, at, slice), expected.length);
+          if (i % 3 !== 2) continue;
+          compacted = at;
+          let next: string | undefined = "";
+          while (next !== undefined) next = index.compactSome(next, at, slice, { kept: 0 });
+        }
+      },
+    ),
     { numRuns: 40 },
   );
 });

@@ -9,6 +9,10 @@ const DISPENSABLE: ReadonlySet<number> = new Set([
   RequestField.LeaseCheckpoint,
   RequestField.Authenticate,
   RequestField.AuthStatus,
+  RequestField.AuthUserGet,
+  RequestField.AuthUserList,
+  RequestField.AuthRoleGet,
+  RequestField.AuthRoleList,
   RequestField.ClusterVersionSet,
   RequestField.ClusterMemberAttrSet,
 ]);
