@@ -5,7 +5,7 @@
  *                               [--idle-seconds 10] [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
  *                               [--pod-bytes 5000]
  *
- * etcd-ts runs on Node 26 and on the Node that runs this script, unless --node names others. The "just started" rows
+ * etcd-ts runs on the Node that runs this script, unless --node names others. The "just started" rows
  * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
  * --baseline adds the dist/ of another build, on the first Node. Build it with that Node, or it has no code cache and
  * uses more memory than this build.
