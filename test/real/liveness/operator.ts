@@ -1,7 +1,7 @@
 /** Does the steps of a sequence on the machines of one site. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { rename } from "node:fs/promises";
+import { readdir, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { unreachable } from "../../../src/base/assert.ts";
@@ -75,7 +75,7 @@ export class Operator {
         this.#inFileBackup = site.acknowledged;
         for (const machine of machines) {
           await remove(backupOf(machine));
-          await backUp(machine, ["."]);
+          await backUp(machine, await readdir(`${machine.dataDir}/member`));
         }
         return;
       case "add":
