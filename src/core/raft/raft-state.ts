@@ -36,6 +36,7 @@ export class RaftState {
   isLearner: boolean;
   /** Restricts this node's votes while its log may lack entries that it has acknowledged (doubt.ts). */
   doubt: Doubt | undefined;
+  hasReportedDivergence = false;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
   leadTransferee: bigint;
   /**

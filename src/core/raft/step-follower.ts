@@ -109,10 +109,31 @@ function forwardToLeader(raft: RaftState, message: Message): void {
   raft.send(message);
 }
 
+/**
+ * True if the leader has another entry than one that this node has committed. That happens only if an operator has let
+ * the others go on without writes that this node holds.
+ * DIVERGES: etcd acknowledges its own entries as the leader's, and then stays behind without saying why (ADR 0061).
+ */
+function contradictsCommitted(raft: RaftState, { index, logTerm, entries }: Message): boolean {
+  const { log } = raft;
+  const committedCount = Math.min(entries.length, log.committed - index);
+  const entry = committedCount > 0 ? entries[committedCount - 1] : undefined;
+  const ownTerm = log.termOrZero(entry?.index ?? index);
+  if (ownTerm === 0 || ownTerm === (entry?.term ?? logTerm)) return false;
+  if (!raft.hasReportedDivergence)
+    raft.logger.error(
+      "this member holds committed writes that the cluster has given up, and cannot follow it. Its data may be their " +
+        "only copy: keep a copy of its data directory, and then replace the member",
+    );
+  raft.hasReportedDivergence = true;
+  return true;
+}
+
 /** Appends the leader's entries, or rejects them with a hint of where the logs may match. */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { log } = raft;
   const response = newMessage(MessageType.MsgAppResp, message.from);
+  if (message.index <= log.committed && contradictsCommitted(raft, message)) return;
   if (message.index < log.committed) {
     response.index = log.committed;
     raft.send(response);

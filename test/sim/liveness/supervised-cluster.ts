@@ -95,6 +95,8 @@ export class SupervisedCluster extends RepairCluster {
     const { network } = this;
     const isAwake = peer.alive && !peer.process.stopped && !this.machine(peer).isEtcd;
     const isReliable = network.weather.loss < 0.01 && !network.lossy.has(peer.name) && !network.lossy.has(node.name);
+    // A peer that cannot be asked is no witness.
+    if (this.joins.isHidden(peer)) return false;
     return isAwake && isReliable && node.hasPower && network.openSinceMs(peer.name, node.name) !== undefined;
   }
 

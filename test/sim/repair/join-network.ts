@@ -99,7 +99,7 @@ export class JoinNetwork {
 
   /** The running members that list this node and reach it. */
   dialers(node: SimulatedNode): SimulatedNode[] {
-    if (this.#isHidden(node)) return [];
+    if (this.isHidden(node)) return [];
     return this.#cluster.alive.filter(
       ({ name, running }) =>
         this.#cluster.network.isOpen(name, node.name) &&
@@ -107,7 +107,7 @@ export class JoinNetwork {
     );
   }
 
-  #isHidden(node: SimulatedNode): boolean {
+  isHidden(node: SimulatedNode): boolean {
     return this.behindService.has(node) && node.running?.member.isPublished !== true;
   }
 
@@ -138,7 +138,7 @@ export class JoinNetwork {
     return new Promise((resolve, reject) => {
       process.setTimer(TIMEOUT_MS, () => reject(new Error("timed out")));
       network.carry(from, target.name, 0, () => {
-        if (this.#isHidden(target)) return;
+        if (this.isHidden(target)) return;
         const response = handle(target);
         const reply = (): void => network.carry(target.name, from, 0, () => process.nextTurn(() => resolve(response)));
         response.then(reply, reply);
