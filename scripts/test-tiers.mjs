@@ -31,6 +31,7 @@ export const LONG = [
   "test/cli/check-datascale.test.ts",
   "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",
+  "test/cli/kubernetes-restore.test.ts",
   "test/cli/old-data.test.ts",
   "test/cli/snapshot-target.test.ts",
   "test/cli/etcdctl.test.ts",

@@ -3,6 +3,7 @@ import { idHex } from "../../base/bytes.ts";
 import type { PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { wrappedText } from "../../base/text/wrapped-text.ts";
+import { RESTART_CONTROLLERS } from "../../offline/snapshot/restore-advice.ts";
 import type { NamedBySource, Restored, SourceFindings } from "./restore-options.ts";
 import { initialClusterOf } from "./restored-cluster.ts";
 
@@ -15,6 +16,8 @@ export interface SourceText {
   readonly file?: string | undefined;
   /** The private key files that must also be copied to the other machines. */
   readonly keyFiles?: readonly string[];
+  /** What to do once the other members are restored too. */
+  readonly cleanUp?: string;
   /** Builds the command that restores the same state, with these additional flags. */
   readonly command: (flags: readonly string[]) => PrintedCommand;
 }
@@ -54,6 +57,8 @@ export function oneStepLines(restored: Result, options: NamedBySource, source: S
     ...[...source.leftBehind, ...oldDataSentences(restored, options)].map((item) => wrappedText(item, "  - ")),
     "",
     ...next,
+    ...(source.cleanUp === undefined || members.length === 1 ? [] : [source.cleanUp]),
+    ...(restored.isKubernetes ? [wrappedText(RESTART_CONTROLLERS)] : []),
   ];
 }
 

@@ -12,6 +12,7 @@ import { parentOf } from "../../base/text/parent-path.ts";
 import { loadMembers } from "../../core/membership/membership-store.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, mainOf } from "../../core/mvcc/revision-key.ts";
 import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { sleep } from "../../io/clock.ts";
@@ -19,7 +20,7 @@ import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
-import { DEFAULT_PEER_URL } from "../../offline/snapshot/restore-advice.ts";
+import { DEFAULT_PEER_URL, showsKubernetes } from "../../offline/snapshot/restore-advice.ts";
 import { requireCorrectDirectoryLevel } from "../../offline/snapshot/restore-place.ts";
 import { requireVacant, requireVacantLog, type Staging, withStaging } from "../../offline/snapshot/restore-staging.ts";
 import {
@@ -132,9 +133,13 @@ async function build(
   const named = await naming(path);
   const moved = await readMovedData(environment, options.dataDir, named.peerURLs);
   let latest = 0;
+  let isKubernetes = false;
+  const kv = new KeyValueReader();
   const visit: EntryVisitor = (bucket, entry) => {
     source.checkEntry?.(bucket, entry);
-    if (bucket === Bucket.Key && isRevisionKey(entry.key)) latest = mainOf(entry.key);
+    if (bucket !== Bucket.Key || !isRevisionKey(entry.key)) return;
+    latest = mainOf(entry.key);
+    isKubernetes ||= kv.parse(entry.value) && showsKubernetes(kv.key);
   };
   const backend = await withOpenErrors(
     BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES }, visit),
@@ -164,7 +169,7 @@ async function build(
     if (named.peers !== "independent") clearSpaceAlarms(environment, backend);
     rewriteDatabase(environment, backend, cluster, { latest, amount });
     const newRevision = amount === 0 ? revision : latest + amount;
-    const result = { revision, ...cluster, revisionBump: amount, newRevision };
+    const result = { revision, ...cluster, revisionBump: amount, newRevision, isKubernetes };
     return { result, origin, obstacles: startObstacles(backend) };
   });
 }

@@ -91,6 +91,7 @@ export interface Restored extends NewCluster {
   readonly revision: number;
   readonly revisionBump: number;
   readonly newRevision: number;
+  readonly isKubernetes: boolean;
   readonly aside: MemberDirs | undefined;
 }
 

@@ -21,7 +21,7 @@ import { OTHER_FORMS_NOTE } from "../../base/text/settings-form.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
-import { DEFAULT_PEER_URL, warnOfDefaultPeerUrl } from "../../offline/snapshot/restore-advice.ts";
+import { DEFAULT_PEER_URL, RESTART_CONTROLLERS, warnOfDefaultPeerUrl } from "../../offline/snapshot/restore-advice.ts";
 import { requireVacant } from "../../offline/snapshot/restore-staging.ts";
 import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
@@ -217,7 +217,7 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     `${token} ${plan.history.id} ${stop} ${options.revisionBump ?? archiveBump(plan)}`,
   );
   const source = backupSource(environment, archive, plan, { onProgress });
-  const { revisionBump, newRevision } = await restoreMember(
+  const { revisionBump, newRevision, isKubernetes } = await restoreMember(
     withWarningsOnly(environment),
     {
       ...options,
@@ -243,5 +243,6 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
       ...(hasToken ? [] : [REPEATED_RESTORE_ADVICE]),
     );
   }
+  if (isKubernetes) nextSteps.push(RESTART_CONTROLLERS);
   return { ...reached, path: dataDir, revisionBump, newRevision, nextSteps };
 }

@@ -100,9 +100,9 @@ export async function recoverMember(
       state: `revision ${revision}`,
       leftBehind: ['The writes under "What may be lost" above.'],
       file,
+      cleanUp: `Delete ${file} and its copies afterwards.`,
       command: (member) => changing`etcdutl snapshot restore ${file} ${member} ${newest}`,
     });
-    if (hasOthers) lines.push(`Delete ${file} and its copies afterwards.`);
     return { revision, text: `${terminalLines(lines.join("\n"))}\n` };
   } finally {
     // Ignore a cleanup error, which would hide the recovery's own error.

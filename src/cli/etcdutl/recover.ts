@@ -16,9 +16,11 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
+import { wrappedText } from "../../base/text/wrapped-text.ts";
 import { runAllSteps } from "../../io/closing.ts";
 import { saveLossReport } from "../../offline/salvage/loss-report.ts";
 import { type Scratch, withScratch } from "../../offline/salvage/scratch.ts";
+import { RESTART_CONTROLLERS } from "../../offline/snapshot/restore-advice.ts";
 import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
 import { ConflictError } from "../../recover/agreement.ts";
 import { readArchiveSource } from "../../recover/archive-source.ts";
@@ -280,9 +282,10 @@ async function recoverAlone(
 ): Promise<Recovered> {
   const checkEntry = entryCheck(plan.chosen.databasePath);
   const source = recoverySource(environment, plan);
-  await restoreMember(withWarningsOnly(environment), member, { ...source, checkEntry });
+  const { isKubernetes } = await restoreMember(withWarningsOnly(environment), member, { ...source, checkEntry });
   const reached = source.reached();
-  return { revision: reached.revision, text: nextStepsText(plan, member, reached) };
+  const last = isKubernetes ? `${wrappedText(RESTART_CONTROLLERS)}\n` : "";
+  return { revision: reached.revision, text: nextStepsText(plan, member, reached) + last };
 }
 
 function newMember(flags: FlagSet): NamedByFlags {

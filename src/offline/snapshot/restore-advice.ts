@@ -6,6 +6,16 @@ import type { NewCluster } from "./restored-files.ts";
 
 export const DEFAULT_PEER_URL = "http://localhost:2380";
 
+/** Controllers remember deleted owners and later versions of objects, which no restore can make them forget. */
+export const RESTART_CONTROLLERS: string =
+  "Last, restart every kube-controller-manager and other controller that has run during the restore. " +
+  "Otherwise they may ignore or delete restored objects.";
+
+/** Every Kubernetes cluster has the namespace kube-system, under whatever prefix its API server uses. */
+export function showsKubernetes(key: string): boolean {
+  return key.startsWith("/registry/") || key.endsWith("/namespaces/kube-system");
+}
+
 export function warnOfDefaultPeerUrl(logger: Logger, peerURLs: readonly string[]): void {
   if (peerURLs.includes(DEFAULT_PEER_URL))
     logger.warn(
@@ -17,7 +27,12 @@ export function warnOfDefaultPeerUrl(logger: Logger, peerURLs: readonly string[]
 export function logRestoreAdvice(
   logger: Logger,
   { dataDir, walDir }: { readonly dataDir: string; readonly walDir: string },
-  { members, local: { name, peerURLs }, revisionBump }: NewCluster & { readonly revisionBump: number },
+  {
+    members,
+    local: { name, peerURLs },
+    revisionBump,
+    isKubernetes,
+  }: NewCluster & { readonly revisionBump: number; readonly isKubernetes: boolean },
 ): void {
   if (revisionBump === 0)
     logger.warn(
@@ -33,4 +48,5 @@ export function logRestoreAdvice(
   const flags = [`--name=${name}`, `--data-dir=${resolve(dataDir)}`];
   if (walDir !== "") flags.push(`--wal-dir=${resolve(walDir)}`);
   logger.info(`start etcd with ${shellCommand(flags)}`);
+  if (isKubernetes) logger.warn(RESTART_CONTROLLERS);
 }
