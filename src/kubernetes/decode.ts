@@ -18,6 +18,8 @@ export type DecodedValue = {
   readonly notes: readonly string[];
   /** True if the API server stored the value compressed. The other fields then describe the decompressed contents. */
   readonly isCompressed?: true;
+  /** Set if `etcdctl` or the console decrypted the value. {@link decodeValue} itself does not decrypt. */
+  readonly decryptedWith?: Encryption;
 } & (
   | { readonly format: "protobuf" | "json" | "cbor"; readonly object: Document }
   | ({ readonly format: "encrypted"; readonly object?: undefined } & Encryption)

@@ -3,9 +3,9 @@
  * keys that the cluster no longer has are decoded, and no value is kept.
  */
 import { rawText } from "../../base/text/raw-text.ts";
-import { decodeValue } from "../../kubernetes/decode.ts";
 import { textAt } from "../../kubernetes/document.ts";
 import { type ObjectKey, parseObjectKey } from "../../kubernetes/object-key.ts";
+import { decodeStored, plainBytes } from "../../kubernetes/stored-value.ts";
 import type { Undecided } from "../selection/scope.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import { progressCounter, type ScanOptions, scan } from "../source/scan.ts";
@@ -164,7 +164,7 @@ export class TimelineReader {
     else if (isGone) this.#background.add(revision);
     if (path?.resource === "leases" && path.namespace === "kube-system") {
       // The control plane renews these every few seconds, which makes them a clock.
-      const timeMs = Date.parse(textAt(decodeValue(change.value).object, "spec", "renewTime"));
+      const timeMs = Date.parse(textAt(decodeStored(change).object, "spec", "renewTime"));
       if (!Number.isNaN(timeMs)) this.#leaseClock.push({ revision, timeMs });
     }
     return isTerminating;
@@ -204,7 +204,7 @@ export class TimelineReader {
       path: object === undefined ? path : object.path,
       // A copy, because a part of a string keeps the whole decoded text in memory.
       ...(object?.isReadable ? structuredClone({ uid: object.uid, owners: object.owners }) : { uid: "", owners: [] }),
-      isEncrypted: object?.encryption !== undefined,
+      isEncrypted: object?.unreadable === "encrypted",
       volumeKey: object && volumeKeyOf(object),
       isTransient: isEvent || (object !== undefined && omissionReason(object) !== undefined),
       isSelected: selected !== false,
@@ -264,9 +264,9 @@ export class TimelineReader {
 }
 
 /** A quick test that spares decoding, above all of large definitions. */
-function mayBeTerminating({ version, value }: Entry): boolean {
+function mayBeTerminating(entry: Entry): boolean {
+  if (entry.version <= 1) return false;
+  const value = plainBytes(entry);
   const isJson = value[0] === "{".charCodeAt(0);
-  return (
-    version > 1 && (!isJson || Buffer.from(value.buffer, value.byteOffset, value.length).includes("deletionTimestamp"))
-  );
+  return !isJson || Buffer.from(value.buffer, value.byteOffset, value.length).includes("deletionTimestamp");
 }

@@ -1,14 +1,9 @@
 /** Extracts the facts about one stored key that determine whether it can be restored. */
 import { rawText } from "../../base/text/raw-text.ts";
-import {
-  decodeValue,
-  type Encryption,
-  hasKubernetesHeader,
-  isKubernetesObject,
-  unreadableReason,
-} from "../../kubernetes/decode.ts";
+import { type Encryption, hasKubernetesHeader, isKubernetesObject, unreadableReason } from "../../kubernetes/decode.ts";
 import { type Document, listAt, textAt, valueAt } from "../../kubernetes/document.ts";
 import { type ObjectKey, parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
 import type { Entry } from "../source/source.ts";
 
 export interface Owner {
@@ -23,6 +18,7 @@ export interface StoredObject {
   readonly key: string;
   /** The parsed Kubernetes key. Undefined if the key does not belong to Kubernetes. */
   readonly path: ObjectKey | undefined;
+  /** How the value is stored, also if it could be decrypted. */
   readonly encryption: Encryption | undefined;
   /**
    * True if the Kubernetes API server wrote the value, regardless of its key. A manifest stored by another program does
@@ -53,7 +49,7 @@ const ALLOCATOR_RESOURCES: ReadonlySet<string> = new Set(["ranges", "ipaddresses
 
 export function storedObject(entry: Entry, roots: readonly string[]): StoredObject {
   const key = rawText(entry.key);
-  const value = decodeValue(entry.value);
+  const value = decodeStored(entry);
   const isReadable = isKubernetesObject(value.object);
   const damage = value.object === undefined ? value.notes[0] : undefined;
   const hasHeader = hasKubernetesHeader(entry.value);
@@ -70,7 +66,7 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
     entry,
     key,
     path,
-    encryption: value.format === "encrypted" ? value : undefined,
+    encryption: value.format === "encrypted" ? value : value.decryptedWith,
     isFromApiServer: hasHeader || textAt(metadata, "uid") !== "",
     unreadable,
     isReadable,
