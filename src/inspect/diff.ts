@@ -2,7 +2,8 @@
  * Compares two states of a key range: two revisions of one source, or two sources. Memory use does not grow with the
  * range. A source (source.ts) is a live cluster, a snapshot file, a stopped data directory or a backup archive.
  */
-import { compareBytes, equalBytes } from "../base/bytes.ts";
+import { compareBytes } from "../base/bytes.ts";
+import { haveSameContents } from "../kubernetes/stored-value.ts";
 import { scanScope } from "./selection/resolve.ts";
 import { asScope, readablePart, type Scope, type Undecided } from "./selection/scope.ts";
 import type { KeySpan } from "./source/key-span.ts";
@@ -77,7 +78,7 @@ export async function* mergeDifferences(
       const order = left === undefined ? 1 : right === undefined ? -1 : compareBytes(left.key, right.key);
       const before = order <= 0 ? left : undefined;
       const after = order >= 0 ? right : undefined;
-      if (order !== 0 || !equalBytes(before!.value, after!.value)) {
+      if (order !== 0 || !haveSameContents(before!, after!)) {
         const match = matches(before, after);
         const type = order < 0 ? "removed" : order > 0 ? "added" : "changed";
         const key = (after ?? before)!.key;

@@ -11,13 +11,13 @@ const PUBLIC_FIELD = /^(apiVersion|kind|type|immutable|metadata\.(?!annotations$
 
 /**
  * True if the value should be masked. A Kubernetes object is classified by its kind. Any other value, such as a damaged
- * Secret, is classified by its key name.
+ * Secret, is classified by its key name, or by having been encrypted.
  */
-export function isSecret(key: string, { format, object }: DecodedValue): boolean {
+export function isSecret(key: string, { format, object, decryptedWith }: DecodedValue): boolean {
   if (format === "encrypted") return false;
   // Require metadata, so that a kubeconfig, which has only an apiVersion and a kind, does not count as an API object.
   const isApiObject = isKubernetesObject(object) && valueAt(object, "metadata") !== undefined;
-  return textAt(object, "kind") === "Secret" || (!isApiObject && SECRET_KEY.test(key));
+  return textAt(object, "kind") === "Secret" || (!isApiObject && (decryptedWith !== undefined || SECRET_KEY.test(key)));
 }
 
 /**

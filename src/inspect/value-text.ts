@@ -3,15 +3,11 @@ import { structuredPatch } from "diff";
 import { lineFeeds } from "../base/text/line-feeds.ts";
 import { prefixLines } from "../base/text/slices.ts";
 import { terminalLines, terminalText } from "../base/text/terminal-text.ts";
-import {
-  type DecodedValue,
-  type DecodeOptions,
-  decodeValue,
-  isKubernetesObject,
-  textOrHex,
-} from "../kubernetes/decode.ts";
+import { type DecodedValue, type DecodeOptions, isKubernetesObject, textOrHex } from "../kubernetes/decode.ts";
 import { without } from "../kubernetes/document.ts";
+import type { StoredValue } from "../kubernetes/keyring.ts";
 import { toYaml } from "../kubernetes/render.ts";
+import { decodeStored } from "../kubernetes/stored-value.ts";
 
 export interface TextOptions {
   /** Includes `metadata.managedFields`, which is hidden by default, as in kubectl. */
@@ -34,16 +30,16 @@ const LINES_MAX = 2_000_000;
  * every value is shown as text or hex.
  */
 export function displayedValue(
-  bytes: Uint8Array,
+  stored: StoredValue,
   options: DecodeOptions & { readonly raw?: boolean | undefined } = {},
 ): DecodedValue {
-  const value = options.raw ? undefined : decodeValue(bytes, options);
-  return value === undefined || isPlainJson(value) ? textOrHex(bytes, []) : value;
+  const value = options.raw ? undefined : decodeStored(stored, options);
+  return value === undefined || isPlainJson(value) ? textOrHex(stored.value, []) : value;
 }
 
 /** True if the stored bytes are uncompressed JSON that is not a Kubernetes object. */
-export function isPlainJson({ format, object, isCompressed }: DecodedValue): boolean {
-  return format === "json" && !isCompressed && !isKubernetesObject(object);
+export function isPlainJson({ format, object, isCompressed, decryptedWith }: DecodedValue): boolean {
+  return format === "json" && !isCompressed && !decryptedWith && !isKubernetesObject(object);
 }
 
 /**
@@ -54,7 +50,7 @@ export function valueText(value: DecodedValue, options: TextOptions = {}): strin
   const notes = value.notes.map((note) => `# ${terminalText(note)}\n`).join("");
   switch (value.format) {
     case "encrypted":
-      return `# encrypted with provider ${value.provider}, key ${terminalText(value.keyName)}\n`;
+      return `${notes}# encrypted with provider ${value.provider}, key ${terminalText(value.keyName)}\n`;
     case "text":
       return `${notes}${terminalLines(value.text)}\n`;
     case "binary":

@@ -9,7 +9,7 @@ import { CONSOLE_FLAGS } from "../console-flags.ts";
 import { processContext } from "../etcdutl/process-context.ts";
 import { snapshotCommand } from "../etcdutl/snapshot-commands.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
-import { INSPECTION, SOURCE_FLAGS } from "./commands/inspect/inspect-commands.ts";
+import { ENCRYPTION_CONFIG, INSPECTION, SOURCE_FLAGS } from "./commands/inspect/inspect-commands.ts";
 
 /**
  * `etcdctl snapshot restore|status`, which etcd removed in 3.6. They run etcdutl's commands and ignore the connection
@@ -184,6 +184,7 @@ It connects with etcdctl's endpoints, certificates and user, and is read-only wi
       flags: [
         ...CONSOLE_FLAGS,
         ...SOURCE_FLAGS,
+        ENCRYPTION_CONFIG,
         { name: "rev", kind: "int64", default: "0", usage: "Show the keys as they were at this revision" },
         {
           name: "backup-url",

@@ -1,13 +1,14 @@
 /** Reads the value, versions and diffs of one key. Every value that the page displays passes through this file. */
-import { equalBytes, idHex } from "../../base/bytes.ts";
+import { idHex } from "../../base/bytes.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import { keyHistory } from "../../inspect/history.ts";
 import { isSecret, masked } from "../../inspect/masking.ts";
 import { readKey, type ScanOptions, undefinedOnError } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
 import { displayedValue, valueText } from "../../inspect/value-text.ts";
-import { type DecodedValue, decodeValue, encryptionOf } from "../../kubernetes/decode.ts";
+import { type DecodedValue, encryptionOf } from "../../kubernetes/decode.ts";
 import { printableText, valueAt } from "../../kubernetes/document.ts";
+import { decodeStored, haveSameContents } from "../../kubernetes/stored-value.ts";
 import { Refusal } from "../problem.ts";
 import type { Display, KeyDetail, ParamsOf, ShownValue, ValueDiff, Versions } from "../protocol.ts";
 import { formatted } from "../syntax.ts";
@@ -86,21 +87,21 @@ export function valueDiff(
     before: before && shownValue(before, options),
     after: after && shownValue(after, options, before),
     isBeforeCompacted: false,
-    isIdentical: before !== undefined && after !== undefined && equalBytes(before.value, after.value),
+    isIdentical: before !== undefined && after !== undefined && haveSameContents(before, after),
   };
 }
 
 export function holdsSecret(entry: Pick<Entry, "key" | "value"> | undefined): boolean {
-  return entry !== undefined && isSecret(rawText(entry.key), decodeValue(entry.value));
+  return entry !== undefined && isSecret(rawText(entry.key), decodeStored(entry));
 }
 
 function shownValue(entry: Entry, options: Display & { secret: boolean }, previous?: Entry): ShownValue {
   const { secret, reveal, managedFields, raw } = options;
-  const plain = displayedValue(entry.value, { raw });
-  const value = secret && !reveal ? masked(plain, previous && displayedValue(previous.value, { raw })) : plain;
+  const plain = displayedValue(entry, { raw });
+  const value = secret && !reveal ? masked(plain, previous && displayedValue(previous, { raw })) : plain;
   return {
     ...textOf(value, { managedFields, raw }),
-    format: decodeValue(entry.value).format,
+    format: decodeStored(entry).format,
     isSecret: secret,
     hasManagedFields: valueAt(value.object, "metadata", "managedFields") !== undefined,
   };

@@ -5,7 +5,6 @@
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import { rawText } from "../../base/text/raw-text.ts";
-import { decodeValue } from "../../kubernetes/decode.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
 import {
   BUILT_IN_TYPES,
@@ -14,6 +13,7 @@ import {
   type ResourceType,
   typesNamed,
 } from "../../kubernetes/resource-types.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { kubernetesRoots } from "../kubernetes-roots.ts";
 import { type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
 import { type ScanOptions, scan, undefinedOnError } from "../source/scan.ts";
@@ -93,7 +93,7 @@ async function storedTypes(filter: ObjectFilter, search: Search): Promise<Resour
   };
   const prefix = `${root}apiextensions.k8s.io/customresourcedefinitions/`;
   const addDefinition = ({ key, value }: Entry): void =>
-    addKnown(customType(rawText(key).slice(prefix.length), decodeValue(value).object));
+    addKnown(customType(rawText(key).slice(prefix.length), decodeStored({ key, value }).object));
   if (kinds.every((kind) => typesNamed(kind, BUILT_IN_TYPES).length > 0)) {
     // The names of the definitions are enough to skip the custom resources of other namespaces.
     if (!filter.kinds?.length) {

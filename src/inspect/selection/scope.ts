@@ -2,11 +2,12 @@
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
-import { decodeValue, isKubernetesObject, unreadableReason } from "../../kubernetes/decode.ts";
+import { isKubernetesObject, unreadableReason } from "../../kubernetes/decode.ts";
 import { valueAt } from "../../kubernetes/document.ts";
 import { type LabelSelector, parseLabelSelector } from "../../kubernetes/label-selector.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import { qualifiedName, type ResourceType } from "../../kubernetes/resource-types.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
 import type { Entry, SourceView } from "../source/source.ts";
 import type { ObjectFilter } from "./selection.ts";
@@ -176,7 +177,7 @@ function labelTest({ labels, excludedLabels }: ObjectFilter): Scope["matches"] {
   );
   if (wanted === undefined && unwanted === undefined) return () => true;
   return (...versions) => {
-    const values = versions.flatMap((entry) => (entry?.version ? decodeValue(entry.value) : []));
+    const values = versions.flatMap((entry) => (entry?.version ? decodeStored(entry) : []));
     if (values.length === 0) return false;
     const some = (selector: LabelSelector): boolean =>
       values.some(({ object }) => isKubernetesObject(object) && selector(valueAt(object, "metadata", "labels")));

@@ -2,9 +2,10 @@
 import { idHex } from "../../base/bytes.ts";
 import { prefixLines } from "../../base/text/slices.ts";
 import { escapeControls } from "../../base/text/terminal-text.ts";
-import { decodeValue } from "../../kubernetes/decode.ts";
 import { printableText } from "../../kubernetes/document.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { base64 } from "../../proto/base64.ts";
+import { masked } from "../masking.ts";
 import { prefixSpan } from "../source/key-span.ts";
 import { type ScanOptions, scan } from "../source/scan.ts";
 import type { Entry, Source } from "../source/source.ts";
@@ -47,7 +48,7 @@ export async function exportKeys(source: Source, options: ExportOptions): Promis
   async function* chunks(): AsyncIterable<string> {
     let text = render(header);
     for await (const entry of scan(source, spans, { revision, signal, onProgress })) {
-      text += render(fieldsOf(entry)) + (format === "yaml" ? decodedComment(entry.value) : "");
+      text += render(fieldsOf(entry)) + (format === "yaml" ? decodedComment(entry) : "");
       count++;
       if (text.length < CHUNK_LENGTH) continue;
       yield text;
@@ -79,10 +80,12 @@ function jsonRecord(fields: Fields): string {
 
 /**
  * Returns a YAML comment with the decoded form of a binary Kubernetes object, because its base64 value is unreadable.
+ * An export is kept, so it masks the contents of what is encrypted in the cluster.
  */
-function decodedComment(value: Uint8Array): string {
-  if (printableText(value) !== undefined) return "";
-  const decoded = decodeValue(value);
+function decodedComment(entry: Entry): string {
+  if (printableText(entry.value) !== undefined) return "";
+  const value = decodeStored(entry);
+  const decoded = value.decryptedWith === undefined ? value : masked(value);
   const comment = decoded.object === undefined ? "" : prefixLines(valueText(decoded), "  # ");
   return comment.length > COMMENT_LENGTH_MAX ? "  # too long to show here; use get --decode\n" : comment;
 }

@@ -7,8 +7,9 @@ import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { isSecret, masked } from "../../../../inspect/masking.ts";
 import type { Entry } from "../../../../inspect/source/source.ts";
 import { displayedValue, isPlainJson, unifiedDiff, valueText } from "../../../../inspect/value-text.ts";
-import { type DecodedValue, decodeValue } from "../../../../kubernetes/decode.ts";
+import type { DecodedValue } from "../../../../kubernetes/decode.ts";
 import type { Document } from "../../../../kubernetes/document.ts";
+import { decodeStored, haveSameContents } from "../../../../kubernetes/stored-value.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { StoredJson } from "./report-text.ts";
 
@@ -27,7 +28,7 @@ export function heading(entry: Entry, label: string = ""): string {
 
 function isMasked(entry: Entry | undefined, flags: FlagSet): boolean {
   if (entry === undefined || flags.bool("show-secrets") || !isatty(1)) return false;
-  return isSecret(rawText(entry.key), decodeValue(entry.value));
+  return isSecret(rawText(entry.key), decodeStored(entry));
 }
 
 /**
@@ -37,6 +38,8 @@ function isMasked(entry: Entry | undefined, flags: FlagSet): boolean {
 export function changeText(change: Change, flags: FlagSet): string {
   const { before, after } = change;
   if (before && after && equalBytes(before.value, after.value)) return "(same value)\n";
+  if (before && after && !flags.bool("raw") && haveSameContents(before, after))
+    return "(only the encryption changed)\n";
   const [older, newer] = displayedSides(change, flags.bool("raw"));
   if (isMasked(before, flags) || isMasked(after, flags))
     return `${diffText([older && masked(older), newer && masked(newer, older)], flags)}(${MASK_NOTE})\n`;
@@ -49,7 +52,7 @@ export function changeText(change: Change, flags: FlagSet): string {
 }
 
 function displayedSides({ before, after }: Change, raw: boolean): (DecodedValue | undefined)[] {
-  return [before, after].map((entry) => entry && displayedValue(entry.value, { raw }));
+  return [before, after].map((entry) => entry && displayedValue(entry, { raw }));
 }
 
 function diffText([older, newer]: readonly (DecodedValue | undefined)[], flags: FlagSet): string {
@@ -66,14 +69,14 @@ export function valueJson(value: DecodedValue): Document {
  */
 export function entryJson(entry: Entry | undefined, keysOnly: boolean = false): object | undefined {
   if (entry === undefined) return undefined;
-  const value = keysOnly || entry.version === 0 ? undefined : decodeValue(entry.value, entry);
+  const value = keysOnly || entry.version === 0 ? undefined : decodeStored(entry, entry);
   return fieldsJson(entry, value);
 }
 
 /** Like {@link entryJson}, but masks secrets and honours `--raw`, as {@link changeText} does. */
 export function shownJson(entry: Entry | undefined, flags: FlagSet): object | undefined {
   if (entry === undefined || entry.version === 0) return entryJson(entry);
-  const value = flags.bool("raw") ? displayedValue(entry.value, { raw: true }) : decodeValue(entry.value, entry);
+  const value = flags.bool("raw") ? displayedValue(entry, { raw: true }) : decodeStored(entry, entry);
   return fieldsJson(entry, isMasked(entry, flags) ? { ...masked(value), notes: [MASK_NOTE] } : value);
 }
 
@@ -86,6 +89,7 @@ function fieldsJson(entry: Entry, value: DecodedValue | undefined): object {
     lease: entry.lease || undefined,
     format: value?.format,
     compressed: value?.isCompressed,
+    decrypted: value?.decryptedWith,
     notes: value?.notes.length ? value.notes : undefined,
     value: value && (isPlainJson(value) ? new StoredJson(utf8Text(entry.value)) : valueJson(value)),
   };

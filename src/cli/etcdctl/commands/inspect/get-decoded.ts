@@ -10,8 +10,8 @@ import { queryRange } from "../../../../inspect/range-query.ts";
 import { requestSpan } from "../../../../inspect/source/key-span.ts";
 import type { Entry, Source } from "../../../../inspect/source/source.ts";
 import { displayedValue, isPlainJson } from "../../../../inspect/value-text.ts";
-import { decodeValue } from "../../../../kubernetes/decode.ts";
 import { toJson } from "../../../../kubernetes/render.ts";
+import { decodeStored } from "../../../../kubernetes/stored-value.ts";
 import { RangeRequest } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
@@ -19,6 +19,7 @@ import { createPrinter } from "../../../print/create-printer.ts";
 import { rangeRequest } from "../../arguments/operations.ts";
 import { badArgs } from "../../connection/session.ts";
 import { printRange, runGet } from "../key-value/get.ts";
+import { checkDecodesWithKeys } from "./encryption-keys.ts";
 import { decodedText, entryJson, heading, valueJson } from "./entry-text.ts";
 import { checkBackupFlag, checkSourceFlags, outputFormat } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
@@ -38,6 +39,7 @@ export async function runDecodedGet(invocation: Invocation): Promise<void> {
   const { flags, args } = invocation;
   checkSourceFlags(flags);
   checkBackupFlag(flags);
+  checkDecodesWithKeys(flags);
   const decodes = flags.bool("decode");
   if (!decodes && !flags.changed("from") && !flags.changed("at")) return runGet(invocation);
   const request = RangeRequest.create(rangeRequest(flags, args));
@@ -105,7 +107,7 @@ async function printYaml(query: Query): Promise<void> {
   for await (const entry of entriesOf(query)) {
     const head = separator + (flags.bool("print-value-only") ? "" : heading(entry));
     inspection.print(
-      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(displayedValue(entry.value, entry), flags),
+      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(displayedValue(entry, entry), flags),
     );
     separator = "---\n";
   }
@@ -132,7 +134,7 @@ async function printAsKubectl(query: Query): Promise<void> {
   const [start, end] = emptyList.split("[]");
   let isFirst = true;
   for await (const entry of entriesOf(query)) {
-    const value = decodeValue(entry.value, entry);
+    const value = decodeStored(entry, entry);
     for (const note of value.notes) inspection.warn(`${rawText(entry.key)}: ${note}`);
     const text = isPlainJson(value)
       ? `${escapeControls(rawText(entry.value).replaceAll("\r", "").trimEnd())}\n`

@@ -28,6 +28,10 @@ export const SOURCE_FLAGS: readonly FlagSpec[] = [
   ...SALVAGE_FLAGS,
   ...ARCHIVE_FLAGS,
 ];
+export const ENCRYPTION_CONFIG: FlagSpec = {
+  ...text("encryption-provider-config", "The API server's EncryptionConfiguration file, to read encrypted objects"),
+  refusesSecondValue: true,
+};
 const BACKUP_URL = text("backup-url", "The cluster's backup (default: the one that its members name)");
 const DECODE = bool("decode", "Show values as kubectl does: YAML, or JSON with -w json");
 const MANAGED_FIELDS = bool("show-managed-fields", "Keep metadata.managedFields in YAML; JSON always has them");
@@ -37,6 +41,7 @@ const PREFIX = bool("prefix", "Select all keys with this prefix");
 const IMPLIED_PREFIX = bool("prefix", "Accepted as in get; the argument is always a prefix");
 const KEYS_ONLY = bool("keys-only", "List the keys without their values");
 const DIFF_FLAGS: readonly FlagSpec[] = [
+  ENCRYPTION_CONFIG,
   MANAGED_FIELDS,
   bool("show-secrets", "Do not mask secrets on a terminal"),
   bool("raw", "Show the stored bytes as text or hex, without decoding"),
@@ -152,6 +157,7 @@ A key that exists is not changed, except to bind a retained volume again.`,
     int64("rev", "Revision to restore from (default: the last before the most recent deletion began)"),
     bool("yes", "Write the plan to the cluster"),
     bool("skip-refused", "Go on without the keys that are unsafe to restore"),
+    ENCRYPTION_CONFIG,
     BACKUP_URL,
     ...SOURCE_FLAGS,
   ],
@@ -187,7 +193,7 @@ const EXPORT: CommandSpec = {
   args: { max: 1 },
   short: "Prints the keys and values of one revision as JSON Lines, or as YAML with -w yaml",
   example: 'etcdctl export /config/ > config.jsonl\netcdctl export "" --from snapshot.db -w yaml',
-  flags: [IMPLIED_PREFIX, int64("rev", "Revision to export"), ...SOURCE_FLAGS, BACKUP_URL],
+  flags: [IMPLIED_PREFIX, int64("rev", "Revision to export"), ENCRYPTION_CONFIG, ...SOURCE_FLAGS, BACKUP_URL],
   formats: () => ["simple", "json", "yaml"],
   run: async (invocation) => (await import("./export.ts")).runExport(invocation),
 };
@@ -219,7 +225,7 @@ export const INSPECTION: readonly Extension[] = [
   { commands: [HISTORY, DIFF, DU, TOP, UNDELETE, REVERT, EXPORT, IMPORT] },
   {
     under: "get",
-    flags: [DECODE, MANAGED_FIELDS, ...SOURCE_FLAGS, BACKUP_URL],
+    flags: [DECODE, ENCRYPTION_CONFIG, MANAGED_FIELDS, ...SOURCE_FLAGS, BACKUP_URL],
     formats: (flags) => {
       if (flags.bool("decode")) return DECODED_FORMATS;
       return flags.changed("from") || flags.changed("at") ? ["simple", "json", "fields", "protobuf"] : undefined;
@@ -228,7 +234,7 @@ export const INSPECTION: readonly Extension[] = [
   },
   {
     under: "watch",
-    flags: [DECODE, MANAGED_FIELDS],
+    flags: [DECODE, ENCRYPTION_CONFIG, MANAGED_FIELDS],
     formats: (flags) => (flags.bool("decode") ? DECODED_FORMATS : undefined),
     run: async (invocation) => (await import("./watch-decoded.ts")).runDecodedWatch(invocation),
   },

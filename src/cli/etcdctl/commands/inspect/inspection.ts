@@ -27,6 +27,7 @@ import { writeError, writeOut } from "../../../print/output.ts";
 import { clientOptions, type FlagClientOptions, unreachableHint } from "../../connection/flag-client.ts";
 import { badArgs, clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
+import { loadEncryptionKeys } from "./encryption-keys.ts";
 import { checkSourceFlags } from "./inspect-arguments.ts";
 
 export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCompactions"> {
@@ -60,6 +61,7 @@ export class Inspection {
   /** Runs a command, and closes the sources that it opened. */
   static async run(invocation: Invocation, work: (inspection: Inspection) => Promise<void>): Promise<void> {
     checkSourceFlags(invocation.flags);
+    await loadEncryptionKeys(invocation.flags);
     const inspection = new Inspection(invocation);
     try {
       await work(inspection);

@@ -5,13 +5,16 @@ import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { writeOut } from "../../../print/output.ts";
 import { runWatch } from "../key-value/watch.ts";
+import { checkDecodesWithKeys, loadEncryptionKeys } from "./encryption-keys.ts";
 import { decodedText, entryJson, heading } from "./entry-text.ts";
 import { outputFormat } from "./inspect-arguments.ts";
 import { jsonLine } from "./report-text.ts";
 
-export function runDecodedWatch(invocation: Invocation): Promise<void> {
+export async function runDecodedWatch(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
+  checkDecodesWithKeys(flags);
   if (!flags.bool("decode")) return runWatch(invocation);
+  await loadEncryptionKeys(flags);
   const isJson = outputFormat(invocation) === "json";
   return runWatch(invocation, {
     watch({ events }) {
@@ -32,6 +35,6 @@ function eventYaml(event: Event, flags: FlagSet): string {
   const document = (label: string, kv: KeyValue | undefined): string =>
     kv === undefined
       ? ""
-      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(displayedValue(kv.value, kv), flags)}`;
+      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(displayedValue(kv, kv), flags)}`;
   return document("PREVIOUS", event.prevKv) + document(typeOf(event), event.kv);
 }
