@@ -66,16 +66,16 @@ export interface Opened {
 }
 
 export class Keyring {
+  readonly keys: readonly EncryptionKey[];
   readonly #items: readonly ResourceKeys[];
-  readonly #keys: readonly EncryptionKey[];
 
   constructor(items: readonly ResourceKeys[]) {
     this.#items = items;
-    this.#keys = [...new Set(items.flatMap(({ keys }) => keys.filter((each) => each !== undefined)))];
+    this.keys = items.flatMap(({ keys }) => keys.filter((each) => each !== undefined));
   }
 
   open(stored: StoredValue): Opened | undefined {
-    for (const encryptionKey of this.#keys) {
+    for (const encryptionKey of this.keys) {
       const plain = encryptionKey.open(stored);
       if (plain !== undefined) return { plain, encryptionKey };
     }
@@ -84,7 +84,7 @@ export class Keyring {
 
   /** True if the value's header names one of the keys. */
   isNamedBy(value: Uint8Array): boolean {
-    return this.#keys.some((each) => each.isNamedBy(value));
+    return this.keys.some((each) => each.isNamedBy(value));
   }
 
   /** Returns the keys with which the API server reads a resource. The core group is the empty string. */

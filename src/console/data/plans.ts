@@ -19,6 +19,7 @@ import { applyImport, type ImportItem, planImport } from "../../inspect/transfer
 import { ImportFile } from "../../inspect/transfer/import-file.ts";
 import { applyUndelete } from "../../inspect/undelete/apply.ts";
 import { planUndelete, type UndeletePlan } from "../../inspect/undelete/plan.ts";
+import { encryptionOf } from "../../kubernetes/encryption.ts";
 import type { Backend } from "../backend.ts";
 import { oneOf } from "../http/params.ts";
 import { Refusal } from "../problem.ts";
@@ -148,8 +149,11 @@ export class Plans {
       const { fromPrefix = file.prefix, toPrefix } = prefixes;
       const keyInFile = (key: Uint8Array): Uint8Array =>
         toPrefix === undefined ? key : concatBytes([fromPrefix!, key.subarray(toPrefix.length)]);
+      // An encrypted value opens only under its new key.
       const visit = (item: ImportItem): void =>
-        shown.add({ ...item, after: { ...item.after, key: keyInFile(item.key) } });
+        shown.add(
+          encryptionOf(item.after.value) ? item : { ...item, after: { ...item.after, key: keyInFile(item.key) } },
+        );
       return planImport(this.#backend.cluster().client, file, { ...options, leases, visit });
     });
     return this.#keep(shown, { unchanged: counts.unchanged, warnings }, (client) =>

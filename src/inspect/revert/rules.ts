@@ -42,7 +42,7 @@ export function decideRevert(
     if (reason !== undefined) vetoes.set(object, reason);
   }
   const decided = decide([...earlier.keys()], { ...live, vetoes, replaced: earlier }, rules.sourceDamage);
-  const items = decided.map(({ action, reason, object }): RevertItem => {
+  const items = decided.map(({ action, reason, object, value = object.entry.value }): RevertItem => {
     const before = earlier.get(object)?.entry;
     const write = before === undefined ? "add" : "change";
     return {
@@ -50,7 +50,7 @@ export function decideRevert(
       reason,
       key: object.entry.key,
       before,
-      after: object.entry,
+      after: { ...object.entry, value },
     };
   });
   for (const object of created) {

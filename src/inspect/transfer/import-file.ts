@@ -11,6 +11,7 @@ import { closeAfterFailure } from "../../io/closing.ts";
 import { separatorWarning } from "../prefix-move.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import { type Chunks, lineError } from "./file-text.ts";
+import { movedValue } from "./import-encryption.ts";
 import { RecordSpool } from "./record-spool.ts";
 import { rawRecords } from "./record-syntax.ts";
 import { type KeyRecord, RecordReader } from "./records.ts";
@@ -95,12 +96,12 @@ export class ImportFile {
     if (toPrefix === undefined) return record;
     if (fromPrefix === undefined)
       throw new ToolError("the file does not name the prefix to replace").withHint("give it with --from-prefix.");
-    const { line, key, value, isLeased } = record;
+    const { line, key, isLeased } = record;
     if (sharedPrefixLength(key, fromPrefix) < fromPrefix.length)
       throw lineError(line, `${terminalText(key)} does not start with ${terminalText(fromPrefix)}`);
     const moved = concatBytes([toPrefix, key.subarray(fromPrefix.length)]);
     this.#moveWarning ??= separatorWarning({ from: fromPrefix, to: toPrefix, key });
-    return { line, key: moved, value, isLeased };
+    return { line, key: moved, value: movedValue(record, moved), isLeased };
   }
 
   #checked(record: KeyRecord): KeyRecord {

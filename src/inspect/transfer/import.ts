@@ -4,11 +4,11 @@
  * so a concurrent compaction is harmless.
  */
 
-import { equalBytes } from "../../base/bytes.ts";
 import { rawText } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
 import { frameDamage } from "../../kubernetes/decode.ts";
+import { haveSameContents, plainBytes } from "../../kubernetes/stored-value.ts";
 import {
   ConflictError,
   type GuardedWrite,
@@ -22,6 +22,7 @@ import { entryOf } from "../source/cluster-source.ts";
 import { progressCounter, type ScanOptions } from "../source/scan.ts";
 import type { Entry } from "../source/source.ts";
 import { storedObject } from "../undelete/stored-object.ts";
+import { importedValue } from "./import-encryption.ts";
 import type { ImportFile } from "./import-file.ts";
 import type { KeyRecord } from "./records.ts";
 
@@ -125,10 +126,9 @@ async function* compareBatches(
         .commit({ signal: options.signal });
       revision ||= header.revision;
       for (const [i, record] of part.entries()) {
-        const live = results[i];
+        const live = results[i] && entryOf(results[i]);
         count();
-        if (live === undefined || !equalBytes(live.valueBytes, record.value))
-          items.push(itemOf(record, live && entryOf(live), leases));
+        if (live === undefined || !haveSameContents(live, record)) items.push(itemOf(record, live, leases));
       }
     });
     yield { items, revision };
@@ -139,7 +139,8 @@ function itemOf({ key, value, isLeased }: KeyRecord, before: Entry | undefined, 
   const after = { key, value, createRevision: 0, modRevision: 0, version: 1, lease: 0n };
   if (isLeased && leases === "skip")
     return { action: "skip", reason: "it was attached to a lease", key, before, after, isLeased };
-  return { action: before === undefined ? "add" : "change", reason: undefined, key, before, after, isLeased };
+  const action = before === undefined ? "add" : "change";
+  return { action, reason: undefined, key, before, after: { ...after, value: importedValue(after, before) }, isLeased };
 }
 
 function writeOf({ key, before, after }: ImportItem): GuardedWrite {
@@ -167,7 +168,7 @@ class Tally {
     const key = rawText(item.key);
     if (key === "compact_rev_key") this.#hasCompactorKey = true;
     if (item.action === "change" && /\/ranges\/\w*service(ips|nodeports)$/.test(key)) this.#allocations++;
-    const damage = frameDamage(item.after.value);
+    const damage = frameDamage(plainBytes(item.after));
     if (damage !== undefined && this.#damagedFrames++ === 0) this.#firstDamage = `${key} (${damage})`;
     this.#hasObjects ||= storedObject(item.after, []).isFromApiServer;
   }

@@ -3,7 +3,7 @@
  * denied, planning the undelete fails as a whole.
  */
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
-import { EncryptionKeys } from "../../kubernetes/encryption.ts";
+import { configuredKeys, LiveEncryption } from "../../kubernetes/live-encryption.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import { prefixSpan } from "../source/key-span.ts";
 import { readKey, type ScanOptions, scan } from "../source/scan.ts";
@@ -64,10 +64,11 @@ async function encryptionsInUse(
   cluster: Source,
   objects: readonly StoredObject[],
   options: ScanOptions,
-): Promise<EncryptionKeys> {
-  const used = new EncryptionKeys();
-  for (const prefix of resourcePrefixes(objects.filter(({ encryption }) => encryption !== undefined))) {
-    for await (const { value } of scan(cluster, [prefixSpan(prefix)], options)) used.add(prefix, value);
+): Promise<LiveEncryption> {
+  const used = new LiveEncryption();
+  const encrypted = objects.filter(({ encryption, path }) => encryption ?? configuredKeys(path!.resource).length > 0);
+  for (const prefix of resourcePrefixes(encrypted)) {
+    for await (const entry of scan(cluster, [prefixSpan(prefix)], options)) used.add(prefix, entry);
   }
   return used;
 }

@@ -4,7 +4,7 @@
  */
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { textAt } from "../../kubernetes/document.ts";
-import { EncryptionKeys } from "../../kubernetes/encryption.ts";
+import { LiveEncryption } from "../../kubernetes/live-encryption.ts";
 import { replaceUid } from "./replace-uid.ts";
 import { containersOf, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
 import { isIrreplaceable, mayHaveKind } from "./timeline.ts";
@@ -15,7 +15,7 @@ export interface LiveState {
   readonly objects: ReadonlyMap<string, StoredObject>;
   readonly services: readonly StoredObject[];
   /** The encryption keys that live values use. */
-  readonly encryptions: EncryptionKeys;
+  readonly encryptions: LiveEncryption;
   /** For a revert: the candidates that must not overwrite their live version, each with the reason. */
   readonly vetoes?: ReadonlyMap<StoredObject, string>;
   /** For a revert: the live version that each candidate would overwrite. */
@@ -75,7 +75,7 @@ const WRITE_ORDER: readonly string[] = [
   "services",
 ];
 const OWNER_DEPTH_MAX = 100;
-const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new EncryptionKeys() };
+const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new LiveEncryption() };
 export const ADMISSION_WARNING = "writing to etcd keeps the objects' UIDs but bypasses admission control";
 
 export const ALLOCATION_WARNING: string =
@@ -166,7 +166,7 @@ class RestoreChecker {
     const verdict = this.#check(object) ?? this.#withNewOwners(object, this.#restore(object));
     this.#undecided.delete(object);
     const hasTakenAllocation = object.allocations.some((each) => this.#holders.has(each));
-    this.items.set(object, { ...verdict, object, hasTakenAllocation });
+    this.items.set(object, this.#withLiveKey({ ...verdict, object, hasTakenAllocation }));
     return verdict;
   }
 
@@ -233,13 +233,23 @@ class RestoreChecker {
     return damage === undefined ? undefined : refuse(`its value could break listing ${path.resource} (${damage})`);
   }
 
-  #checkEncryption({ entry, path, encryption }: StoredObject): Verdict | undefined {
-    if (path === undefined || encryption === undefined) return undefined;
-    if (this.#live.encryptions.has(path.resourcePrefix, entry.value)) return undefined;
-    const { provider, keyName } = encryption;
-    return refuse(
-      `no live value of ${path.resource} uses its encryption key ${keyName} (${provider}); listing them could fail`,
-    );
+  #checkEncryption(object: StoredObject): Verdict | undefined {
+    const value = this.#storable(object, object.entry.value);
+    return typeof value === "string" ? refuse(value) : undefined;
+  }
+
+  /** Gives the value to write an encryption key that the API server has. */
+  #withLiveKey(item: PlanItem): PlanItem {
+    if (item.action !== "restore" || this.#live === UNKNOWN_CLUSTER) return item;
+    const planned = item.value ?? item.object.entry.value;
+    const value = this.#storable(item.object, planned);
+    return typeof value === "string" || value === planned ? item : { ...item, value };
+  }
+
+  #storable(object: StoredObject, value: Uint8Array): Uint8Array | string {
+    const { entry, path } = object;
+    const current = this.#live.replaced?.get(object)?.entry;
+    return path === undefined ? value : this.#live.encryptions.storable({ key: entry.key, value }, { path, current });
   }
 
   #checkContainers(object: StoredObject): Verdict | undefined {
