@@ -44,6 +44,7 @@ const OBJECTS: Record<string, [key: string, kind: string, owner?: string | undef
   a: ["configmaps/shop/a", "ConfigMap"],
   b: ["configmaps/shop/b", "ConfigMap"],
   c: ["configmaps/shop/c", "ConfigMap"],
+  role: ["clusterroles/role", "ClusterRole"],
   hidden: ["secrets/shop/hidden", "encrypted"],
   other: ["secrets/bar/other", "encrypted"],
 };
@@ -198,6 +199,32 @@ const STORIES: Record<string, [story: string, selection: Selection, expected: st
     key("plum"),
     "data hidden password plum",
   ],
+  "a definition with an encrypted Secret": [
+    `${CAKE} hidden lime ~cakes -plum -lime -hidden -password -data -cakes`,
+    key("cakes"),
+    "cakes data hidden lime password plum",
+  ],
+  "a definition whose encrypted Secret went after other writes": [
+    `${CAKE} hidden ~cakes -plum -cakes -password -data 9 -hidden`,
+    key("cakes"),
+    "!hidden cakes data password plum",
+  ],
+  "an owner of only an encrypted Secret": ["shop a hidden -a 3 -hidden", key("a"), "!hidden a"],
+  "an owner of only an encrypted Secret, but for Secrets": [
+    "shop a hidden -a 3 -hidden",
+    { objects: { ...SHOP, names: ["a"], excludedKinds: ["secret"] } },
+    "a",
+  ],
+  "the first of two possible owners of an encrypted Secret": [
+    "cakes shop plum web hidden -web 9 -plum -hidden",
+    key("web"),
+    "!hidden web",
+  ],
+  "a cluster-scoped owner of an encrypted Secret": ["shop role hidden -role 3 -hidden", key("role"), "!hidden role"],
+  "an object an hour before an encrypted Secret": ["shop a hidden -a @0 @3600 -hidden", key("a"), "a"],
+  "an object after an encrypted Secret": ["shop a hidden -hidden 3 -a", key("a"), "a"],
+  "an object before an encrypted Secret elsewhere": ["shop a hidden -a 3 -other", key("a"), "a"],
+  "an encrypted Secret after its possible owner is back": ["shop a hidden -a 3 -hidden a", key("hidden"), "hidden"],
   "two namespaces that went together": ["shop a ~bar ~shop -other -a -bar -shop", BOTH, "!other a bar shop"],
   "a namespace during whose deletion another key went": [
     "shop a lime cakes ~shop 9 -lime 9 -a -shop",

@@ -2,9 +2,9 @@
  * Finds which keys were deleted because of which. A deletion is a key that someone deleted, its root, with all that
  * Kubernetes then removed: the contents of a Namespace, the objects of a definition, and dependents, transitively.
  */
-import { unrelatedWrites } from "./gaps.ts";
+import { areApart, unrelatedWrites } from "./gaps.ts";
 import { containersOf } from "./stored-object.ts";
-import { isContainer, isIrreplaceable, type Lifetime, type Timeline } from "./timeline.ts";
+import { isContainer, isIrreplaceable, type Lifetime, NAMESPACES, type Timeline } from "./timeline.ts";
 
 export interface Deletion {
   readonly root: Lifetime;
@@ -62,6 +62,27 @@ export class Deletions {
     return [...this.#holdersOf(lifetime), ...(this.#byKey.get(lifetime.volumeKey ?? "") ?? [])];
   }
 
+  /**
+   * Returns the other missing encrypted objects that the garbage collector may have deleted because of these members:
+   * those that went within its reach, after a member, and not clearly later. Each is `undecided`, which refuses it.
+   */
+  suspectsOf(members: readonly Lifetime[], isEligible: (lifetime: Lifetime) => boolean): Lifetime[] {
+    const hidden = this.timeline.lifetimes.filter(
+      (each) => each.isEncrypted && each.isMissing && !each.isTransient && isEligible(each),
+    );
+    if (hidden.length === 0) return [];
+    const owners = Map.groupBy(members.filter(mayOwnHidden), placeOf);
+    return hidden.flatMap((each) => {
+      if (each.path === undefined || isContainer(each) || this.causesOf(each).some(isContainer)) return [];
+      const precedes = (member: Lifetime): boolean =>
+        member.start <= each.start && !areApart(this.timeline, { from: this.of(member).end, to: each.start });
+      const owner = owners.get(placeOf(each))?.find(precedes) ?? owners.get(each.path.root)?.find(precedes);
+      if (owner === undefined) return [];
+      const undecided = `it may have gone with ${owner.key}, but encryption hides its owner; give --encryption-provider-config, or go on without it and then undelete it by name`;
+      return { ...each, undecided };
+    });
+  }
+
   #holdersOf(lifetime: Lifetime): Lifetime[] {
     const { key, path, owners } = lifetime;
     const keys = [...containersOf(lifetime).values()];
@@ -83,16 +104,19 @@ export class Deletions {
    * during whose deletion, or right after which, it went.
    */
   #linkHiddenDependents(deletions: readonly Deletion[]): void {
-    const owners = new Map<string, { root: Lifetime; end: number }>();
+    const owners = new Map<string, { owner: Lifetime; end: number }>();
     for (const { root, members, end, nature } of deletions) {
-      const { path } = root;
-      if (path?.namespace === undefined || !root.isObserved || nature === "transient") continue;
-      const place = path.root + path.namespace;
-      const owner = owners.get(place);
-      if (!root.isEncrypted) {
-        if (members.length > 1 || path.resource.includes(".")) owners.set(place, { root, end });
-      } else if (owner !== undefined && unrelatedWrites(this.timeline, { from: owner.end, to: root.start }) === 0) {
-        if (root.createRevision < owner.root.start) this.#link(owner.root, root);
+      if (root.path === undefined || root.path.resource === NAMESPACES || !root.isObserved || nature === "transient")
+        continue;
+      if (root.isEncrypted) {
+        const last = owners.get(placeOf(root));
+        if (last === undefined || root.createRevision >= last.owner.start || root.start < last.owner.start) continue;
+        if (unrelatedWrites(this.timeline, { from: last.end, to: root.start }) === 0) this.#link(last.owner, root);
+      } else if (members.length > 1 || root.path.resource.includes(".")) {
+        // A definition's objects are in many namespaces. In each, the first to go stands for the deletion.
+        const placed = members.filter((each) => each.path?.namespace !== undefined && !each.isTransient);
+        for (const owner of placed.sort((a, b) => a.start - b.start).reverse())
+          owners.set(placeOf(owner), { owner, end });
       }
     }
   }
@@ -154,6 +178,19 @@ function withContainerStarts(timeline: Timeline): readonly Lifetime[] {
     for (const from of starts) if (from < start && unrelatedWrites(timeline, { from, to: start }) === 0) start = from;
     return { ...container, start };
   });
+}
+
+/** An object's namespace in its cluster, or the cluster for a cluster-scoped object. */
+function placeOf({ path }: Lifetime): string {
+  return path!.root + (path!.namespace ?? "");
+}
+
+/**
+ * Any kind can be an owner, but these hardly ever are. Suspecting them would refuse a plan whenever a Secret was deleted
+ * nearby.
+ */
+function mayOwnHidden({ path, isTransient }: Lifetime): boolean {
+  return path !== undefined && !isTransient && ![NAMESPACES, "persistentvolumes", "secrets"].includes(path.resource);
 }
 
 function isCause(holder: Lifetime, held: Lifetime): boolean {

@@ -58,6 +58,11 @@ export function unrelatedWrites({ deleting, background }: Timeline, { from, to }
   return to - from - 1 - count(deleting) - quiet + Math.floor(quiet / BACKGROUND_WRITES);
 }
 
+/** True if so much time is known to lie between two revisions that they belong to separate acts. */
+export function areApart(timeline: Timeline, period: Period): boolean {
+  return elapsedMs(timeline, period) > APART_MS;
+}
+
 interface Position {
   readonly steps: readonly Step[];
   readonly i: number;
@@ -69,7 +74,7 @@ function gapBefore(timeline: Timeline, position: Position): Step["gap"] {
   const [earlier, step] = [steps[i - 1]!, steps[i]!];
   const between = { from: earlier.revision, to: step.revision };
   const ended = earlier.roots.reduce((last, { end }) => Math.max(last, end), 0);
-  if (elapsedMs(timeline, { from: ended, to: step.revision }) > APART_MS) return "apart";
+  if (areApart(timeline, { from: ended, to: step.revision })) return "apart";
   const { edits } = timeline;
   let isEdited = false;
   for (let at = rankOf(edits, ({ revision }) => revision > between.from); !isEdited && at < edits.length; at++) {

@@ -16,6 +16,8 @@ export interface Members {
   readonly lifetimes: ReadonlySet<Lifetime>;
   /** The members that are only listed, each with the reason. */
   readonly skips: ReadonlyMap<Lifetime, string>;
+  /** The encrypted objects that are no members, but may be dependents of one. A plan lists them as refused. */
+  readonly suspects: readonly Lifetime[];
 }
 
 export function membersOf(deletions: Deletions, { revision, selects, widens }: Reach): Members {
@@ -44,7 +46,8 @@ export function membersOf(deletions: Deletions, { revision, selects, widens }: R
   }
   for (const holder of needed) if (!holder.isBack) lifetimes.add(holder);
   for (const member of whole) skips.delete(member);
-  return { lifetimes, skips };
+  const isLeftOut = (each: Lifetime): boolean => isEligible(each) && !lifetimes.has(each);
+  return { lifetimes, skips, suspects: deletions.suspectsOf([...whole], isLeftOut) };
 }
 
 /** Returns the selected keys that went for reasons of their own, if others did not. */

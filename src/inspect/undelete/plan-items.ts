@@ -32,7 +32,7 @@ export interface PlannedItems {
 export async function planItems(options: SearchOptions, search: Search, choice: Choice): Promise<PlannedItems> {
   const { source, cluster, roots, signal, onProgress } = options;
   const { spans, current } = search;
-  const members = new Map(Array.from(choice.members.lifetimes, (each) => [each.key, each]));
+  const members = new Map([...choice.members.lifetimes, ...choice.members.suspects].map((each) => [each.key, each]));
   const exists = (key: string): boolean => cluster !== undefined && current.has(key);
   const read = (
     from: Source | undefined,

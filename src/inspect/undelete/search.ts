@@ -16,7 +16,7 @@ import { Deletions } from "./deletions.ts";
 import { choicesOf, existsNow, uncovered, withGaps, withOthers, withOverlaps, withUnseenEnd } from "./doubts.ts";
 import { type Finding, findDeletion } from "./find-deletion.ts";
 import { type CurrentKeys, currentKeys, TimelineReader } from "./read-timeline.ts";
-import { NAMESPACES } from "./timeline.ts";
+import { isContainer } from "./timeline.ts";
 
 export interface SearchOptions extends ScanOptions {
   readonly source: Source;
@@ -81,7 +81,7 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
       const listed = withOthers(found, deletions, uncovered(choicesOf(found), target, names));
       // Whoever gives --from has chosen that source, with its gaps.
       const finding = isOwnHistory ? withGaps(listed, deletions.timeline) : cluster ? withUnseenEnd(listed) : listed;
-      rejectEncryptedNamespace(finding, deletions);
+      rejectEncryptedContainer(finding, deletions);
       if (!finding.needsEarlier || end === undefined) return result(finding, deletions);
     } else if (!isReadable) return result({ outcome: "compacted", needsEarlier: false }, deletions);
     else if (revision < deletions.timeline.periods.at(-1)!.from) end = revision;
@@ -143,20 +143,20 @@ async function readableSpans(source: Source, scope: Scope, wanted: readonly KeyS
 }
 
 /**
- * Throws for an encrypted Namespace, whose `deletionTimestamp` cannot be read. Its last version is always terminating,
- * so restoring that would make Kubernetes delete its contents again.
+ * Throws for an encrypted Namespace or definition, whose `deletionTimestamp` cannot be read. Its last version is always
+ * terminating, so restoring that would make Kubernetes delete its contents again.
  */
-function rejectEncryptedNamespace(finding: Finding, { timeline }: Deletions): void {
+function rejectEncryptedContainer(finding: Finding, { timeline }: Deletions): void {
   const choices = choicesOf(finding);
   const hidden = timeline.lifetimes.find(
     (each) =>
-      each.path?.resource === NAMESPACES &&
+      isContainer(each) &&
       each.isEncrypted &&
       each.isObserved &&
       choices.some(({ members }) => members.lifetimes.has(each)),
   );
   if (hidden !== undefined)
     throw new ToolError(
-      `namespace ${terminalText(hidden.path!.name)} is encrypted, so the start of its deletion cannot be found; choose a revision or a time`,
+      `${terminalText(hidden.key)} is encrypted, so the start of its deletion cannot be found; give --encryption-provider-config, or choose a revision or a time`,
     );
 }
