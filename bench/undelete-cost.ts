@@ -4,15 +4,16 @@
  *     npm run bench -- undelete-cost [--objects 150000] [--deleted 5000] [--bytes 2000]
  *
  * It plans once with every object still in the history, and once after a compaction, as under Kubernetes.
- * Target: 5,000 objects among 150,000 in 10 s and 500 MiB.
+ * Target: 5,000 objects among 150,000, a fifth of them encrypted, in 10 s and 500 MiB.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { EtcdClient } from "../src/client/index.ts";
 import { op } from "../src/client/kv/operation.ts";
 import { OUR_ETCD, startMember, temporaryFolder } from "../test/real/reference.ts";
+import { encryptionConfig, sealWith } from "../test/support/encryption.ts";
 import { jsonValue, message, protobufValue, TERMINATING } from "../test/support/kubernetes-values.ts";
 import { cpuSeconds } from "./figures.ts";
 import { timedEtcdctl } from "./timed-etcdctl.ts";
@@ -29,14 +30,20 @@ const BATCH = 100;
 const NAMESPACES = 300;
 const DATA = Array.from({ length: 10 }, (_, i) => message({ 1: `f${i}`, 2: "x".repeat(Number(values.bytes) / 10) }));
 
-const namespaceOf = (i: number): string => (i < deleted ? "shop" : `team-${i % NAMESPACES}`);
-const keyOf = (i: number): string => `/registry/${i % 2 ? "secrets" : "configmaps"}/${namespaceOf(i)}/item-${i}`;
+const PROVIDERS = ["aescbc/key", "aesgcm/key", "secretbox/key"];
+const seals = await Promise.all(PROVIDERS.map(sealWith));
 
-/** Each Secret is owned by the ConfigMap before it. */
+const isSecret = (i: number): boolean => i % 5 === 1;
+const namespaceOf = (i: number): string => (i < deleted ? "shop" : `team-${i % NAMESPACES}`);
+const keyOf = (i: number): string => `/registry/${isSecret(i) ? "secrets" : "configmaps"}/${namespaceOf(i)}/item-${i}`;
+
+/** Each Secret is owned by the ConfigMap before it, and encrypted with one of the providers in turn. */
 function objectAt(i: number): Uint8Array {
-  const owner = i % 2 ? [message({ 1: "ConfigMap", 3: `item-${i - 1}`, 4: `uid-${i - 1}` })] : [];
+  const owner = isSecret(i) ? [message({ 1: "ConfigMap", 3: `item-${i - 1}`, 4: `uid-${i - 1}` })] : [];
   const metadata = message({ 1: `item-${i}`, 3: namespaceOf(i), 5: `uid-${i}`, 13: owner });
-  return protobufValue({ apiVersion: "v1", kind: i % 2 ? "Secret" : "ConfigMap" }, message({ 1: metadata, 2: DATA }));
+  const kind = isSecret(i) ? "Secret" : "ConfigMap";
+  const value = protobufValue({ apiVersion: "v1", kind }, message({ 1: metadata, 2: DATA }));
+  return isSecret(i) ? seals[i % seals.length]!(keyOf(i), value) : value;
 }
 
 /** The CPU time of the child processes that have exited. Linux. */
@@ -67,12 +74,15 @@ try {
   await putNamespace("shop", TERMINATING);
   await inBatches(deleted, (batch) => Promise.all(batch.map((i) => client.delete(keyOf(i)))));
   await client.delete("/registry/namespaces/shop");
+  const keys = join(folder.path, "keys.json");
+  writeFileSync(keys, JSON.stringify(encryptionConfig(PROVIDERS, ["secrets"])));
+  const args = [`--endpoints=${member.endpoint}`, "undelete", "-n", "shop", `--encryption-provider-config=${keys}`];
   for (const history of ["whole history", "compacted history"]) {
     if (history !== "whole history") await client.compact(revision, { physical: true });
     const path = join(folder.path, "plan");
     const cpu = (): number[] => [commandCpuSeconds(), cpuSeconds({ child: member.process })];
     const before = cpu();
-    const { seconds, peakMb } = await timedEtcdctl([`--endpoints=${member.endpoint}`, "undelete", "-n", "shop"], path);
+    const { seconds, peakMb } = await timedEtcdctl(args, path);
     assert.match(readFileSync(path, "utf8"), new RegExp(`^${deleted + 1} to restore`, "m"));
     const [own, served] = cpu().map((total, i) => (total - before[i]!).toFixed(1));
     const mib = (peakMb * 1e6) / 2 ** 20;

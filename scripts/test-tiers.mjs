@@ -67,6 +67,7 @@ export const LONG = [
   "test/http/gateway-lists.test.ts",
   "test/inspect/backed-source.test.ts",
   "test/inspect/commands.test.ts",
+  "test/inspect/encrypted.test.ts",
   "test/inspect/limits.test.ts",
   "test/inspect/selection-commands.test.ts",
   "test/memory/",

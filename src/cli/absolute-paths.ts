@@ -6,7 +6,7 @@ import { resolve } from "node:path";
 import { absoluteArchiveUrl, isArchiveUrl } from "../backup/store/archive-url.ts";
 
 const PATH_FLAGS: ReadonlySet<string> = new Set([
-  ...["cacert", "cert", "key", "identity"],
+  ...["cacert", "cert", "key", "identity", "encryption-provider-config"],
   ...["data-dir", "wal-dir", "source-wal-dir", "output", "salvage-report"],
 ]);
 
