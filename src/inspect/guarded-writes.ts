@@ -45,7 +45,7 @@ export function txnBytes({ key, value }: Sized): number {
 }
 
 /** Splits items into batches that fit etcd's default transaction limits. An oversized item gets a batch of its own. */
-export function* txnBatches<Item extends Sized>(items: readonly Item[]): Iterable<Item[]> {
+export function* txnBatches<Item extends Sized>(items: Iterable<Item>): Iterable<Item[]> {
   let batch: Item[] = [];
   let bytes = 0;
   for (const item of items) {

@@ -66,7 +66,7 @@ step("the copy admits only clients with a certificate of etcd's CA", [node], asy
 });
 
 step("a deleted namespace returns from the follower's archive", [node], async () => {
-  const read = "kubectl -n shop get configmap prices -o jsonpath={.metadata.uid}{.data}";
+  const read = "kubectl -n shop get configmap prices -o jsonpath={.data}";
   await node.sh("kubectl create namespace shop; kubectl -n shop create configmap prices --from-literal=bread=3");
   const prices = await node.sh(read);
   await node.sh("kubectl delete namespace shop");

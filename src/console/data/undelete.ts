@@ -22,7 +22,7 @@ function pageSelection(selection: PlannerSelection): Selection {
 /** Summarizes a plan. Keys that cannot be restored come first, so that the item limit never hides them. */
 export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "limit"> {
   const { outcome, revision, timeMs, existing, warnings } = plan;
-  const rows = plan.items.map(({ object, action, reason }) => ({ key: object.key, action, reason }));
+  const rows = plan.items.map(({ object, action, note, reason = note }) => ({ key: object.key, action, reason }));
   const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);
   const [refused, restorable] = [only("refuse"), only("restore")];
   const rebound = plan.volumes
@@ -45,8 +45,10 @@ export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "lim
 /** Returns a text that is equal for two plans only if they restore the same versions of the same keys. */
 export function digestOf({ items, volumes }: UndeletePlan): string {
   const hash = createHash("sha256");
-  for (const { action, object } of items)
-    if (action !== "skip") hash.update(JSON.stringify([action, object.key, object.entry.modRevision]));
+  // Controllers keep writing a live object, and the undelete edits its newest version.
+  for (const { action, object, exists } of items)
+    if (action !== "skip")
+      hash.update(JSON.stringify([action, object.key, exists ? object.uid : object.entry.modRevision]));
   for (const { volume, value } of volumes) if (value !== undefined) hash.update(volume.key);
   return hash.digest("hex");
 }

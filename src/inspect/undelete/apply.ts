@@ -1,6 +1,6 @@
 /**
- * Applies an undelete plan (plan.ts), which lists the deleted keys to restore. It writes each key only if it is still
- * absent, and rebinds a volume only if that is unchanged.
+ * Applies an undelete plan (plan.ts). If Kubernetes was still deleting, it then watches the objects, and writes again
+ * what the controllers take, until they have stopped.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,20 +10,26 @@ import { rawText } from "../../base/text/raw-text.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { EtcdError } from "../../client/errors.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
-import { op } from "../../client/kv/operation.ts";
-import { compare } from "../../client/kv/transaction.ts";
-import { GuardedWriter, sendOrSplit, txnBatches } from "../guarded-writes.ts";
+import { ConflictError, GuardedWriter } from "../guarded-writes.ts";
 import { selectionText } from "../selection/selection.ts";
-import type { Cancellable, Entry } from "../source/source.ts";
-import { withOwnersOf } from "./owner-references.ts";
+import { ClusterSource } from "../source/cluster-source.ts";
+import type { Cancellable } from "../source/source.ts";
+import { ItemWriter, type UndeleteResult } from "./item-writer.ts";
 import type { UndeletePlan } from "./plan.ts";
+import type { PlannedWrites } from "./plan-writes.ts";
+import { Rematch } from "./rematch.ts";
 import type { PlanItem } from "./rules.ts";
-import { storedObject } from "./stored-object.ts";
-import { isIrreplaceable } from "./timeline.ts";
-import { wavesOf } from "./waves.ts";
+import { API_SERVICES, DEFINITIONS, isIrreplaceable } from "./timeline.ts";
 
-/** The time that Kubernetes gets to see one wave of objects (waves.ts). Nothing in etcd tells when it has. */
-const WAVE_PAUSE_MS = 2000;
+export type { UndeleteResult };
+
+/**
+ * The time that the API server gets to serve a restored kind. Nothing in etcd tells when it does. Until then, the
+ * garbage collector takes the 404 for an owner of that kind as its deletion.
+ */
+const DEFINITION_PAUSE_MS = 2000;
+const ROUNDS_MAX = 5;
+const SHOWN_KEYS_MAX = 10;
 
 export interface ApplyOptions extends Cancellable {
   /**
@@ -31,13 +37,8 @@ export interface ApplyOptions extends Cancellable {
    * default, nothing of such a plan is written.
    */
   readonly skipRefused?: boolean | undefined;
-}
-
-export interface UndeleteResult {
-  restored: number;
-  /** Keys that another client created after the plan was made. They were not overwritten. */
-  readonly appeared: Uint8Array[];
-  transactions: number;
+  /** Waits for Kubernetes. Default: a timer. */
+  readonly wait?: ((durationMs: number) => Promise<unknown>) | undefined;
 }
 
 /**
@@ -53,35 +54,55 @@ export async function applyUndelete(
   const refused = plan.items.filter(({ action }) => action === "refuse").length;
   if (refused > 0 && !options.skipRefused)
     throw new ToolError(`${refused} key(s) were refused, so nothing was written`);
-  const items = plan.items.filter(({ action }) => action === "restore");
-  const bindings = plan.volumes.flatMap(({ volume: { entry }, value }) =>
-    value === undefined ? [] : { key: entry.key, value, current: entry },
-  );
-  const result: UndeleteResult = { restored: 0, appeared: [], transactions: 0 };
+  const { signal, wait = (durationMs) => delay(durationMs, undefined, { signal }) } = options;
+  const items = plan.items.filter(isWritten);
+  const rematch = plan.race && new Rematch(new ClusterSource(client), plan.race, { signal });
+  const writer = new ItemWriter(client, { signal, onWritten: (entry, item) => rematch?.expect(entry, item) });
+  const { result } = writer;
+  const write = async ({ items: all, volumes, uids }: PlannedWrites): Promise<void> => {
+    await new GuardedWriter(client, options).write(
+      volumes.flatMap(({ volume: { entry }, value }) => (value ? { key: entry.key, value, current: entry } : [])),
+    );
+    for (const [i, wave] of wavesOf(all.filter(isWritten)).entries()) {
+      if (i > 0) await wait(DEFINITION_PAUSE_MS);
+      await writer.write(wave, uids);
+    }
+  };
+  const rest = `Undelete ${selectionText(plan.selection)} from revision ${plan.revision} for the rest`;
+  const lost: string[] = [];
   try {
-    await new GuardedWriter(client, options).write(bindings);
-    for (const [i, { creates, unowned, adopts }] of wavesOf(items).entries()) {
-      if (i > 0) await delay(WAVE_PAUSE_MS);
-      const entries = creates.map((item) => {
-        const value = plannedValue(item);
-        return { ...item.object.entry, value: (unowned.has(item) && withOwnersOf(value)) || value };
-      });
-      for (const batch of txnBatches(entries)) await sendOrSplit(batch, (part) => write(client, part, result, options));
-      for (const item of adopts) await addOwners(client, item, options);
+    await write(plan);
+    for (let round = 1; rematch !== undefined; round++) {
+      await wait(plan.race!.quietMs);
+      const again = await rematch.plan();
+      lost.push(
+        ...again.items.flatMap(({ action, object, reason }) =>
+          action === "refuse" ? `${object.key} (${reason})` : [],
+        ),
+      );
+      const taken = again.items.filter(isWritten);
+      if (taken.length === 0) break;
+      if (round === ROUNDS_MAX) {
+        lost.push(...taken.map(({ object }) => `${object.key} (it is deleted again and again)`));
+        break;
+      }
+      await write(again);
     }
   } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
+    if (!(error instanceof EtcdError || error instanceof ConflictError)) throw error;
     const state = `${result.restored} of ${items.length} keys are confirmed written`;
-    throw new ToolError(
-      `${error.message}; ${state}. Undelete ${selectionText(plan.selection)} from revision ${plan.revision} for the rest`,
-      ExitCode.Error,
-      error,
+    throw new ToolError(`${error.message}; ${state}. ${rest}`, ExitCode.Error, error);
+  }
+  if (lost.length > 0) {
+    const shown = terminalText(lost.slice(0, SHOWN_KEYS_MAX).join(", "));
+    throw new ToolError(`lost the race with Kubernetes' controllers for ${lost.length} key(s): ${shown}`).withHint(
+      `stop what deletes them. ${rest}.`,
     );
   }
   const appeared = new Set(result.appeared.map(rawText));
-  const lost = items.map(({ object }) => object).filter((each) => appeared.has(each.key) && isIrreplaceable(each));
-  if (lost.length > 0) {
-    const keys = terminalText(lost.map(({ key }) => key).join(", "));
+  const replaced = items.map(({ object }) => object).filter((each) => appeared.has(each.key) && isIrreplaceable(each));
+  if (replaced.length > 0) {
+    const keys = terminalText(replaced.map(({ key }) => key).join(", "));
     throw new ToolError(
       `restored ${result.restored} key(s), but not these, which were created meanwhile: ${keys}`,
     ).withHint(`stop what creates them, delete them, and undelete them from revision ${plan.revision}.`);
@@ -89,47 +110,15 @@ export async function applyUndelete(
   return result;
 }
 
-function plannedValue({ object, value = object.entry.value }: PlanItem): Uint8Array {
-  return value;
+function isWritten({ action }: PlanItem): boolean {
+  return action === "restore";
 }
 
-/** Gives an object its owner references back, unless it has been replaced, or a controller has adopted it. */
-async function addOwners(client: EtcdClient, item: PlanItem, { signal }: Cancellable): Promise<void> {
-  const { entry, uid } = item.object;
-  for (;;) {
-    const live = await client.get(entry.key, { signal });
-    if (live === undefined) return;
-    const now = storedObject({ ...entry, value: live.valueBytes }, []);
-    const value = now.uid === uid && now.owners.length === 0 && withOwnersOf(live.valueBytes, plannedValue(item));
-    if (!value) return;
-    const { succeeded } = await client
-      .txn()
-      .if(compare.modRevision(entry.key, "=", live.modRevision))
-      .then(op.put(entry.key, value))
-      .commit({ signal });
-    if (succeeded) return;
-  }
-}
-
-async function write(
-  client: EtcdClient,
-  batch: readonly Entry[],
-  result: UndeleteResult,
-  { signal }: Cancellable,
-): Promise<void> {
-  for (let absent = batch; absent.length > 0;) {
-    const response = await client
-      .txn()
-      .if(...absent.map(({ key }) => compare.missing(key)))
-      .then(...absent.map(({ key, value }) => op.put(key, value)))
-      .else(...absent.map(({ key }) => op.get(key, { keysOnly: true })))
-      .commit({ signal });
-    if (response.succeeded) {
-      result.restored += absent.length;
-      result.transactions++;
-      return;
-    }
-    for (const found of response.results) if (found !== undefined) result.appeared.push(found.keyBytes);
-    absent = absent.filter((_, i) => response.results[i] === undefined);
-  }
+/** Splits off the definitions, if objects with owners have to wait until their kinds are served. */
+function wavesOf(items: readonly PlanItem[]): (readonly PlanItem[])[] {
+  const isDefinition = ({ object: { path, owners } }: PlanItem): boolean =>
+    (path?.resource === DEFINITIONS || path?.resource === API_SERVICES) && owners.length === 0;
+  const waits =
+    items.some((each) => isDefinition(each) && !each.exists) && items.some(({ object }) => object.owners.length > 0);
+  return waits ? [items.filter(isDefinition), items.filter((each) => !isDefinition(each))] : [items];
 }

@@ -1,14 +1,7 @@
 /** Which keys an undelete covers. Each story is written to a member, and planned from its history. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import {
-  compressed,
-  jsonValue,
-  message,
-  ownedBy,
-  protobufValue,
-  TERMINATING,
-} from "../../../test/support/kubernetes-values.ts";
+import { jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { op } from "../../client/kv/operation.ts";
@@ -18,7 +11,6 @@ import { ClusterSource } from "../source/cluster-source.ts";
 import { applyUndelete } from "./apply.ts";
 import { manifestsOf } from "./manifests.ts";
 import { planUndelete, type Selection, type UndeletePlan } from "./plan.ts";
-import { replaceUid } from "./replace-uid.ts";
 
 const { client } = await servedClient();
 const cluster = new ClusterSource(client);
@@ -168,7 +160,7 @@ const STORIES: Record<string, [story: string, selection: Selection, expected: st
   "a loop without gaps, right after a compaction": ["p q | -p -q", APP, "p q"],
   "a loop on a busy cluster, well after a compaction": ["p q r | 3 -p 1 -q 1 -r", APP, "p q r"],
   "a loop that a compaction has cut": ["p q -p |! -q", APP, "compacted"],
-  "a namespace that is still terminating": ["shop a b ~shop -a", { objects: SHOP }, "!a !shop"],
+  "a namespace that is still terminating": ["shop a b ~shop -a", { objects: SHOP }, "a shop"],
   "a namespace whose deletion began before the compaction": ["shop a b ~shop -a | -b -shop", key("shop"), "compacted"],
   "a namespace with an object that was terminating before": ["shop a b ~a 3 ~shop -b -a -shop", key("shop"), "b shop"],
   "a namespace that was written before the compaction": ["shop a | 1 ~shop -a -shop", key("a"), "a shop"],
@@ -197,12 +189,12 @@ const STORIES: Record<string, [story: string, selection: Selection, expected: st
   "an owner of an encrypted Secret": [
     `${CAKE} hidden -plum -password -data -hidden`,
     key("plum"),
-    "data hidden password plum",
+    "!hidden data password plum",
   ],
   "a definition with an encrypted Secret": [
     `${CAKE} hidden lime ~cakes -plum -lime -hidden -password -data -cakes`,
     key("cakes"),
-    "cakes data hidden lime password plum",
+    "!hidden cakes data lime password plum",
   ],
   "a definition whose encrypted Secret went after other writes": [
     `${CAKE} hidden ~cakes -plum -cakes -password -data 9 -hidden`,
@@ -290,16 +282,6 @@ test("the write fails if a Secret was created after the plan was made", async ()
   await assert.rejects(applyUndelete(client, planned), /restored 2 key.*created meanwhile: \S+password/);
 });
 
-test("a claim is written with its owner's owner, and gets its owner references after the pause", async () => {
-  await tell("shop web rs2 pod scratch -web -rs2 -pod -scratch");
-  await applyUndelete(client, await plan({ objects: SHOP }));
-  const [web, scratch] = [(await client.get(keyOf("web")))!, (await client.get(keyOf("scratch")))!];
-  assert.equal(scratch.createRevision, web.createRevision);
-  const first = await client.get(keyOf("scratch"), { revision: scratch.createRevision });
-  assert.doesNotMatch(first!.value, /ownerReferences/);
-  assert.deepEqual(JSON.parse(scratch.value), JSON.parse(storedValue("scratch")));
-});
-
 test("a revision inside a namespace's deletion fails the export, and the write after it was created again", async () => {
   await tell("shop a b ~shop -a");
   const { revision } = (await client.range("x")).header;
@@ -319,18 +301,4 @@ test("an object that was created again with other contents is refused by name, a
 test("a plan that compacted history may add to says so", async () => {
   await tell("shop a ~shop -a -shop | 9 shop' b -b");
   assert.match((await plan({ objects: SHOP })).warnings.join(), /deleted up to revision \d+ are not seen/);
-});
-
-test("replaceUid() changes the owner reference of a protobuf value, and not the same text elsewhere", () => {
-  const secret = (uid: string): Buffer => {
-    const metadata = message({ 1: "old-uid", 13: message({ 1: "Cake", 4: uid }), 99: "unknown" });
-    return protobufValue(
-      { apiVersion: "v1", kind: "Secret" },
-      message({ 1: metadata, 2: message({ 1: "a", 2: "old-uid" }) }),
-    );
-  };
-  const change = { path: ["metadata", "ownerReferences", "uid"], from: "old-uid", to: "new-uid" };
-  assert.deepEqual(replaceUid(secret("old-uid"), change), secret("new-uid"));
-  assert.deepEqual(replaceUid(compressed(secret("old-uid")), change), secret("new-uid"));
-  assert.equal(replaceUid(secret("old-uid"), { ...change, to: "longer-uid" }), undefined);
 });

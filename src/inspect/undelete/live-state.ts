@@ -11,6 +11,8 @@ import type { Source } from "../source/source.ts";
 import type { LiveState } from "./rules.ts";
 import { containersOf, type StoredObject, storedObject } from "./stored-object.ts";
 
+const API_SERVICE_PATH = "apiregistration.k8s.io/apiservices/";
+
 export interface LiveOptions extends ScanOptions {
   readonly roots: readonly string[];
 }
@@ -28,6 +30,10 @@ export async function readLiveState(
     const entry = await readKey(cluster, rawBytes(key), options);
     if (entry !== undefined) objects.set(key, storedObject(entry, roots));
   }
+  const undefinedKinds = containers.filter((key) => key.includes("/customresourcedefinitions/") && !objects.has(key));
+  const aggregators = new Set(undefinedKinds.map((key) => key.replace(/apiextensions\.k8s\.io\/.*/, API_SERVICE_PATH)));
+  for await (const entry of scan(cluster, [...aggregators].map(prefixSpan), options))
+    objects.set(rawText(entry.key), storedObject(entry, roots));
   const services: StoredObject[] = [];
   const prefixes = resourcePrefixes(wanted.filter(({ path }) => path!.resource === "services"));
   for await (const entry of scan(cluster, prefixes.map(prefixSpan), options)) services.push(storedObject(entry, roots));

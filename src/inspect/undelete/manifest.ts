@@ -1,9 +1,11 @@
 /** Converts one stored object to a manifest that `kubectl apply` accepts, and that Kubernetes does not delete again. */
-import { isJsonObject } from "../../base/text/big-json.ts";
-import { decodeValue } from "../../kubernetes/decode.ts";
+import { isJsonObject, stringifyBigJson } from "../../base/text/big-json.ts";
 import { type Document, listAt, textAt, valueAt, without } from "../../kubernetes/document.ts";
 import { inServedVersion } from "../../kubernetes/served-version.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
+import { merged, unbound } from "./revival.ts";
 import type { StoredObject } from "./stored-object.ts";
+import { ACCOUNT_UID } from "./uids.ts";
 
 export interface Manifest {
   readonly document: Document;
@@ -16,6 +18,8 @@ export interface Manifest {
 export interface ManifestOptions {
   /** True if a live Service holds this Service's cluster IP or one of its node ports. */
   readonly hasTakenAllocation: boolean;
+  /** Set for a claim whose volume is gone. */
+  readonly isUnbound?: true | undefined;
   /** The old UIDs of the objects that will be created again. */
   readonly newUids: ReadonlySet<string>;
 }
@@ -38,14 +42,16 @@ const ALLOCATIONS: Paths = [
 const JOB_SELECTOR: Paths = ["metadata.labels", "spec.selector.matchLabels", "spec.template.metadata.labels"].flatMap(
   (at) => below(at, ["controller-uid", "batch.kubernetes.io/controller-uid"]),
 );
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
+/** The limit of an object's annotations, less what kubectl adds to the manifest. */
+const APPLIED_BYTES_MAX = 256 * 1024 - 256;
 const CLAIM_BINDING = below("metadata.annotations", [
   "pv.kubernetes.io/bind-completed",
   "pv.kubernetes.io/bound-by-controller",
 ]);
-const ACCOUNT_UID = ["metadata", "annotations", "kubernetes.io/service-account.uid"] as const;
 
 export function manifestOf({ entry }: StoredObject, options: ManifestOptions): Manifest {
-  const { object, format, notes } = decodeValue(entry.value);
+  const { object, format, notes } = decodeStored(entry);
   const unknown: string[] = [];
   const known = format === "protobuf" && notes.length > 0 ? withoutUnknownFields(object!, unknown) : object!;
   const [document, change] = adjusted(inServedVersion(known), options);
@@ -61,7 +67,7 @@ export function manifestOf({ entry }: StoredObject, options: ManifestOptions): M
  * claim's UID. The whole volume is exported, because `kubectl apply` removes the fields that a manifest no longer has.
  */
 export function reboundVolume(volume: StoredObject): Manifest | undefined {
-  const claimRef = valueAt(decodeValue(volume.entry.value).object, "spec", "claimRef");
+  const claimRef = valueAt(decodeStored(volume.entry).object, "spec", "claimRef");
   if (textAt(claimRef, "uid") === "") return undefined;
   const manifest = manifestOf(volume, { hasTakenAllocation: false, newUids: new Set() });
   // `kubectl apply` keeps a live field that is absent from the manifest, so these must be present and empty.
@@ -73,7 +79,14 @@ export function reboundVolume(volume: StoredObject): Manifest | undefined {
   return { ...manifest, document: merged(manifest.document, { metadata, spec }), changes: [change] };
 }
 
-function adjusted(object: Document, { hasTakenAllocation, newUids }: ManifestOptions): Adjusted {
+/** True if a plain `kubectl apply` is rejected, because its copy of the manifest does not fit into the annotations. */
+export function needsServerSideApply(manifest: Document): boolean {
+  const rest = without(manifest, ["metadata", "annotations", LAST_APPLIED]);
+  const bytesOf = (part: Document | undefined): number => Buffer.byteLength(stringifyBigJson(part ?? null));
+  return bytesOf(rest) + bytesOf(valueAt(rest, "metadata", "annotations")) > APPLIED_BYTES_MAX;
+}
+
+function adjusted(object: Document, { hasTakenAllocation, isUnbound, newUids }: ManifestOptions): Adjusted {
   switch (`${textAt(object, "apiVersion")} ${textAt(object, "kind")}`) {
     case "v1 Service":
       if (!hasTakenAllocation) return [object];
@@ -81,7 +94,9 @@ function adjusted(object: Document, { hasTakenAllocation, newUids }: ManifestOpt
     case "v1 PersistentVolume":
       return [stripped(object, below("spec.claimRef", ["uid", "resourceVersion"]))];
     case "v1 PersistentVolumeClaim":
-      return [stripped(object, CLAIM_BINDING)];
+      return isUnbound
+        ? [unbound(object), "gets a new, empty volume, as its own is gone"]
+        : [stripped(object, CLAIM_BINDING)];
     case "v1 Pod":
       // The API server rejects a new Pod that has these.
       return [without(object, ["spec", "ephemeralContainers"])];
@@ -132,10 +147,4 @@ function withoutUnknownFields(document: Document, lost: string[]): Document {
 
 function stripped(document: Document, paths: Paths): Document {
   return paths.reduce<Document>(without, document);
-}
-
-function merged(document: Document | undefined, patch: Document): Document {
-  if (!isJsonObject(document) || !isJsonObject(patch)) return patch;
-  const fields = Object.entries(patch).map(([name, value]) => [name, merged(document[name], value)]);
-  return { ...document, ...Object.fromEntries(fields) };
 }

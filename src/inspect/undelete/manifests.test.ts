@@ -120,3 +120,12 @@ test("fields of a newer Kubernetes are left out, which is a failure unless they 
     { key: "/registry/configmaps/shop/b", reason: "it has fields that this release does not know, such as #99" },
   ]);
 });
+
+test("an export names server-side apply if kubectl's copy of an object would not fit into its annotations", () => {
+  const warningsAt = (text: string): string =>
+    exported([object("configmaps/shop/a", "v1 ConfigMap", { data: { text } })]).warnings;
+  assert.equal(warningsAt("x".repeat(250_000)), "");
+  assert.match(warningsAt("x".repeat(262_100)), /configmaps\/shop\/a is too large.*--server-side/);
+  // Go writes this character as six.
+  assert.match(warningsAt("<".repeat(50_000)), /--server-side/);
+});

@@ -3,7 +3,7 @@
  * objects as the plan. Applied objects get new UIDs, so references to the old UIDs are removed (manifest.ts).
  */
 import type { Document } from "../../kubernetes/document.ts";
-import { manifestOf, reboundVolume } from "./manifest.ts";
+import { manifestOf, needsServerSideApply, reboundVolume } from "./manifest.ts";
 import type { UndeletePlan } from "./plan.ts";
 import { ADMISSION_WARNING, ALLOCATION_WARNING, BEGUN_REASON, type PlanItem } from "./rules.ts";
 import type { StoredObject } from "./stored-object.ts";
@@ -49,7 +49,7 @@ const APPLY_ORDER: readonly string[] = [
   "validatingwebhookconfigurations",
 ];
 
-interface Exported extends Pick<PlanItem, "object" | "hasTakenAllocation"> {
+interface Exported extends Pick<PlanItem, "object" | "hasTakenAllocation" | "isUnbound"> {
   /** True for a volume that still exists, and is exported to bind it again. */
   readonly isRebound?: true;
 }
@@ -62,7 +62,10 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   const warnings = plan.warnings.filter((warning) => warning !== ADMISSION_WARNING && warning !== ALLOCATION_WARNING);
   const failures: { key: string; reason: string }[] = [];
   const exported: Exported[] = [];
-  for (const item of plan.items.filter(({ action }) => action !== "skip")) {
+  // A live object that merely refers to a deleted one is left to its controller.
+  for (const item of plan.items.filter(
+    ({ action, exists, edits }) => action === "refuse" || (action === "restore" && (!exists || edits)),
+  )) {
     const reason = obstacleOf(item);
     if (reason === undefined) exported.push(item);
     else failures.push({ key: item.object.key, reason });
@@ -76,11 +79,18 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   const newUids = new Set(plan.items.map(({ object }) => object.uid));
 
   function* objects(): Generator<Document> {
-    for (const { object, hasTakenAllocation, isRebound } of inApplyOrder(exported)) {
-      const manifest = isRebound ? reboundVolume(object) : manifestOf(object, { hasTakenAllocation, newUids });
+    let isLarge = false;
+    for (const { object, hasTakenAllocation, isUnbound, isRebound } of inApplyOrder(exported)) {
+      const manifest = isRebound
+        ? reboundVolume(object)
+        : manifestOf(object, { hasTakenAllocation, isUnbound, newUids });
       if (manifest === undefined) continue;
       warnings.push(...manifest.changes.map((change) => `${object.key} ${change}`));
       if (manifest.loss !== undefined) failures.push({ key: object.key, reason: manifest.loss });
+      if (!isLarge && needsServerSideApply(manifest.document)) {
+        isLarge = true;
+        warnings.push(`${object.key} is too large for a plain kubectl apply; add --server-side --force-conflicts`);
+      }
       yield manifest.document;
     }
   }
@@ -88,7 +98,7 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
 }
 
 function obstacleOf({ object, reason, exists, isLost }: PlanItem): string | undefined {
-  if (exists || isLost) return reason;
+  if (exists || isLost) return reason ?? "it is being deleted, which kubectl cannot cancel";
   if (object.isTerminating && isContainer(object)) return BEGUN_REASON;
   return object.isReadable ? undefined : `it is ${object.unreadable ?? "not a known Kubernetes object"}`;
 }
@@ -115,7 +125,7 @@ function inApplyOrder(items: readonly Exported[]): Exported[] {
 
 function applyWarnings(objects: readonly StoredObject[]): string[] {
   const resources = new Set(objects.map(({ path }) => path?.resource));
-  const owned = objects.filter(({ owners }) => owners.length > 0).length;
+  const owned = objects.filter(({ owners }) => owners.some(({ isAccount }) => !isAccount)).length;
   const warnings: string[] = [];
   if (objects.some(({ path }) => path?.resource === DEFINITIONS && resources.has(path.name)))
     warnings.push("apply the export twice: the first run rejects the objects of the definitions that it creates");

@@ -1,188 +1,224 @@
-/** Reads the values of a choice's members (choice.ts), and checks them against the live cluster. */
+/** Reads the values of a choice's members (choice.ts), and finds the live objects that the same deletion has marked. */
 import { isDeepStrictEqual } from "node:util";
-import { ToolError } from "../../base/errors/tool-error.ts";
-import { decodeValue } from "../../kubernetes/decode.ts";
 import { valueAt, without } from "../../kubernetes/document.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
-import type { Entry, Source } from "../source/source.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
+import type { Source } from "../source/source.ts";
 import { type Choice, isNamed } from "./choice.ts";
-import { readLiveState } from "./live-state.ts";
 import { missingOf } from "./members.ts";
-import { readKeys } from "./read-keys.ts";
+import { type PlannedWrites, planWrites } from "./plan-writes.ts";
+import { copyOf, readKeys, readObjects } from "./read-keys.ts";
 import { omissionReason } from "./remade.ts";
-import { BEGUN_REASON, decide, type PlanItem } from "./rules.ts";
+import { hasRestartedSince } from "./restart.ts";
+import { BEGUN_REASON, type PlanItem } from "./rules.ts";
 import type { Search, SearchOptions } from "./search.ts";
 import { type StoredObject, storedObject } from "./stored-object.ts";
+import { findSurvivors } from "./survivors.ts";
 import { isContainer, isIrreplaceable, type Lifetime } from "./timeline.ts";
-import { bindingOf, lostStorageReason, type VolumeBinding, volumeKeyOf } from "./volumes.ts";
+import { volumeKeyOf } from "./volumes.ts";
 
-/** Size limits for a plan, which is held in memory. */
-export const PLAN_KEYS_MAX = 500_000;
-export const PLAN_BYTES_MAX: number = 1 << 30;
+export { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "./read-keys.ts";
 
 const REPLACED_REASON = "it was created again with other contents; delete the new object to get the old one back";
+const LEAVING_REASON = "it was created again, and the new one is being deleted; wait until that is gone";
 
-export interface PlannedItems {
-  readonly items: readonly PlanItem[];
-  readonly volumes: readonly VolumeBinding[];
+export interface PlannedItems extends PlannedWrites {
   readonly existing: number;
   readonly warnings: readonly string[];
 }
 
-export async function planItems(options: SearchOptions, search: Search, choice: Choice): Promise<PlannedItems> {
+export interface ItemOptions extends SearchOptions {
+  /** True if the user says that the controller manager has restarted since the deletion. */
+  readonly isRestarted?: boolean | undefined;
+}
+
+export async function planItems(options: ItemOptions, search: Search, choice: Choice): Promise<PlannedItems> {
   const { source, cluster, roots, signal, onProgress } = options;
   const { spans, current } = search;
+  const { revision, target } = choice;
   const members = new Map([...choice.members.lifetimes, ...choice.members.suspects].map((each) => [each.key, each]));
   const exists = (key: string): boolean => cluster !== undefined && current.has(key);
-  const read = (
-    from: Source | undefined,
-    keys: readonly string[],
-    revision?: number,
-  ): Promise<Map<string, StoredObject>> => readObjects(from, keys, { spans, roots, revision, signal });
-  const hadBegun = (each: Lifetime): boolean => isContainer(each) && each.isBack && each.start <= choice.revision;
+  const place = { spans, roots, signal };
+  const read = (from: Source | undefined, keys: Iterable<string>, at?: number): Promise<Map<string, StoredObject>> =>
+    readObjects(from, [...keys], { ...place, revision: at });
+  const hadBegun = (each: Lifetime): boolean => isContainer(each) && each.isBack && each.start <= revision;
   // If nothing is missing, the user may have come for the old contents of what was created again.
   const isAllBack = missingOf(choice.members).length === 0;
-  const wanted = [...members.values()].filter(
-    (each) => !exists(each.key) || isIrreplaceable(each) || hadBegun(each) || (isAllBack && !each.isTransient),
-  );
+  const wanted = [...members.values()].filter((each) => !exists(each.key) || (each.isBack && !each.isTransient));
   const deleted = await read(
     source,
     wanted.map(({ key }) => key),
-    choice.revision,
+    revision,
   );
   const absent = [...deleted.values()].filter(({ key }) => !exists(key));
-  const { existing, terminating } = await readSurvivors(options, search, choice);
-  const counterparts = [...deleted.values()].flatMap((each) => [each.key, volumeKeyOf(each) ?? ""]);
-  const live = await read(cluster, counterparts.filter(exists));
+  const live = await read(cluster, deleted.keys().filter(exists));
+  const { existing, terminating } = await readExisting(options, search, choice);
 
-  const vetoes = new Map<StoredObject, string>();
-  const volumes: VolumeBinding[] = [];
+  const losses = new Map<string, string>();
+  const newClaims = new Map<StoredObject, StoredObject>();
+  const successors = new Map<string, string>();
   const replaced: string[] = [];
-  const omits = omissionsOf(absent, (key) => choice.members.skips.get(members.get(key)!));
   for (const object of deleted.values()) {
-    if (!exists(object.key) && omits(object) !== undefined) continue;
     const now = live.get(object.key);
     if (now?.isTerminating) continue;
-    const binding = bindingOf({ deleted: object, current: now, volume: live.get(volumeKeyOf(object) ?? "") });
-    if (typeof binding === "object") volumes.push(binding);
+    if (now !== undefined && volumeKeyOf(object) !== undefined) newClaims.set(object, now);
+    if (object.uid !== "" && now?.uid && now.uid !== object.uid) successors.set(object.uid, now.uid);
     const member = members.get(object.key)!;
-    const loss = typeof binding === "string" ? binding : lossReason(object, now);
-    const veto = member.undecided ?? (hadBegun(member) ? BEGUN_REASON : loss);
-    if (veto !== undefined) vetoes.set(object, veto);
+    const isAtStake = now === undefined || isAllBack || isIrreplaceable(object);
+    const loss =
+      (isAtStake ? member.undecided : undefined) ?? (hadBegun(member) ? BEGUN_REASON : now && lossReason(object, now));
+    if (loss !== undefined) losses.set(object.key, loss);
     else if (isAllBack && now !== undefined && isReplaced(object, now)) {
-      if (isNamed(choice.target.selection) && choice.target.selects(member)) vetoes.set(object, REPLACED_REASON);
+      if (isNamed(target.selection) && target.selects(member)) losses.set(object.key, REPLACED_REASON);
       else replaced.push(object.key);
     }
   }
-  const state =
-    cluster &&
-    (await readLiveState(
-      cluster,
-      absent.filter((each) => omits(each) === undefined),
-      { signal, onProgress, roots },
-    ));
-  const decided = decide(absent, state, source.damage, { omits, vetoes, followsOwners: true });
+
+  // What was terminating before the deletion began stays so, unless it is what the user asks for.
+  const isLeaving = ({ key }: StoredObject): boolean => members.get(key)?.isBack === true;
+  const skipped = (key: string): string | undefined => choice.members.skips.get(members.get(key)!);
+  const warnings: string[] = [];
+  const markedOf = async (objects: readonly StoredObject[], isAsked: boolean): Promise<StoredObject[]> => {
+    const before = await read(
+      source,
+      objects.map(({ key }) => key),
+      revision,
+    );
+    return objects.filter((each) => {
+      if (!before.get(each.key)?.isTerminating) return true;
+      if (isAsked && isContainer(each))
+        warnings.push(
+          `${each.key} was terminating before revision ${revision}; what it had lost by then needs an earlier revision or a backup`,
+        );
+      return members.size === 0 || (isAsked && (isContainer(each) || isNamed(target.selection)));
+    });
+  };
+  const marked = await markedOf(
+    terminating.filter((each) => !isLeaving(each)),
+    true,
+  );
+  const gone = [...deleted.values()].filter(({ key, uid }) => !exists(key) || successors.has(uid));
+  const survivors = await findSurvivors(cluster, current.keys(), { gone, marked }, place);
+  const seen = new Set(terminating.map(({ key }) => key));
+  const others = await markedOf(
+    survivors.endangered.filter((each) => each.isTerminating && !seen.has(each.key)),
+    false,
+  );
+
+  const planned = await planWrites({
+    ...place,
+    onProgress,
+    cluster,
+    absent,
+    marked: [...marked, ...others],
+    newClaims,
+    successors,
+    survivors,
+    losses,
+    skipped,
+    sourceDamage: source.damage,
+    isRestarted: async () =>
+      options.isRestarted === true ||
+      (await hasRestartedSince([...members.values()], { ...place, source, cluster: cluster! })),
+  });
   const blocked = [
-    ...[...vetoes].filter(([{ key }]) => exists(key)),
-    ...terminating.map((object) => [object, "it is still being deleted; wait until it is gone"] as const),
+    ...Array.from(losses, ([key, reason]) => [deleted.get(key)!, reason] as const).filter(
+      ([object]) => exists(object.key) && !newClaims.has(object),
+    ),
+    ...terminating
+      .filter((each) => isLeaving(each) && !omissionReason(each))
+      .map((each) => [each, LEAVING_REASON] as const),
   ].map(
     ([object, reason]): PlanItem => ({ action: "refuse", reason, object, hasTakenAllocation: false, exists: true }),
   );
-  const items = decided.map((item): PlanItem => (vetoes.has(item.object) ? { ...item, isLost: true } : item));
-  const refused = new Set(items.filter(({ action }) => action === "refuse").map(({ object }) => object.key));
+  const items = [...planned.items, ...blocked];
+  for (const { object } of items) existing.delete(object.key);
+  if (replaced.length > 0)
+    warnings.push(`${replaced.length} object(s) were created again with other contents, such as ${replaced[0]}`);
   return {
-    items: [...items, ...blocked],
-    // The export makes a refused claim too, so its volume stays listed.
-    volumes: volumes.map((each) => (refused.has(each.claimKey) ? { ...each, value: undefined } : each)),
-    existing: existing - blocked.length,
-    warnings: [
-      ...recreationWarnings([...members.values()], items),
-      ...(replaced.length > 0
-        ? [`${replaced.length} object(s) were created again with other contents, such as ${replaced[0]}`]
-        : []),
-    ],
+    ...planned,
+    items,
+    existing: existing.size,
+    warnings: [...recreationWarnings([...members.values()], items), ...warnings],
   };
 }
 
-async function readObjects(
-  source: Source | undefined,
-  keys: readonly string[],
-  options: Parameters<typeof readKeys>[2] & Pick<SearchOptions, "roots">,
-): Promise<Map<string, StoredObject>> {
-  const objects: StoredObject[] = [];
-  let bytes = 0;
-  const visit = (entry: Entry): void => {
-    bytes += entry.value.length;
-    if (objects.length >= PLAN_KEYS_MAX || bytes > PLAN_BYTES_MAX)
-      throw new ToolError(`more than ${PLAN_KEYS_MAX} keys or 1 GiB to restore; select fewer, or restore a backup`);
-    objects.push(storedObject(copyOf(entry), options.roots));
-  };
-  if (source !== undefined) await readKeys(source, keys, options, visit);
-  return new Map(objects.sort((a, b) => (a.key < b.key ? -1 : 1)).map((each) => [each.key, each]));
+/**
+ * An object may hang in its deletion for longer than history reaches. Returns the plan to cancel that, if the object is
+ * named or is a Namespace or definition. Other objects that hang in a selection may have been deleted on purpose.
+ */
+export async function planCancellation(
+  options: ItemOptions,
+  search: Search,
+): Promise<(PlannedItems & { readonly outcome: "found" }) | undefined> {
+  const { target, newestRevision: revision, current } = search;
+  const isAsked = (key: string): boolean =>
+    target.includes(key) && (isNamed(target.selection) || isContainer({ path: parseObjectKey(key, options.roots) }));
+  const asked = await readObjects(options.cluster, [...current.keys()].filter(isAsked), {
+    spans: search.spans,
+    roots: options.roots,
+    signal: options.signal,
+  });
+  const marked = new Set(
+    asked
+      .values()
+      .filter((each) => each.isTerminating && !omissionReason(each))
+      .map(({ key }) => key),
+  );
+  if (options.revision !== undefined || marked.size === 0) return undefined;
+  const members = { lifetimes: new Set<Lifetime>(), skips: new Map<Lifetime, string>(), suspects: [] };
+  const planned = await planItems(options, search, {
+    target: { ...target, includes: (key) => marked.has(key) },
+    revision,
+    members,
+  });
+  return planned.items.length === 0 ? undefined : { ...planned, outcome: "found" };
 }
 
-/** A subarray would keep the whole response buffer in memory. */
-function copyOf(entry: Entry): Entry {
-  return { ...entry, key: Buffer.from(entry.key), value: Buffer.from(entry.value) };
-}
-
-/** Counts the covered keys that the cluster has, and returns those of them that it is about to lose. */
-async function readSurvivors(
+/** Returns the covered keys that the cluster has, and those of their objects that it is about to lose. */
+async function readExisting(
   { cluster, roots, signal }: SearchOptions,
   { spans, current, scope }: Search,
   { target, revision, members }: Choice,
-): Promise<{ existing: number; terminating: StoredObject[] }> {
+): Promise<{ existing: Set<string>; terminating: StoredObject[] }> {
   const terminating: StoredObject[] = [];
-  if (cluster === undefined) return { existing: 0, terminating };
+  const existing = new Set<string>();
+  if (cluster === undefined) return { existing, terminating };
   const covered = new Set(Array.from(members.lifetimes, ({ key }) => key));
   const hasLabels =
     "objects" in target.selection &&
     (target.selection.objects.labels ?? target.selection.objects.excludedLabels) !== undefined;
   const doubtful: string[] = [];
-  let existing = 0;
   for (const [key, { createRevision, modRevision }] of current) {
     if (!covered.has(key) && (createRevision > revision || !target.includes(key))) continue;
-    existing++;
-    const mayHaveChanged = covered.has(key) || modRevision > revision;
-    if (hasLabels || (mayHaveChanged && parseObjectKey(key, roots) !== undefined)) doubtful.push(key);
+    existing.add(key);
+    const path = parseObjectKey(key, roots);
+    const mayBeMarked = covered.size === 0 || covered.has(key) || modRevision > revision || isContainer({ path });
+    if (hasLabels || (mayBeMarked && path !== undefined)) doubtful.push(key);
   }
   await readKeys(cluster, doubtful, { spans, signal }, (entry, key) => {
-    if (!covered.has(key) && scope.matches(entry) !== true) existing--;
+    if (!covered.has(key) && hasLabels && scope.matches(entry) !== true) existing.delete(key);
     else {
       const object = storedObject(copyOf(entry), roots);
-      if (object.isTerminating && omissionReason(object) === undefined) terminating.push(object);
+      if (object.isTerminating) terminating.push(object);
     }
   });
-  return { existing, terminating };
-}
-
-/** A Pod that owns a Secret or a claim is restored after all, because the garbage collector would take those. */
-function omissionsOf(
-  absent: readonly StoredObject[],
-  skipped: (key: string) => string | undefined,
-): (object: StoredObject) => string | undefined {
-  const kept = absent.filter((each) => isIrreplaceable(each) && skipped(each.key) === undefined);
-  const owners = new Set(kept.flatMap((each) => each.owners.map(({ uid }) => uid)));
-  const reasons = new Map(
-    absent.map((each) => [each, owners.has(each.uid) ? undefined : (omissionReason(each) ?? skipped(each.key))]),
-  );
-  return (object) => reasons.get(object);
+  return { existing, terminating: terminating.sort((a, b) => (a.key < b.key ? -1 : 1)) };
 }
 
 /** True if the live object is another one, and differs in more than what Kubernetes fills in. */
 function isReplaced(deleted: StoredObject, now: StoredObject): boolean {
   if (now.uid === deleted.uid || !deleted.isReadable || !now.isReadable || isIrreplaceable(deleted)) return false;
   const [before, after] = [deleted, now].map(({ entry }) =>
-    without(without(decodeValue(entry.value).object!, ["metadata"]), ["status"]),
+    without(without(decodeStored(entry).object!, ["metadata"]), ["status"]),
   );
   return !isDeepStrictEqual(before, after);
 }
 
-/** Returns why an object's data does not come back, although its key does or has. */
-function lossReason(deleted: StoredObject, now: StoredObject | undefined): string | undefined {
-  if (now === undefined) return lostStorageReason(deleted);
+/** Returns why a Secret's data is not back, although its key is. */
+function lossReason(deleted: StoredObject, now: StoredObject): string | undefined {
   if (deleted.path?.resource !== "secrets" || now.uid === deleted.uid) return undefined;
-  const [before, after] = [deleted, now].map(({ entry }) => valueAt(decodeValue(entry.value).object, "data"));
+  const [before, after] = [deleted, now].map(({ entry }) => valueAt(decodeStored(entry).object, "data"));
   return isDeepStrictEqual(before, after)
     ? undefined
     : "it was created again with other data; delete the new Secret to get the old one back";
@@ -203,11 +239,6 @@ function recreationWarnings(members: readonly Lifetime[], items: readonly PlanIt
   if (hidden.length > 0)
     warnings.push(
       `${hidden.length} encrypted object(s) exist again, perhaps with other data, such as ${hidden[0]!.key}`,
-    );
-  const owner = again.find(({ path }) => path?.namespace !== undefined && path.resource.includes("."));
-  if (owner !== undefined && items.some(({ action, object }) => action === "restore" && object.encryption))
-    warnings.push(
-      `${owner.key} exists again; if that is with a new UID, the garbage collector deletes the encrypted objects that it owned`,
     );
   return warnings;
 }

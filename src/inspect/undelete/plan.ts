@@ -7,11 +7,11 @@ import { kubernetesRoots } from "../kubernetes-roots.ts";
 import type { Selection as KeySelection } from "../selection/selection.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
-import { planItems } from "./plan-items.ts";
+import { planCancellation, planItems } from "./plan-items.ts";
+import type { PlannedWrites } from "./plan-writes.ts";
 import { type Reading, readingsOf } from "./readings.ts";
-import { type PlanItem, warningsFor } from "./rules.ts";
+import { warningsFor } from "./rules.ts";
 import { searchHistory } from "./search.ts";
-import type { VolumeBinding } from "./volumes.ts";
 
 export { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "./plan-items.ts";
 
@@ -31,9 +31,11 @@ export interface UndeleteOptions extends ScanOptions {
   readonly selection: Selection;
   /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
   readonly roots?: readonly string[] | undefined;
+  /** True if the user says that Kubernetes' controller manager has restarted since the deletion. */
+  readonly isRestarted?: boolean | undefined;
 }
 
-export interface UndeletePlan {
+export interface UndeletePlan extends PlannedWrites {
   /**
    * Only `found` has items. `ambiguous` has readings to choose from. `compacted` means that the deletion, if there was
    * one, began before the source's history. `nothing` means that there is no such deletion in a complete history, or no
@@ -51,9 +53,6 @@ export interface UndeletePlan {
   readonly needsEarlier: boolean;
   /** From the narrowest to the widest. The user has to confirm a single one, and the warnings say why. */
   readonly readings: readonly Reading[];
-  /** The keys that the cluster lacks, in write order. The refused ones would still be missing afterwards. */
-  readonly items: readonly PlanItem[];
-  readonly volumes: readonly VolumeBinding[];
   /** How many of the covered keys exist in the cluster. They are left unchanged. */
   readonly existing: number;
   readonly warnings: readonly string[];
@@ -77,6 +76,8 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     readings: [],
     items: [],
     volumes: [],
+    uids: new Map(),
+    race: undefined,
     existing: 0,
     warnings: [],
   };
@@ -84,7 +85,8 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     const times = await source.timesOf?.(finding.choices.map(({ revision }) => revision));
     return { ...plan, readings: readingsOf(finding.choices, times), warnings: finding.warnings };
   }
-  if (finding.outcome !== "found") return { ...plan, existing: search.selectedCount };
+  if (finding.outcome !== "found")
+    return { ...plan, existing: search.selectedCount, ...(await planCancellation(options, search)) };
   const { choice } = finding;
   const { revision } = choice;
   const planned = await planItems(options, search, choice);

@@ -154,7 +154,9 @@ export class TimelineReader {
     const path = parseObjectKey(key, roots);
     const isGone = current.get(key)?.createRevision !== change.createRevision;
     const isSeen =
-      isGone || (path !== undefined && mayBeTerminating(change) && (isContainer({ path }) || isWatched(key)));
+      isGone ||
+      this.#sightings.has(key) ||
+      (path !== undefined && (isContainer({ path }) || isWatched(key)) && mayBeTerminating(change));
     const sighting = isSeen ? this.#see(change, key, until) : undefined;
     const isTerminating = sighting !== undefined && sighting.terminatingRevision <= revision;
     if (isTerminating) this.#deleting.add(revision);
@@ -179,9 +181,13 @@ export class TimelineReader {
       terminatingRevision: Number.POSITIVE_INFINITY,
       seenUntil,
     };
-    if (isTerminating) sighting.terminatingRevision = Math.min(sighting.terminatingRevision, entry.modRevision);
-    else if (entry.modRevision > sighting.intactRevision)
-      Object.assign(sighting, { facts, intactRevision: entry.modRevision });
+    // A mark that an intact version follows was taken off again.
+    if (entry.modRevision > sighting.intactRevision) {
+      if (isTerminating) sighting.terminatingRevision = Math.min(sighting.terminatingRevision, entry.modRevision);
+      else Object.assign(sighting, { facts, intactRevision: entry.modRevision });
+      if (sighting.terminatingRevision < sighting.intactRevision)
+        sighting.terminatingRevision = Number.POSITIVE_INFINITY;
+    }
     this.#sightings.set(key, sightings.set(entry.createRevision, sighting));
     return sighting;
   }

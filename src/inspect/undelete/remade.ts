@@ -1,6 +1,7 @@
 /** Recognizes the objects that Kubernetes' own controllers make again, with the same contents. */
-import { decodeValue } from "../../kubernetes/decode.ts";
+
 import { type Document, listAt, textAt, valueAt } from "../../kubernetes/document.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { type StoredObject, skipReason } from "./stored-object.ts";
 
 const SLICE_CONTROLLERS: readonly string[] = [
@@ -13,8 +14,8 @@ export function omissionReason(object: StoredObject): string | undefined {
   return skipReason(object) ?? (isGenerated(object) ? "Kubernetes creates it again" : undefined);
 }
 
-function isGenerated({ path, entry, isReadable }: StoredObject): boolean {
-  const document = (): Document | undefined => decodeValue(entry.value).object;
+export function isGenerated({ path, entry, isReadable }: StoredObject): boolean {
+  const document = (): Document | undefined => decodeStored(entry).object;
   switch (path?.resource) {
     case "configmaps":
       return path.name === "kube-root-ca.crt";

@@ -2,16 +2,18 @@
  * Decides which deleted keys may be restored, and in which order. There is no I/O: the cluster's state is passed in. A
  * candidate is a key that is being considered for restoring.
  */
-import { decodeValue } from "../../kubernetes/decode.ts";
+
 import { textAt } from "../../kubernetes/document.ts";
 import { LiveEncryption } from "../../kubernetes/live-encryption.ts";
-import { replaceUid } from "./replace-uid.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
+import type { Edit } from "./edit-object.ts";
+import { isGenerated } from "./remade.ts";
 import { containersOf, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
-import { isIrreplaceable, mayHaveKind } from "./timeline.ts";
+import { API_SERVICES, isIrreplaceable, mayHaveKind } from "./timeline.ts";
 
 /** The parts of the live cluster that the decisions depend on. */
 export interface LiveState {
-  /** The live namespaces, CustomResourceDefinitions and possible owners of the candidates, by key. */
+  /** The live namespaces, definitions, APIServices and possible owners of the candidates, by key. */
   readonly objects: ReadonlyMap<string, StoredObject>;
   readonly services: readonly StoredObject[];
   /** The encryption keys that live values use. */
@@ -44,9 +46,15 @@ export interface PlanItem extends Verdict {
   readonly hasTakenAllocation: boolean;
   /** Maps the UID of each owner that was created again to its new UID. */
   readonly newOwners?: ReadonlyMap<string, string>;
-  /** The value to write, if it is not the original one because of `newOwners`. */
+  /** The value to edit and write, if it is not the object's own. */
   readonly value?: Uint8Array;
-  /** Set for a refused key that the cluster has: it is terminating, or was created again with other contents. */
+  /** What the object needs besides the plan's new UIDs. */
+  readonly edits?: readonly Edit[];
+  /** Tells the user how the written object differs from a plain copy. */
+  readonly note?: string | undefined;
+  /** Set for a claim whose volume is gone. */
+  readonly isUnbound?: true;
+  /** Set if the cluster has the key: it is terminating, refers to a restored object, or was created again. */
   readonly exists?: true;
   /** Set for a refused key that an export cannot bring back either, such as a volume whose storage was deleted. */
   readonly isLost?: true;
@@ -58,6 +66,7 @@ export interface PlanItem extends Verdict {
  */
 const WRITE_ORDER: readonly string[] = [
   "customresourcedefinitions.apiextensions.k8s.io",
+  API_SERVICES,
   "namespaces",
   "resourcequotas",
   "limitranges",
@@ -76,7 +85,7 @@ const WRITE_ORDER: readonly string[] = [
 ];
 const OWNER_DEPTH_MAX = 100;
 const UNKNOWN_CLUSTER: LiveState = { objects: new Map(), services: [], encryptions: new LiveEncryption() };
-export const ADMISSION_WARNING = "writing to etcd keeps the objects' UIDs but bypasses admission control";
+export const ADMISSION_WARNING = "writing to etcd bypasses admission control";
 
 export const ALLOCATION_WARNING: string =
   "the Services' node ports and cluster IPs are not reserved until the API server's next repair, within 3 minutes; " +
@@ -116,6 +125,13 @@ function writeRank(object: StoredObject): number {
   return rank < 0 ? WRITE_ORDER.length + 1 : rank;
 }
 
+type Dependency = Readonly<Record<"live" | "planned", StoredObject | undefined>>;
+
+/** Returns the API group in the name of a resource or an APIService. */
+function afterDot(name: string): string {
+  return name.slice(name.indexOf(".") + 1);
+}
+
 class RestoreChecker {
   /**
    * The decided items. An object is decided after all its dependencies, so the insertion order is also the write order.
@@ -132,6 +148,8 @@ class RestoreChecker {
   readonly #holders: ReadonlyMap<string, StoredObject>;
   /** The live and absent objects whose UID cannot be read, by object name. */
   readonly #unreadableByName = new Map<string, StoredObject[]>();
+  /** The live and absent APIServices of aggregated API servers, by API group. */
+  readonly #aggregators: ReadonlyMap<string, readonly StoredObject[]>;
   readonly #undecided = new Set<StoredObject>();
 
   constructor(
@@ -149,6 +167,12 @@ class RestoreChecker {
     this.#byKey = new Map(absent.map((object) => [object.key, object]));
     this.#byUid = byUid(absent);
     this.#liveByUid = byUid([...live.objects.values()]);
+    this.#aggregators = Map.groupBy(
+      [...live.objects.values(), ...absent].filter(
+        (each) => each.path?.resource === API_SERVICES && !isGenerated(each),
+      ),
+      ({ path }) => afterDot(path!.name),
+    );
     this.#holders = new Map(live.services.flatMap((service) => service.allocations.map((each) => [each, service])));
     for (const object of [...live.objects.values(), ...absent]) {
       if (object.path === undefined || object.unreadable === undefined) continue;
@@ -202,19 +226,14 @@ class RestoreChecker {
     return unchecked.length === 0 ? { action: "restore" } : { action: "restore", reason: unchecked.join("; ") };
   }
 
-  /** Points the object at the owners that were created again, or the garbage collector would delete it. */
-  #withNewOwners(object: StoredObject, verdict: Verdict): Verdict & Pick<PlanItem, "newOwners" | "value"> {
+  /** Notes the owners that were created again. With their old UIDs, the garbage collector would delete the object. */
+  #withNewOwners(object: StoredObject, verdict: Verdict): Verdict & Pick<PlanItem, "newOwners"> {
     const newOwners = new Map<string, string>();
-    let value: Uint8Array | undefined = object.entry.value;
     for (const owner of object.owners) {
       const to = this.#successor(object, owner)?.uid;
-      if (to === undefined) continue;
-      newOwners.set(owner.uid, to);
-      value = replaceUid(value, { path: ["metadata", "ownerReferences", "uid"], from: owner.uid, to });
-      if (value === undefined)
-        return refuse(`its owner ${owner.kind} ${owner.name} was created again, and the reference cannot be changed`);
+      if (to !== undefined) newOwners.set(owner.uid, to);
     }
-    return newOwners.size === 0 ? verdict : { ...verdict, newOwners, value };
+    return newOwners.size === 0 ? verdict : { ...verdict, newOwners };
   }
 
   #successor(object: StoredObject, owner: Owner): StoredObject | undefined {
@@ -254,7 +273,13 @@ class RestoreChecker {
 
   #checkContainers(object: StoredObject): Verdict | undefined {
     for (const [name, key] of containersOf(object)) {
-      const verdict = this.#checkDependency(name, { live: this.#live.objects.get(key), planned: this.#byKey.get(key) });
+      const found = (at: string): Dependency => ({ live: this.#live.objects.get(at), planned: this.#byKey.get(at) });
+      // The kinds of an aggregated API server have an APIService in place of a definition.
+      const isDefinition = key.endsWith(`/customresourcedefinitions/${object.path!.resource}`);
+      const [service] = (isDefinition && this.#aggregators.get(afterDot(object.path!.resource))) || [];
+      const verdict = service
+        ? this.#checkDependency(`APIService ${service.path!.name}`, found(service.key))
+        : this.#checkDependency(name, found(key));
       if (verdict !== undefined) return verdict;
     }
     return undefined;
@@ -282,12 +307,11 @@ class RestoreChecker {
     return this.#unreadableByName.get(owner.name)?.find((each) => mayOwn(each, object, owner));
   }
 
-  #checkDependency(
-    name: string,
-    { live, planned }: Record<"live" | "planned", StoredObject | undefined>,
-  ): Verdict | undefined {
-    if (live !== undefined) return live.isTerminating ? refuse(`its ${name} is being deleted`) : undefined;
-    if (planned === undefined) return refuse(`its ${name} is missing`);
+  #checkDependency(name: string, { live, planned }: Dependency): Verdict | undefined {
+    if (live !== undefined && !live.isTerminating) return undefined;
+    // Only an undelete plans a terminating object, to cancel its deletion.
+    if (planned === undefined || (live !== undefined && this.#live.replaced !== undefined))
+      return refuse(`its ${name} is ${live === undefined ? "missing" : "being deleted"}`);
     const { action } = this.verdict(planned);
     return action === "restore" ? undefined : { action, reason: `its ${name} is not restored` };
   }
@@ -313,12 +337,12 @@ function mayOwn({ path }: StoredObject, dependent: StoredObject, { kind }: Owner
 }
 
 function kindOf({ entry }: StoredObject): string {
-  return textAt(decodeValue(entry.value).object, "kind");
+  return textAt(decodeStored(entry).object, "kind");
 }
 
 /** Returns warnings about what restoring these keys does not bring back, and about checks that could not run. */
 export function warningsFor(items: readonly PlanItem[]): string[] {
-  const restored = items.filter(({ action, object }) => action === "restore" && object.path);
+  const restored = items.filter(({ action, object, exists }) => action === "restore" && object.path && !exists);
   const objects = restored.map(({ object }) => object);
   const has = (resource: RegExp): boolean => objects.some(({ path }) => resource.test(path!.resource));
   const warnings: [boolean, string][] = [
@@ -327,7 +351,10 @@ export function warningsFor(items: readonly PlanItem[]): string[] {
       restored.some(({ object, hasTakenAllocation }) => object.allocations.length > 0 && !hasTakenAllocation),
       ALLOCATION_WARNING,
     ],
-    [has(/^persistentvolume(claim)?s$/), "volumes that were deleted do not return, nor does their data"],
+    [
+      restored.some(({ isUnbound }) => isUnbound) || has(/^persistentvolumes$/),
+      "the data of a deleted volume returns only if its storage was retained",
+    ],
     [
       has(/^ingresses$/) || objects.some((each) => each.isLoadBalancer),
       "load balancers do not return; new ones may get other addresses",

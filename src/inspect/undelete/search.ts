@@ -28,6 +28,7 @@ export interface SearchOptions extends ScanOptions {
 export interface Search {
   readonly finding: Finding;
   readonly scope: Scope;
+  readonly target: Target;
   /** The ranges that were searched. */
   readonly spans: readonly KeySpan[];
   /** The cluster's keys in those ranges. */
@@ -37,6 +38,9 @@ export interface Search {
   readonly newestRevision: number;
   readonly oldestRevision: number;
 }
+
+/** The resources that are written too often to decode each version in search of a `deletionTimestamp`. */
+const BUSY_KEY = /\/(?:events|leases|masterleases|pods|minions|endpoints|endpointslices)\//;
 
 export async function searchHistory(options: SearchOptions): Promise<Search> {
   const { source, cluster, selection, roots, revision, signal, onProgress } = options;
@@ -60,14 +64,14 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
     roots,
     current,
     currentRevision: isOwnHistory ? currentRevision : undefined,
-    isWatched: (key) => (isNamed(selection) || key.includes("/persistentvolume")) && target.includes(key),
+    isWatched: (key) => !BUSY_KEY.test(key) || (isNamed(selection) && target.includes(key)),
     isSelected: (key, entry) => target.includes(key) && scope.matches(entry),
     isAllowed: (key, entry) => allowed === undefined || (allowed.includes(key) && allowed.matches(entry)),
   });
   const result = (finding: Finding, { timeline }: Deletions): Search => {
     const oldestRevision = timeline.periods.at(-1)!.from;
     const selectedCount = [...current.keys()].filter(target.includes).length;
-    return { finding, scope, spans, current, selectedCount, newestRevision, oldestRevision };
+    return { finding, scope, target, spans, current, selectedCount, newestRevision, oldestRevision };
   };
   // Rejects a future revision. A compacted one is an outcome.
   const isReadable =

@@ -11,6 +11,8 @@ export interface Owner {
   readonly name: string;
   readonly uid: string;
   readonly isController: boolean;
+  /** Set for the ServiceAccount of a token Secret. No owner reference names it, but the Secret goes with it. */
+  readonly isAccount?: true;
 }
 
 export interface StoredObject {
@@ -73,7 +75,7 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
     damage,
     uid: copyAt(metadata, "uid"),
     isTerminating: textAt(metadata, "deletionTimestamp") !== "",
-    owners: listAt(metadata, "ownerReferences").map(ownerOf),
+    owners: [...listAt(metadata, "ownerReferences").map(ownerOf), ...accountOf(value.object)],
     allocations: allocationsOf(service),
     isLoadBalancer: textAt(service, "type") === "LoadBalancer",
   };
@@ -115,6 +117,13 @@ function ownerOf(reference: Document): Owner {
     uid: copyAt(reference, "uid"),
     isController: valueAt(reference, "controller") === true,
   };
+}
+
+function accountOf(secret: Document | undefined): Owner[] {
+  if (textAt(secret, "type") !== "kubernetes.io/service-account-token") return [];
+  const annotations = valueAt(secret, "metadata", "annotations");
+  const [name, uid] = ["name", "uid"].map((each) => copyAt(annotations, `kubernetes.io/service-account.${each}`));
+  return name && uid ? [{ kind: "ServiceAccount", name, uid, isController: false, isAccount: true }] : [];
 }
 
 /** A parsed string is a slice of the object's whole text, which it would keep in memory. */

@@ -68,6 +68,7 @@ export function readableRevision({ periods }: Timeline, revision: number): numbe
 }
 
 export const NAMESPACES = "namespaces";
+export const API_SERVICES = "apiservices.apiregistration.k8s.io";
 export const DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io";
 
 /** True for a Namespace or a CustomResourceDefinition, whose deletion deletes its objects. */

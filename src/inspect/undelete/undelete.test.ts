@@ -70,8 +70,11 @@ test("a namespace is restored to its state before the deletion started, owners f
     "web",
     "web-1",
   ]);
-  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 2, appeared: [] });
-  assert.equal((await client.get("/registry/deployments/shop/web"))?.value, objects["deployments/shop/web"]);
+  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 1, appeared: [] });
+  assert.equal(
+    (await client.get("/registry/deployments/shop/web"))?.value,
+    objects["deployments/shop/web"].replace("Deployment/web", planned.uids.get("Deployment/web")!),
+  );
   assert.equal((await plan({ namespace: "shop" })).existing, 4);
 });
 
@@ -93,14 +96,22 @@ const CASES: Record<string, [Values, Values, RegExp?]> = {
     {},
     /namespace gone is missing/,
   ],
-  "an object in a terminating namespace": [
-    SERVICE,
-    { "namespaces/shop": jsonValue("Namespace/shop", TERMINATING) },
-    /being deleted/,
-  ],
   "a custom resource without its definition": [
     { "example.com/cakes/shop/a": jsonValue("Cake/a") },
     {},
+    /cakes.example.com is missing/,
+  ],
+  "an object of an aggregated API server": [
+    { "example.com/cakes/shop/a": jsonValue("Cake/a") },
+    { "apiregistration.k8s.io/apiservices/v1.example.com": jsonValue("APIService/v1.example.com") },
+  ],
+  "a custom resource whose group has only the APIService of other definitions": [
+    { "example.com/cakes/shop/a": jsonValue("Cake/a") },
+    {
+      "apiregistration.k8s.io/apiservices/v1.example.com": jsonValue("APIService/v1.example.com", {
+        labels: { "kube-aggregator.kubernetes.io/automanaged": "true" },
+      }),
+    },
     /cakes.example.com is missing/,
   ],
   "an object without its owner": [CHILD, {}, /owner Deployment web .* is missing/],
@@ -211,7 +222,7 @@ test("leased keys and allocator records are skipped, and volumes, load balancers
   await put({
     "ranges/serviceips": jsonValue("RangeAllocation/a"),
     "jobs/shop/a": jsonValue("Job/a"),
-    "persistentvolumeclaims/shop/a": jsonValue("PersistentVolumeClaim/a"),
+    "persistentvolumeclaims/shop/a": jsonValue("PersistentVolumeClaim/a", {}, { spec: { volumeName: "a" } }),
     "services/specs/shop/web": service({ type: "LoadBalancer" }),
   });
   await client.delete({ prefix: "" });
@@ -220,7 +231,7 @@ test("leased keys and allocator records are skipped, and volumes, load balancers
     actions(planned).filter((line) => !line.startsWith("restore")),
     ["skip ranges/serviceips", "skip compact_rev_key", "skip lock"],
   );
-  assert.match(planned.warnings.join(), /admission.*volumes.*load balancers.*Jobs/);
+  assert.match(planned.warnings.join(), /admission.*volume.*load balancers.*Jobs/);
 });
 
 test("undeleting a large prefix takes several transactions, and leaves earlier deletions and newer keys alone", async () => {
@@ -244,7 +255,8 @@ test("undelete detects a custom --etcd-prefix, and needs an explicit revision fo
   );
   await client.delete("/tenant/namespaces/shop");
   await assert.rejects(plan({ namespace: "shop" }), /is encrypted/);
-  assert.deepEqual(actions(await plan({ namespace: "shop" }, revision)), ["restore /tenant/namespaces/shop"]);
+  const request = { source: cluster, cluster, selection: { namespace: "shop" }, revision, isRestarted: true };
+  assert.deepEqual(actions(await planUndelete(request)), ["restore /tenant/namespaces/shop"]);
 });
 
 test("restoring a Service warns that its node port is not reserved, but exporting it or restoring a headless one does not", async () => {

@@ -1,7 +1,9 @@
 /** Decides how restored claims get their volumes back. It does no I/O. */
-import { decodeValue } from "../../kubernetes/decode.ts";
+
 import { type Document, textAt, valueAt } from "../../kubernetes/document.ts";
-import { replaceUid } from "./replace-uid.ts";
+import { decodeStored } from "../../kubernetes/stored-value.ts";
+import { editedValue } from "./edit-object.ts";
+import { merged } from "./revival.ts";
 import type { StoredObject } from "./stored-object.ts";
 
 /** A live volume that belonged to a deleted claim. */
@@ -24,7 +26,7 @@ export interface Claim {
 }
 
 function specOf({ entry }: StoredObject): Document | undefined {
-  return valueAt(decodeValue(entry.value).object, "spec");
+  return valueAt(decodeStored(entry).object, "spec");
 }
 
 /** Returns the key of the volume to which a claim is bound. */
@@ -33,16 +35,40 @@ export function volumeKeyOf(object: StoredObject): string | undefined {
   return name === "" ? undefined : `${object.path!.root}persistentvolumes/${name}`;
 }
 
+/** Returns the key of the claim that a volume names. */
+export function claimKeyOf(object: StoredObject): string | undefined {
+  const claimRef = object.path?.resource === "persistentvolumes" ? valueAt(specOf(object), "claimRef") : undefined;
+  if (textAt(claimRef, "name") === "") return undefined;
+  return `${object.path!.root}persistentvolumeclaims/${textAt(claimRef, "namespace")}/${textAt(claimRef, "name")}`;
+}
+
+/** True for a volume whose storage is deleted once its claim is gone. */
+export function reclaimsStorage(object: StoredObject): boolean {
+  return (
+    object.path?.resource === "persistentvolumes" &&
+    textAt(specOf(object), "persistentVolumeReclaimPolicy") === "Delete"
+  );
+}
+
 /** Returns why restoring this object would give the false impression that a volume's data is back. */
 export function lostStorageReason(object: StoredObject): string | undefined {
-  if (object.path?.resource !== "persistentvolumes") return undefined;
-  return textAt(specOf(object), "persistentVolumeReclaimPolicy") === "Delete"
+  return reclaimsStorage(object)
     ? "its reclaim policy was Delete, so its storage went with the claim; restore the data from a volume backup"
     : undefined;
 }
 
-/** Returns the binding to make, the reason why there can be none, or undefined if there is no volume to bind. */
-export function bindingOf({ deleted, current, volume }: Claim): VolumeBinding | string | undefined {
+/** Returns why taking the deletion mark off a volume would not save its storage. */
+export function doomedVolumeReason(volume: StoredObject, claim: StoredObject | undefined): string | undefined {
+  const uid = reclaimsStorage(volume) ? textAt(specOf(volume), "claimRef", "uid") : "";
+  if (uid === "") return undefined;
+  if (claim === undefined || (claim.isReadable && claim.uid !== uid)) return lostStorageReason(volume);
+  return claim.isTerminating
+    ? `its claim ${claim.path!.namespace}/${claim.path!.name} is being deleted too, and would take its storage; undelete the claim`
+    : undefined;
+}
+
+/** Returns true if the claim can bind to its volume, the reason why not, or undefined if there is no volume. */
+export function bindingOf({ deleted, current, volume }: Claim): true | string | undefined {
   const [wanted, bound] = [volumeKeyOf(deleted), current && volumeKeyOf(current)];
   if (wanted === undefined) return undefined;
   const name = wanted.slice(wanted.lastIndexOf("/") + 1);
@@ -54,10 +80,14 @@ export function bindingOf({ deleted, current, volume }: Claim): VolumeBinding | 
   const holder = `${textAt(claimRef, "namespace")}/${textAt(claimRef, "name")}`;
   if (holder !== "/" && holder !== `${deleted.path!.namespace}/${deleted.path!.name}`)
     return `its volume ${name} now belongs to claim ${holder}`;
-  const [from, to] = [textAt(claimRef, "uid"), (current ?? deleted).uid];
-  if (from === "" || from === to) return { claimKey: deleted.key, volume, value: undefined };
-  const value = replaceUid(volume.entry.value, { path: ["spec", "claimRef", "uid"], from, to });
-  return value === undefined
-    ? `the claimRef of its volume ${name} cannot be changed`
-    : { claimKey: deleted.key, volume, value };
+  const isMoved = current !== undefined && current.uid !== deleted.uid;
+  return isMoved && !volume.isReadable
+    ? `the claimRef of its volume ${name} cannot be changed, as that is ${volume.unreadable}`
+    : true;
+}
+
+/** Returns the volume with this UID in its `claimRef`, or undefined if it needs no change. */
+export function reboundTo(volume: StoredObject, uid: string): Uint8Array | undefined {
+  if (["", uid].includes(textAt(specOf(volume), "claimRef", "uid"))) return undefined;
+  return editedValue(volume.entry, (object) => merged(object, { spec: { claimRef: { uid } } }));
 }

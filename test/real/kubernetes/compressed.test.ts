@@ -118,8 +118,8 @@ test("compressed objects of a real API server", { skip: missingKubernetes("1.38"
     assert.match(etcdctl(`undelete ${key} -w yaml`).stdout, /^kind: Service$/m);
     plane.must(["delete", "service/other"]);
     assert.doesNotMatch(etcdctl(`undelete ${key} --yes`).stderr, /could not run/);
-    assert.deepEqual(await stored(key), bytes);
-    assertDecoded("services/specs/default/web", "service/web", "protobuf");
+    const read = ["get", "service/web", "-o", "jsonpath={.spec.clusterIP} {.metadata.annotations.note}"];
+    assert.equal(plane.must(read), `${spec.clusterIP} ${PADDING}`);
   });
 
   await t.test("a Secret that is compressed and encrypted returns, with the checks that could not run", async () => {

@@ -109,7 +109,7 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
   const [source, copy] = [connect(sourceUrls), connect(followerUrl)];
   const revisionOf = async (client: EtcdClient): Promise<number> => (await client.range("none")).header.revision;
   const contents = async (client: EtcdClient) => (await client.range({ prefix: "" })).kvs;
-  const readShop = ["-n=shop", "get", "configmap/prices", "secret/till", "-o=jsonpath={..uid}{..data}"];
+  const readShop = ["-n=shop", "get", "configmap/prices", "secret/till", "-o=jsonpath={..data}"];
   let shop = "";
 
   await t.test("a namespace that was deleted and compacted away returns from the follower's archive", async () => {

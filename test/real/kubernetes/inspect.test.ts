@@ -44,6 +44,8 @@ interface Setup {
   readonly plane: ControlPlane;
   readonly client: EtcdClient;
   readonly url: string;
+  /** The flag that gives the API server's encryption keys. */
+  readonly keys: string;
   /** Returns stdout, and expects this exit code. */
   readonly etcdctl: (line: string, code?: number) => string;
 }
@@ -64,10 +66,8 @@ testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }
     await member.stop("SIGKILL");
     folder.remove();
   });
-  const args = [
-    `--encryption-provider-config=${encryptionConfig(folder.path)}`,
-    "--feature-gates=CBORServingAndStorage=true",
-  ];
+  const keys = `--encryption-provider-config=${encryptionConfig(folder.path)}`;
+  const args = [keys, "--feature-gates=CBORServingAndStorage=true"];
   plane = await ControlPlane.start({
     version,
     folder: join(folder.path, "plane"),
@@ -84,9 +84,10 @@ testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }
   await plane.until("the definition is served", ["get", "cakes"], () => true);
   plane.must(["create", "--validate=false", "-f", "-"], OBJECTS.join(""));
   await untilWebPod(plane);
-  const setup = { plane, client, url, etcdctl };
+  const setup = { plane, client, url, keys, etcdctl };
   await t.test("every stored object equals kubectl's view", () => compareAll(setup));
   await t.test("a deleted and compacted namespace returns from the backup", () => undeleteNamespace(setup));
+  await t.test("the deletion of a namespace and of a volume is cancelled", () => cancelDeletions(setup));
   await t.test("unsafe cases are refused, and kubectl takes the export", () => refuseAndExport(setup));
   await t.test("kinds and labels select what kubectl does", () => selectLikeKubectl(setup));
 });
@@ -163,8 +164,8 @@ async function deleteShop(plane: ControlPlane): Promise<void> {
   await plane.until("the namespace is gone", ["get", "namespace", "shop", "--ignore-not-found"], (text) => text === "");
 }
 
-async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promise<void> {
-  const read = ["get", ...SHOP, "-o", "jsonpath={range .items[*]}{.metadata.uid}{.spec}{.data}{end}"];
+async function undeleteNamespace({ plane, client, url, keys, etcdctl }: Setup): Promise<void> {
+  const read = ["get", ...SHOP, "-o", "jsonpath={range .items[*]}{.spec}{.data}{end}"];
   const before = plane.must(read);
   await deleteShop(plane);
   plane.must(["create", "configmap", "later", "--from-literal=a=kept"]);
@@ -172,14 +173,37 @@ async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promis
   const { revision } = (await client.range("x")).header;
   await client.compact(revision, { physical: true });
   await untilArchived(url, revision);
-  const output = etcdctl("undelete --namespace shop --yes");
+  assert.match(etcdctl("undelete --namespace shop --yes", 1), /refuse +\S+token: it is encrypted/);
+  const output = etcdctl(`undelete --namespace shop ${keys} --yes`);
   assert.match(output, /skip +\/registry\/events\/.*skip +\/registry\/pods\/.*in 1 transaction/s);
   await untilWebPod(plane);
   assert.equal(plane.must(read), before);
+  // The API server checks a Job's selector against its UID.
+  plane.must(["label", "-n", "shop", "job/once", "cake/plum", "later=changed"]);
   assert.equal(plane.must(["get", "namespace", "shop", "-o", "jsonpath={.status.phase}"]), "Active");
   assert.equal(plane.must(["get", "configmap", "later", "-o", "jsonpath={.data.a}"]), "kept");
   assert.equal(plane.must(["get", "secrets", "-A", "-l", "later=kept", "-o", "name"]), "secret/other\n");
   assert.match(etcdctl(`history /registry/namespaces/shop --from ${url}`), /\+ {2}deletionTimestamp.*: deleted at 2/s);
+}
+
+async function cancelDeletions({ plane, keys, etcdctl }: Setup): Promise<void> {
+  const manifests = [
+    "kind: ConfigMap, metadata: {name: held, namespace: shop, finalizers: [example.com/hold]}",
+    `kind: PersistentVolume, metadata: {name: disk, finalizers: [example.com/hold]},
+      spec: {accessModes: [ReadOnlyMany], capacity: {storage: 1Gi}, hostPath: {path: /disk}}`,
+  ];
+  plane.must(["create", "-f", "-"], manifests.map((fields) => `---\n{apiVersion: v1, ${fields}}\n`).join(""));
+  const objects = [...SHOP, "namespace/shop", "configmap/held", "pv/disk"];
+  const read = ["get", ...objects, "-o", "jsonpath={range .items[*]}{.metadata.deletionTimestamp}{.spec}{.data}{end}"];
+  const before = plane.must(read);
+  plane.must(["delete", "namespace/shop", "pv/disk", "--wait=false"]);
+  await plane.until("only the held object is left", ["get", ...SHOP, "--ignore-not-found"], (text) => text === "");
+  assert.match(etcdctl(`undelete --namespace shop ${keys} --yes`), /namespaces\/shop: its deletion is cancelled/);
+  etcdctl("undelete --kind pv --name disk --yes");
+  await untilWebPod(plane);
+  assert.equal(plane.must(read), before);
+  plane.must(["patch", "-n", "shop", "configmap/held", "--type=merge", '--patch={"metadata":{"finalizers":null}}']);
+  assert.equal(plane.must(["get", "-n", "shop", "configmap/held", "-o", "name"]), "configmap/held\n");
 }
 
 async function refuseAndExport({ plane, client, etcdctl }: Setup): Promise<void> {

@@ -148,7 +148,7 @@ const UNDELETE: CommandSpec = {
 or in the source that --from names. If history allows several readings, it shows them and fails.
 
 By default it only shows a plan. --yes writes it to the cluster, and -w yaml exports the objects for kubectl.
-A key that exists is not changed, except to bind a retained volume again.`,
+Restored objects get new UIDs. An object that exists is changed only to follow them, or to cancel its deletion.`,
   example:
     "etcdctl undelete --namespace shop\netcdctl undelete --kind crd --name cakes.example.com --yes\netcdctl undelete --prefix /config/ --from s3://backups/etcd --yes",
   flags: [
@@ -158,6 +158,10 @@ A key that exists is not changed, except to bind a retained volume again.`,
     bool("yes", "Write the plan to the cluster"),
     bool("skip-refused", "Go on without the keys that are unsafe to restore"),
     ENCRYPTION_CONFIG,
+    bool(
+      "controllers-restarted",
+      "Confirm that kube-controller-manager has restarted since the deletion, if its Lease cannot show it",
+    ),
     BACKUP_URL,
     ...SOURCE_FLAGS,
   ],

@@ -73,6 +73,7 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
     selection,
     revision,
     roots: rootsFlag(flags),
+    isRestarted: flags.bool("controllers-restarted"),
     onProgress: inspection.onProgress,
   });
   if (plan.outcome === "found" || plan.outcome === "ambiguous") {
@@ -140,7 +141,7 @@ function printManifests(inspection: Inspection, plan: UndeletePlan): void {
   for (const warning of warnings) inspection.warn(warning);
   for (const { key, reason } of failures) inspection.warn(`${key} was not exported: ${reason}`);
   if (failures.length === 0) return;
-  const hint = countOf(plan, "refuse") === 0 ? "--yes writes their original bytes." : undefined;
+  const hint = countOf(plan, "refuse") === 0 ? "--yes restores them." : undefined;
   throw new CommandExit(ExitCode.Error, `the export lacks ${failures.length} key(s)`, hint);
 }
 
@@ -150,7 +151,7 @@ function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
 
 function planText(plan: UndeletePlan): string {
   const lines = plan.items.map(
-    ({ action, object, newOwners, reason = newOwners && "with the UID of its new owner" }) =>
+    ({ action, object, note, reason = note }) =>
       `  ${action.padEnd(7)}  ${terminalText(reason ? `${object.key}: ${reason}` : object.key)}\n`,
   );
   for (const { volume, claimKey } of rebound(plan))
@@ -170,7 +171,7 @@ function widening(asked: Selection, { selection }: UndeletePlan): string {
 
 function planJson(plan: UndeletePlan): string {
   const { outcome, revision, timeMs, existing, warnings } = plan;
-  const items = plan.items.map(({ action, object, reason }) => ({ key: object.key, action, reason }));
+  const items = plan.items.map(({ action, object, note, reason = note }) => ({ key: object.key, action, reason }));
   const volumes = rebound(plan).map(({ volume, claimKey }) => ({ key: volume.key, claimKey }));
   return jsonLine({ outcome, revision, timeMs, items, volumes, existing, warnings });
 }
