@@ -117,3 +117,23 @@ test("revert checks compressed objects, and overwrites an unreadable object only
   await client.put(key, frame(7));
   assert.match(await verdict(), /^refuse: .*UID cannot be compared/);
 });
+
+test("a deleted owner is left to undelete, as the garbage collector remembers its UID", async () => {
+  await write({ "/registry/namespaces/shop": jsonValue("Namespace/shop") });
+  const values = {
+    "/registry/configmaps/shop/a": jsonValue("ConfigMap/a"),
+    "/registry/configmaps/shop/b": jsonValue("ConfigMap/b"),
+    "/registry/deployments/shop/a": jsonValue("Deployment/a"),
+    "/registry/secrets/shop/a": jsonValue("Secret/a", ownedBy("ConfigMap/a")),
+  };
+  const revision = await write(values);
+  for (const key of Object.keys(values)) await client.delete(key);
+  const planned = await plan({ revision });
+  assert.deepEqual(actions(planned).sort(), [
+    "add /registry/configmaps/shop/b",
+    "refuse /registry/configmaps/shop/a",
+    "refuse /registry/deployments/shop/a",
+    "refuse /registry/secrets/shop/a",
+  ]);
+  assert.match(planned.items.at(-1)!.reason!, /undelete it/);
+});

@@ -30,6 +30,12 @@ export interface RevertRules {
 
 export const CREATED_SINCE = "it did not exist then";
 
+/** The resources whose objects own others, whether or not those are selected: workloads and custom resources. */
+const OWNER_RESOURCE =
+  /^(?:deployments|replicasets|replicationcontrollers|statefulsets|daemonsets|cronjobs|jobs)$|\..*$(?<!\.k8s\.io)/;
+const OWNER_REASON =
+  "it was deleted, and under its old UID the garbage collector would delete its dependents; undelete it";
+
 /** Decides the action for each key. The items are returned in write order, with deletions last. */
 export function decideRevert(
   { earlier, created, undecided }: Candidates,
@@ -37,8 +43,11 @@ export function decideRevert(
   rules: RevertRules,
 ): { items: RevertItem[]; warnings: string[] } {
   const vetoes = new Map<StoredObject, string>();
+  const owners = new Set([...earlier.keys()].flatMap((each) => each.owners.map(({ uid }) => uid)));
   for (const [object, current] of earlier) {
-    const reason = undecided.get(object) ?? (current && overwriteRefusal({ object, current }));
+    const isOwner = object.path !== undefined && (owners.has(object.uid) || OWNER_RESOURCE.test(object.path.resource));
+    const refusal = current ? overwriteRefusal({ object, current }) : isOwner ? OWNER_REASON : undefined;
+    const reason = undecided.get(object) ?? refusal;
     if (reason !== undefined) vetoes.set(object, reason);
   }
   const decided = decide([...earlier.keys()], { ...live, vetoes, replaced: earlier }, rules.sourceDamage);

@@ -105,6 +105,9 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     false,
   );
 
+  // A garbage collector that has started since learns of a deleted owner from a dependent that is left.
+  const absentUids = new Set(absent.map(({ uid }) => uid));
+  const isCollecting = survivors.endangered.some(({ owners }) => owners.some(({ uid }) => absentUids.has(uid)));
   const planned = await planWrites({
     ...place,
     onProgress,
@@ -119,7 +122,7 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     sourceDamage: source.damage,
     isRestarted: async () =>
       options.isRestarted === true ||
-      (await hasRestartedSince([...members.values()], { ...place, source, cluster: cluster! })),
+      (!isCollecting && (await hasRestartedSince([...members.values()], { ...place, source, cluster: cluster! }))),
   });
   const blocked = [
     ...Array.from(losses, ([key, reason]) => [deleted.get(key)!, reason] as const).filter(

@@ -145,9 +145,8 @@ export async function planWrites(request: WriteRequest): Promise<PlannedWrites> 
       items.push({ action: "refuse", reason, object, hasTakenAllocation: false, exists: true });
 
   const restored = items.filter(({ action }) => action === "restore");
-  const isRacing = restored.some(
-    ({ exists, object }) => exists || (object.unreadable !== undefined && request.successors.size > 0),
-  );
+  // An unreadable object may name an owner that is gone, or is back with another UID.
+  const isRacing = restored.some(({ exists, object }) => exists || (object.path !== undefined && !object.isReadable));
   const doomed = bindings.map(({ volume }) => volume).filter(reclaimsStorage);
   const quietMs =
     QUIET_MS[restored.some(({ exists, object }) => exists && isContainer(object)) ? "container" : "other"];

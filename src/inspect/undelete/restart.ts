@@ -20,8 +20,8 @@ export interface RestartOptions extends Omit<KeysOptions, "revision"> {
 /** True if another process held the Lease at a revision by which all these objects were gone. */
 export async function hasRestartedSince(deleted: readonly Lifetime[], options: RestartOptions): Promise<boolean> {
   const { source, cluster, signal } = options;
-  const objects = deleted.filter(({ path, isBack }) => path !== undefined && !isBack);
-  if (objects.length === 0 || objects.some(({ end }) => !Number.isFinite(end))) return false;
+  const objects = deleted.filter(({ path, isBack, end }) => path !== undefined && !isBack && Number.isFinite(end));
+  if (objects.length === 0) return false;
   const key = rawBytes(`${rootsOfCluster(objects[0]!.path!.root)[0]}leases/kube-system/kube-controller-manager`);
   const holder = holderOf(await undefinedOnError("PermissionDenied", readKey(cluster, key, { signal })));
   const isOther = (lease: Entry | undefined): boolean => !["", holder].includes(holderOf(lease));

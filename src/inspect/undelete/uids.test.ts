@@ -9,7 +9,7 @@ import { applyUndelete } from "./apply.ts";
 import { manifestsOf } from "./manifests.ts";
 import type { UndeletePlan } from "./plan.ts";
 
-const { client, put, remove, read, plan } = await undeleteStage();
+const { client, put, remove, mark, read, plan } = await undeleteStage();
 const apply = (planned: UndeletePlan, skipRefused = false): Promise<unknown> =>
   applyUndelete(client, planned, { skipRefused, wait: async () => {} });
 const uidOf = async (key: string): Promise<string> => (await read(key)).metadata.uid;
@@ -194,4 +194,22 @@ test("unreadable Secrets need no restart if nothing that may own them is restore
   await lose({ [SECRET]: KMS, "secrets/shop/b": KMS });
   await apply(await plan());
   assert.equal(await client.count({ prefix: "/registry/secrets/shop/" }), 2);
+});
+
+test("a restart counts while a namespace hangs, but not while a dependent of a deleted owner is left", async () => {
+  await put({ "secrets/other/a": KMS, ...OWNERS, [SECRET]: KMS });
+  await lead("first");
+  await mark("namespaces/shop");
+  await remove(DB, SECRET);
+  await lead("second");
+  assert.match(refusalsOf(await plan()), /password: it is encrypted/);
+  await remove(SET);
+  await lead("third");
+  assert.equal(refusalsOf(await plan()), "");
+});
+
+test("an undelete fails if Kubernetes deletes an unreadable object again", async () => {
+  await put({ "secrets/other/a": KMS });
+  await lose({ [SECRET]: KMS });
+  await assert.rejects(applyUndelete(client, await plan(), { wait: () => remove(SECRET) }), /lost the race.*password/);
 });

@@ -200,7 +200,7 @@ for (const [name, [deleted, live, check]] of Object.entries(UNCHECKED)) {
     const planned = await plan({ key: utf8(`/registry/${Object.keys(deleted)[0]}`) }, revision);
     assert.match(planned.items[0]!.reason!, check);
     assert.match(planned.warnings.at(-1)!, /^some checks could not run for 1 key/);
-    assert.equal((await applyUndelete(client, planned)).restored, 1);
+    assert.equal((await applyUndelete(client, planned, { wait: async () => {} })).restored, 1);
   });
 }
 
