@@ -62,6 +62,12 @@ await first.close();
 const restore = await etcdutl("backup", "restore", url, "--member=a", `--data-dir=${folder}/data`, "--to-revision=2");
 assert.equal(restore.code, 0, restore.stderr);
 const { client } = await start();
+// The restored cluster's own history begins at its raised revision, and the one before that never existed.
+const [discarded, mistyped] = await backed({}, async (source) => {
+  const cluster = new ClusterSource(client);
+  const plan = (key: string) => planUndelete({ source, cluster, selection: { key: utf8(key) } });
+  return [await plan("/app/left-behind"), await plan("/app/left-behimd")];
+});
 const written = (await client.put("/app/deleted", "3")).header.revision;
 await client.delete("/app/deleted");
 const compacted = (await client.put("/other", "")).header.revision;
@@ -86,6 +92,21 @@ test("an archive's history reaches to before a restore, and says what the restor
     assert.deepEqual(new Set((await source.timesOf!([2, 3, written])).keys()), new Set([2, 3, written]));
     assert.equal(await historyLimit(source), undefined);
   });
+});
+
+test("undelete finds a key that a restore discarded, without asking, and tells it from a mistyped one", async () => {
+  const selection = { key: utf8("/app/left-behind") };
+  const archive = await openSource(environment, url);
+  const given = await withClosing(archive, () =>
+    planUndelete({ source: archive, cluster: new ClusterSource(client), selection }),
+  );
+  const warning = "1 key(s) were not deleted, but discarded by a restore, such as /app/left-behind";
+  for (const { outcome, revision, items, warnings } of [discarded, given])
+    assert.deepEqual(
+      [outcome, revision, items.map(({ action }) => action), warnings],
+      ["found", 3, ["restore"], [warning]],
+    );
+  assert.equal(mistyped.outcome, "nothing");
 });
 
 test("a cluster's compacted history is read from the backup that its member names", () =>

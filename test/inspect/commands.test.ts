@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { shellCommand } from "../../src/base/text/shell-quote.ts";
-import { jsonValue, message, protobufValue } from "../support/kubernetes-values.ts";
+import { jsonValue, message, ownedBy, protobufValue } from "../support/kubernetes-values.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { servedClient } from "../support/served-client.ts";
@@ -137,6 +137,24 @@ test("history and undelete search the older snapshots of an archive", async () =
   assert.match(await etcdctl(`undelete /old --backup-url ${url} --yes`, 1), /--rev=\d+.*may be outdated/s);
   assert.match(await etcdctl(`undelete /old --from ${url} --yes`), /may be outdated/);
   assert.equal((await client.get("/old"))?.value, "second");
+});
+
+test("undelete counts skipped Events and Pods in one line, and prints the command for what it leaves out", async () => {
+  const pod = jsonValue("Pod/a", ownedBy("ReplicaSet/web"));
+  const objects = {
+    "namespaces/cafe": jsonValue("Namespace/cafe"),
+    "secrets/cafe/pin": jsonValue("Secret/pin"),
+    ...{ "events/cafe/a": jsonValue("Event/a"), "events/cafe/b": jsonValue("Event/b"), "pods/cafe/a": pod },
+  };
+  for (const [key, value] of Object.entries(objects)) await client.put(`/registry/${key}`, value);
+  for (const key of Object.keys(objects).reverse()) await client.delete(`/registry/${key}`);
+  const output = await etcdctl("undelete -n cafe --exclude-kind secret --yes");
+  assert.deepEqual(output.match(/skip .*/g), ["skip     2 Event(s) and 1 Pod(s) that their controllers replace"]);
+  const [, command] = /1 key\(s\) of namespace cafe are outside .*afterwards: etcdctl (.*)/.exec(output)!;
+  assert.match(
+    await etcdctl(command!.replace(/ --endpoints=\S+/, "")),
+    /restore {2}\S+cafe\/pin.*Nothing was written/s,
+  );
 });
 
 test("plain JSON is shown as it is stored, and --raw decodes nothing", async () => {

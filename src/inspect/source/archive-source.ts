@@ -21,6 +21,7 @@ import type { KeySpan } from "./key-span.ts";
 import type { ScanOptions } from "./scan.ts";
 import type {
   AccessInfo,
+  Discarded,
   EntriesOptions,
   Entry,
   HistoryLimit,
@@ -31,7 +32,7 @@ import type {
   Source,
   SourceView,
 } from "./source.ts";
-import { historiesBeside, type Stretch, timelineOf } from "./timeline.ts";
+import { discardedIn, historiesBeside, type Stretch, timelineOf } from "./timeline.ts";
 
 export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
   /**
@@ -140,6 +141,10 @@ export class ArchiveSource implements Source {
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return timesInLineage(this.#context.archive, this.#context.catalog.lineage, this.#history.id, revisions);
+  }
+
+  async discarded(): Promise<readonly Discarded[]> {
+    return discardedIn(this.#context.catalog.lineage, this.#history.id);
   }
 
   async historyLimit(): Promise<HistoryLimit | undefined> {

@@ -15,6 +15,7 @@ import type { KeySpan } from "./key-span.ts";
 import type {
   AccessInfo,
   Cancellable,
+  Discarded,
   EntriesOptions,
   Entry,
   HistoryLimit,
@@ -102,6 +103,10 @@ export class BackedSource implements Source {
 
   async timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return (await this.#find()).backup?.timesOf(revisions) ?? new Map();
+  }
+
+  async discarded(): Promise<readonly Discarded[]> {
+    return (await this.#find()).backup?.discarded() ?? [];
   }
 
   /** Returns the cluster's revision at a time, in Unix milliseconds. Rejects with ToolError if no backup tells it. */

@@ -17,8 +17,8 @@ import { type ArchiveOptions, ArchiveSource, archiveLimit } from "./archive-sour
 import type { ClusterSource } from "./cluster-source.ts";
 import { retentionOf } from "./history-limit.ts";
 import { ALL_KEYS } from "./key-span.ts";
-import type { HistoryLimit, Retention, Source } from "./source.ts";
-import { ancestorsOf } from "./timeline.ts";
+import type { Discarded, HistoryLimit, Retention, Source } from "./source.ts";
+import { ancestorsOf, discardedIn, timelineOf } from "./timeline.ts";
 
 export interface ClusterBackupOptions
   extends Pick<ArchiveOptions, "identityFiles" | "onProgress" | "onReplay" | "onWarning"> {
@@ -48,6 +48,7 @@ export class ClusterBackup {
   readonly #parts: Parts;
   #own: Outline;
   #waitEndMs: number | undefined;
+  #catalog: Promise<Catalog> | undefined;
   /** The replayed backups, each with its newest revision. A compaction during the command can require a newer one. */
   readonly #sources: { readonly revision: number; readonly source: Promise<Source> }[] = [];
 
@@ -90,8 +91,15 @@ export class ClusterBackup {
   /** Returns the newest revision up to `revision` that can be read. Only a snapshot itself tells where it begins. */
   async readableUpTo(revision: number): Promise<number | undefined> {
     const reached = await this.reach(revision);
-    const { kind, end } = this.#own;
-    if (kind === "log" || reached === end.revision) return reached;
+    const { id, kind, first, end, startIndex } = this.#own;
+    const isUnbroken = kind === "log" && first.revision <= reached && startIndex <= first.index;
+    if (isUnbroken || reached === end.revision) return reached;
+    if (kind === "log") {
+      this.#catalog ??= listArchive(this.#parts.archive, this.#parts.options.onReplay);
+      const stretch = timelineOf(await this.#catalog, id, reached).at(-1);
+      // A restore raises the revision, so the one before the restored cluster's first never existed.
+      if (stretch !== undefined && (stretch.to === reached || stretch.history.id !== id)) return stretch.to;
+    }
     const source = await this.source(reached);
     let last: number | undefined = end.revision;
     while (last !== undefined && last > revision) {
@@ -114,6 +122,10 @@ export class ClusterBackup {
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return timesInLineage(this.#parts.archive, this.#parts.ends.lineage, this.#own.id, revisions);
+  }
+
+  discarded(): Discarded[] {
+    return discardedIn(this.#parts.ends.lineage, this.#own.id);
   }
 
   async revisionAt(timeMs: number): Promise<number> {

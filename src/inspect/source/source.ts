@@ -48,6 +48,15 @@ export interface Retention {
   readonly earlierRevision?: number | undefined;
 }
 
+/**
+ * A restore that ended a continuous backup at revision `to`. A key that was created at `from` or later, and is missing
+ * after `to`, was discarded by that restore.
+ */
+export interface Discarded {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** Where a source's history ends. */
 export interface HistoryLimit {
   /** A clause such as `history before revision 812 was compacted`. */
@@ -114,6 +123,8 @@ export interface Source {
    * backup archive implement this.
    */
   timesOf?(revisions: readonly number[]): Promise<ReadonlyMap<number, number>>;
+  /** Only sources with a backup archive implement this. */
+  discarded?(): Promise<readonly Discarded[]>;
   /** Implemented by sources whose history does not end at a compaction. Call it through `historyLimit()`. */
   historyLimit?(): Promise<HistoryLimit | undefined>;
   close(): Promise<void>;

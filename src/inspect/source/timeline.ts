@@ -11,6 +11,7 @@
 import type { Catalog, History } from "../../backup/archive/catalog.ts";
 import { historiesInLineage, type Lineage, parentOf, withTwins } from "../../backup/lineage/lineage.ts";
 import type { Outline } from "../../backup/lineage/outline.ts";
+import type { Discarded } from "./source.ts";
 
 export interface Ancestor {
   readonly outline: Outline;
@@ -63,6 +64,19 @@ export function timelineOf({ histories, lineage }: Catalog, id: string, revision
     }
   }
   return stretches.sort((a, b) => a.from - b.from);
+}
+
+/** Returns what the restores in the lineage of a backup history have discarded, if they raised the revision. */
+export function discardedIn(lineage: Lineage, id: string): Discarded[] {
+  const outlines = ancestorsOf(lineage, id).map(({ outline }) => outline);
+  return outlines.flatMap(({ kind, end }) => {
+    const next = outlines.findLast(({ first }) => first.revision > end.revision);
+    if (kind !== "log" || next === undefined) return [];
+    // If the next history has every write since the restore, nothing else can have removed a key in between.
+    const isSeamless = next.notes.some(({ restoredRevision = 0 }) => next.first.revision <= restoredRevision);
+    const kept = isSeamless ? 0 : parentOf(next)?.revision;
+    return kept === undefined ? [] : { from: kept + 1, to: end.revision };
+  });
 }
 
 /** Returns the backup histories that have restorable changes outside the lineage of `id`, or hidden by it. */

@@ -37,6 +37,14 @@ export function choiceAt(deletions: Deletions, target: Target, revision: number)
   return chosen(deletions, target, { revision, widens });
 }
 
+/** Widens a selection of only a missing Namespace to all that was in it, as if `--namespace` had been given. */
+export function targetAt({ timeline }: Deletions, target: Target, revision: number): Target {
+  const selected = timeline.lifetimes.filter(
+    (each) => each.createRevision <= revision && revision < each.end && target.selects(each),
+  );
+  return selected.length === 1 && !selected[0]!.isBack ? containerTarget(target, selected) : target;
+}
+
 /** Returns the narrowest selection of the same form that covers these neighbours. */
 export function targetAround(selection: Selection, roots: readonly Lifetime[]): Target {
   const { path } = roots[0]!;

@@ -115,6 +115,8 @@ const WEB = "shop web rs1 rs2 pod";
 const CAKE = "cakes shop plum password data";
 const NAMESPACE = `${WEB} a b ca event 2 -b 2 ~shop -a -ca -event -web ~pod -rs1 -rs2 -pod ~shop -shop`;
 
+const FOLDERS = "shop a b web -web 2 -a,b 9 -shop";
+
 const STORIES: Record<string, [story: string, selection: Selection, expected: string]> = {
   "a loop": ["p q r -p -q -r", APP, "p q r"],
   "a loop, by one of its keys": ["p q r -p -q -r", key("q"), "p q r"],
@@ -155,6 +157,8 @@ const STORIES: Record<string, [story: string, selection: Selection, expected: st
   "a namespace and a later deletion in it": [`${NAMESPACE} shop' c -c`, { objects: SHOP }, "? c | a rs1 rs2 web"],
   "a namespace after its contents": ["shop a b c -a -b ~shop -c -shop", { objects: SHOP }, "? c shop | a b c shop"],
   "a namespace that was never marked": ["shop a b c -c 1 -a -b -shop", key("shop"), "a b shop"],
+  "a namespace after its folders": [FOLDERS, { objects: SHOP }, "? shop | a b shop | a b shop web"],
+  "a namespace after its folders, by its key": [FOLDERS, key("shop"), "? shop | a b shop | a b shop web"],
   "a definition that was never marked": ["cakes lime -lime -cakes", key("cakes"), "cakes lime"],
   "a loop on a busy cluster that a compaction may have cut": ["p q r s -p | -q 1 -r 1 -s", APP, "? q r s"],
   "a loop without gaps, right after a compaction": ["p q | -p -q", APP, "p q"],
@@ -237,6 +241,58 @@ for (const [name, [story, selection, expected]] of Object.entries(STORIES)) {
     assert.equal(await summary(selection), expected);
   });
 }
+
+test("a Namespace's key, its name and --namespace give the same plan, with or without a revision", async () => {
+  await tell("shop a b web");
+  const { revision } = (await client.range("x")).header;
+  await tell("-a,b 2 -web -shop");
+  for (const at of [undefined, revision]) {
+    const outline = async (selection: Selection): Promise<unknown> => {
+      const planned = await plan(selection, at);
+      return [restored(planned), planned.leftOut, planned.warnings];
+    };
+    for (const selection of [key("shop"), { objects: { kinds: ["ns"], names: ["shop"] } }])
+      assert.deepEqual(await outline(selection), await outline({ objects: SHOP }));
+  }
+});
+
+const LEFT_OUT: Record<string, [story: string, selection: Selection, text: RegExp, keys: string]> = {
+  "earlier deletions": ["shop a b c -a 2 -b 2 ~shop -c -shop", key("shop"), /^2 .* shop were deleted earlier/, "a b"],
+  "other kinds": ["shop a web ~shop -a -web -shop", MAPS, /^1 .* outside the selection/, "web"],
+  exclusions: [
+    "shop a web ~shop -a -web -shop",
+    { objects: { ...SHOP, excludedKinds: ["cm"] } },
+    /^1 .* outside the selection/,
+    "a",
+  ],
+  "a definition's earlier deletions": [
+    "cakes lime -lime 2 ~cakes -cakes",
+    key("cakes"),
+    /^1 .* cakes.*earlier/,
+    "lime",
+  ],
+};
+for (const [name, [story, selection, text, keys]] of Object.entries(LEFT_OUT)) {
+  test(`a plan counts what it leaves out once, with the undelete that gets it: ${name}`, async () => {
+    await tell(story);
+    const planned = await plan(selection);
+    assert.match(planned.leftOut.map((each) => each.text).join("\n"), text);
+    assert.doesNotMatch(planned.warnings.join(), /earlier|outside/);
+    await applyUndelete(client, planned);
+    const [{ selection: rest, revision, count }] = planned.leftOut as [UndeletePlan["leftOut"][number]];
+    assert.deepEqual([restored(await plan(rest, revision)), count], [keys, keys.split(" ").length]);
+  });
+}
+
+test("a plan from a revision counts the namespace's later keys, and no old ReplicaSet or Event", async () => {
+  await tell("shop web rs1 event -rs1 -event");
+  const { revision } = (await client.range("x")).header;
+  await tell("a ~shop -a -web -shop");
+  assert.deepEqual(
+    (await plan({ objects: SHOP }, revision)).leftOut.map(({ text }) => text),
+    [`1 key(s) of namespace shop were created later and are left out, such as ${keyOf("a")}`],
+  );
+});
 
 const CAKE_GONE = `${CAKE} ~shop -plum -password -data -shop shop'`;
 const stored = async (storedKey: string, ...path: string[]): Promise<unknown> =>

@@ -4,6 +4,7 @@
  */
 import type { ListedName } from "../selection/listed-names.ts";
 import { selectionText } from "../selection/selection.ts";
+import type { Discarded } from "../source/source.ts";
 import { type Choice, choiceAt, type Target } from "./choice.ts";
 import type { Deletions } from "./deletions.ts";
 import { type Finding, findDeletion } from "./find-deletion.ts";
@@ -91,12 +92,14 @@ function begunRoot({ members, revision }: Choice, deletions: Deletions): Lifetim
 }
 
 /** Makes the user confirm a state that is merely the last one before a gap between the backup and later history. */
-export function withGaps(finding: Finding, { periods }: Timeline): Finding {
+export function withGaps(finding: Finding, { periods }: Timeline, discarded: readonly Discarded[]): Finding {
   if (finding.outcome !== "found" && finding.outcome !== "ambiguous") return finding;
   const choices = choicesOf(finding);
   const doubts = periods.slice(1).flatMap(({ to }, i) => {
     const next = periods[i]!.from;
-    const isUsed = choices.some(({ revision, members }) => revision === to && missingOf(members).length > 0);
+    const isUsed = choices.some(
+      ({ revision, members }) => revision === to && !missingOf(members).every((each) => wasDiscarded(each, discarded)),
+    );
     return isUsed && next > to + 1
       ? `no history covers the revisions between ${to} and ${next}, in which the deletion began: the values of revision ${to} may be outdated, and later keys are missing`
       : [];
@@ -110,11 +113,25 @@ export function withGaps(finding: Finding, { periods }: Timeline): Finding {
   };
 }
 
+/** Says so if keys come from a state that a restore has left behind, perhaps on purpose. */
+export function withDiscards(finding: Finding, discarded: readonly Discarded[]): Finding {
+  if (finding.outcome !== "found") return finding;
+  const keys = missingOf(finding.choice.members).filter((each) => wasDiscarded(each, discarded));
+  if (keys.length === 0) return finding;
+  const warning = `${keys.length} key(s) were not deleted, but discarded by a restore, such as ${keys[0]!.key}`;
+  return { ...finding, warnings: [...finding.warnings, warning] };
+}
+
+/** True if a restore removed the key, which then has no deletion and no later value. */
+function wasDiscarded({ createRevision, end }: Lifetime, discarded: readonly Discarded[]): boolean {
+  return discarded.some(({ from, to }) => from <= createRevision && end === to + 1);
+}
+
 /** Warns if the values are merely the last that a source has from before the deletion. */
-export function withUnseenEnd(finding: Finding): Finding {
+export function withUnseenEnd(finding: Finding, discarded: readonly Discarded[]): Finding {
   if (finding.outcome !== "found") return finding;
   const { members, revision } = finding.choice;
-  if (missingOf(members).every(({ isObserved }) => isObserved)) return finding;
+  if (missingOf(members).every((each) => each.isObserved || wasDiscarded(each, discarded))) return finding;
   const warning = `the source lacks the history from revision ${revision} to the deletion: values may be outdated, and keys that were created in between are missing`;
   return { ...finding, warnings: [...finding.warnings, warning] };
 }

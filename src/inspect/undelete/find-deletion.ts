@@ -6,6 +6,7 @@ import type { Selection } from "../selection/selection.ts";
 import { type Choice, choiceAt, chosen, containerTarget, isFilter, isNamed, type Target } from "./choice.ts";
 import type { Deletion, Deletions } from "./deletions.ts";
 import { rootsOf, type Step, seriesOf, stepsOf, unrelatedWrites } from "./gaps.ts";
+import { uncoveredContents } from "./left-out.ts";
 import { missingOf } from "./members.ts";
 import { withNeighbours } from "./neighbours.ts";
 import { isContainer, type Lifetime, readableRevision, type Timeline } from "./timeline.ts";
@@ -52,14 +53,15 @@ function findAmong(deletions: Deletions, target: Target, selected: readonly Dele
   if (revision === undefined || (oldest > 1 && rootsOf(steps).some(({ isOrphan }) => isOrphan)))
     return { outcome: "compacted", needsEarlier: true };
   const widened = containerTarget(target, rootsOf(steps));
+  if (widened !== target) return findAmong(deletions, widened, deletionsUpTo(deletions, widened, steps[0]!.roots[0]!));
   const widens = isFilter(target.selection) ? "never" : "always";
-  const choice = chosen(deletions, widened, { revision, widens });
+  const choice = chosen(deletions, target, { revision, widens });
   if (at < 0) {
     const needsEarlier = !isNamed(target.selection) && !rootsOf(steps).some(isContainer);
     return { outcome: "found", choice, needsEarlier, warnings: needsEarlier ? compactionWarning(oldest) : [] };
   }
   const earlier = earlierChoices(deletions, target, series.slice(0, at + 1), choice);
-  const around = widened === target && isNamed(target.selection) ? withNeighbours(deletions, choice, steps) : undefined;
+  const around = isNamed(target.selection) ? withNeighbours(deletions, choice, steps) : undefined;
   if (around === "compacted") return { outcome: "compacted", needsEarlier: true };
   const first = around?.isCertain ? around.choice : choice;
   const choices = [first, ...(around?.isCertain === false ? [around.choice] : []), ...earlier];
@@ -77,6 +79,13 @@ function findAmong(deletions: Deletions, target: Target, selected: readonly Dele
     return { outcome: "ambiguous", choices, warnings: [...undone, ...unseen], needsEarlier };
   const warnings = [...leftOutWarnings(deletions, first, roots), ...unseen];
   return { outcome: "found", choice: first, warnings, needsEarlier };
+}
+
+/** Returns the deletions of a Namespace's contents up to its own, so that any key of it leads to the same finding. */
+function deletionsUpTo(deletions: Deletions, { selects }: Target, namespace: Lifetime): Deletion[] {
+  return deletions.all.filter(
+    ({ root, nature, members }) => nature === "deliberate" && root.start <= namespace.start && members.some(selects),
+  );
 }
 
 /** True if a selected Namespace was created in the oldest period. Its own deletion may have come just before that. */
@@ -140,9 +149,14 @@ function earlierChoices(deletions: Deletions, target: Target, series: readonly S
     .filter(({ members }) => missingOf(members).some(({ key }) => !covered.has(key)));
 }
 
-/** Names the missing keys that a reading leaves out although they are selected, or went at the same time. */
-function leftOutWarnings(deletions: Deletions, { members, revision }: Choice, selected: readonly Lifetime[]): string[] {
-  const covered = new Set(Array.from(members.lifetimes, ({ key }) => key));
+/**
+ * Names the missing keys that a reading leaves out although they are selected, or went at the same time. Those of a
+ * restored Namespace or definition are counted in left-out.ts instead.
+ */
+function leftOutWarnings(deletions: Deletions, choice: Choice, selected: readonly Lifetime[]): string[] {
+  const { members, revision } = choice;
+  const counted = [...uncoveredContents(deletions, choice).values()].flat();
+  const covered = new Set([...members.lifetimes, ...counted].map(({ key }) => key));
   const isLeftOut = (each: Lifetime): boolean =>
     each.isMissing && !each.isTransient && !each.isExcluded && !covered.has(each.key);
   const earlier = selected.filter((root) => root.start <= revision && isLeftOut(root));

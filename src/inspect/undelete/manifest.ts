@@ -117,13 +117,16 @@ function adjustedSecret(secret: Document, newUids: ReadonlySet<string>): Adjuste
   return [stripped(secret, [ACCOUNT_UID, ["data", "token"]]), "gets a new token, as its ServiceAccount gets a new UID"];
 }
 
+export function hasFinished(job: Document | undefined): boolean {
+  return listAt(job, "status", "conditions").some(
+    (condition) => /^(Complete|Failed)$/.test(textAt(condition, "type")) && textAt(condition, "status") === "True",
+  );
+}
+
 /** A manifest has no status, so a Job that had finished would run again. */
 function adjustedJob(job: Document): Adjusted {
   const document = valueAt(job, "spec", "manualSelector") === true ? job : stripped(job, JOB_SELECTOR);
-  const hasFinished = listAt(job, "status", "conditions").some(
-    (condition) => /^(Complete|Failed)$/.test(textAt(condition, "type")) && textAt(condition, "status") === "True",
-  );
-  if (!hasFinished) return [document];
+  if (!hasFinished(job)) return [document];
   return [
     merged(document, { spec: { suspend: true } }),
     "had finished, and is suspended so that it does not run again",

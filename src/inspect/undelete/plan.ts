@@ -7,6 +7,7 @@ import { kubernetesRoots } from "../kubernetes-roots.ts";
 import type { Selection as KeySelection } from "../selection/selection.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
+import type { LeftOut } from "./left-out.ts";
 import { planCancellation, planItems } from "./plan-items.ts";
 import type { PlannedWrites } from "./plan-writes.ts";
 import { type Reading, readingsOf } from "./readings.ts";
@@ -55,6 +56,8 @@ export interface UndeletePlan extends PlannedWrites {
   readonly readings: readonly Reading[];
   /** How many of the covered keys exist in the cluster. They are left unchanged. */
   readonly existing: number;
+  /** The keys of a restored Namespace or definition that stay missing, and are not among the items. */
+  readonly leftOut: readonly LeftOut[];
   readonly warnings: readonly string[];
 }
 
@@ -79,6 +82,7 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     uids: new Map(),
     race: undefined,
     existing: 0,
+    leftOut: [],
     warnings: [],
   };
   if (finding.outcome === "ambiguous") {
@@ -95,6 +99,7 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     ...plan,
     ...planned,
     selection: choice.target.selection,
+    leftOut: search.leftOut,
     revision,
     timeMs: (await source.timesOf?.([revision]))?.get(revision),
     warnings: [...finding.warnings, ...planned.warnings, ...warningsFor(planned.items)],

@@ -7,6 +7,7 @@ import { textAt } from "../../kubernetes/document.ts";
 import { LiveEncryption } from "../../kubernetes/live-encryption.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
 import type { Edit } from "./edit-object.ts";
+import { hasFinished } from "./manifest.ts";
 import { isGenerated } from "./remade.ts";
 import { containersOf, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
 import { API_SERVICES, isIrreplaceable, mayHaveKind } from "./timeline.ts";
@@ -359,9 +360,14 @@ export function warningsFor(items: readonly PlanItem[]): string[] {
       has(/^ingresses$/) || objects.some((each) => each.isLoadBalancer),
       "load balancers do not return; new ones may get other addresses",
     ],
-    [has(/^(cron)?jobs$/), "Jobs may run again"],
+    [objects.some(mayRun), "Jobs may run again"],
   ];
   return [...warnings.filter(([applies]) => applies).map(([, text]) => text), ...uncheckedWarning(items)];
+}
+
+/** A restored Job keeps its status, so one that had finished does not start again. */
+function mayRun({ path, entry }: StoredObject): boolean {
+  return path!.resource === "cronjobs" || (path!.resource === "jobs" && !hasFinished(decodeStored(entry).object));
 }
 
 function uncheckedWarning(items: readonly PlanItem[]): string[] {

@@ -11,10 +11,20 @@ import { type Selection, selectionText } from "../selection/selection.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, prefixSpan } from "../source/key-span.ts";
 import { type ScanOptions, undefinedOnError } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
-import { choiceAt, isNamed, type Target } from "./choice.ts";
+import { choiceAt, isNamed, type Target, targetAt } from "./choice.ts";
 import { Deletions } from "./deletions.ts";
-import { choicesOf, existsNow, uncovered, withGaps, withOthers, withOverlaps, withUnseenEnd } from "./doubts.ts";
+import {
+  choicesOf,
+  existsNow,
+  uncovered,
+  withDiscards,
+  withGaps,
+  withOthers,
+  withOverlaps,
+  withUnseenEnd,
+} from "./doubts.ts";
 import { type Finding, findDeletion } from "./find-deletion.ts";
+import { type LeftOut, leftOutOf } from "./left-out.ts";
 import { type CurrentKeys, currentKeys, TimelineReader } from "./read-timeline.ts";
 import { isContainer } from "./timeline.ts";
 
@@ -27,6 +37,7 @@ export interface SearchOptions extends ScanOptions {
 
 export interface Search {
   readonly finding: Finding;
+  readonly leftOut: readonly LeftOut[];
   readonly scope: Scope;
   readonly target: Target;
   /** The ranges that were searched. */
@@ -68,10 +79,11 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
     isSelected: (key, entry) => target.includes(key) && scope.matches(entry),
     isAllowed: (key, entry) => allowed === undefined || (allowed.includes(key) && allowed.matches(entry)),
   });
-  const result = (finding: Finding, { timeline }: Deletions): Search => {
-    const oldestRevision = timeline.periods.at(-1)!.from;
+  const result = (finding: Finding, deletions: Deletions): Search => {
+    const leftOut = finding.outcome === "found" ? leftOutOf(deletions, finding.choice) : [];
+    const oldestRevision = deletions.timeline.periods.at(-1)!.from;
     const selectedCount = [...current.keys()].filter(target.includes).length;
-    return { finding, scope, target, spans, current, selectedCount, newestRevision, oldestRevision };
+    return { finding, leftOut, scope, target, spans, current, selectedCount, newestRevision, oldestRevision };
   };
   // Rejects a future revision. A compacted one is an outcome.
   const isReadable =
@@ -83,14 +95,19 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
     if (revision === undefined) {
       const found = withOverlaps(findDeletion(deletions, target), deletions);
       const listed = withOthers(found, deletions, uncovered(choicesOf(found), target, names));
+      const discarded = deletions.timeline.periods.length > 1 ? ((await source.discarded?.()) ?? []) : [];
       // Whoever gives --from has chosen that source, with its gaps.
-      const finding = isOwnHistory ? withGaps(listed, deletions.timeline) : cluster ? withUnseenEnd(listed) : listed;
+      const finding = isOwnHistory
+        ? withGaps(listed, deletions.timeline, discarded)
+        : cluster
+          ? withUnseenEnd(listed, discarded)
+          : listed;
       rejectEncryptedContainer(finding, deletions);
-      if (!finding.needsEarlier || end === undefined) return result(finding, deletions);
+      if (!finding.needsEarlier || end === undefined) return result(withDiscards(finding, discarded), deletions);
     } else if (!isReadable) return result({ outcome: "compacted", needsEarlier: false }, deletions);
     else if (revision < deletions.timeline.periods.at(-1)!.from) end = revision;
     else {
-      const choice = choiceAt(deletions, target, revision);
+      const choice = choiceAt(deletions, targetAt(deletions, target, revision), revision);
       const warnings = uncovered([choice], target, names)
         .filter((each) => !existsNow(deletions.timeline, each))
         .map((each) => `no object matches ${selectionText(each.selection)} at revision ${revision}`);

@@ -216,6 +216,15 @@ test("exported manifests drop a cluster IP that is taken, and keys that cannot b
   assert.deepEqual(failures, [{ key: "/registry/secrets/shop/a", reason: "it is encrypted" }]);
 });
 
+test("a Job that had finished gets no warning", async () => {
+  const status = { conditions: [{ type: "Complete", status: "True" }] };
+  const job = { "jobs/shop/done": jsonValue("Job/done", {}, { status }) };
+  const revision = await put({ "namespaces/shop": jsonValue("Namespace/shop"), ...job });
+  await remove(job);
+  const { items, warnings } = await plan({ namespace: "shop" }, revision);
+  assert.deepEqual([items.map(({ action }) => action), warnings.filter((text) => /Job/.test(text))], [["restore"], []]);
+});
+
 test("leased keys and allocator records are skipped, and volumes, load balancers and Jobs get warnings", async () => {
   await client.put("lock", "", { lease: await client.lease(600) });
   await client.put("compact_rev_key", "1");

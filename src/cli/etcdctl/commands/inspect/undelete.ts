@@ -10,6 +10,7 @@ import { manifestsOf } from "../../../../inspect/undelete/manifests.ts";
 import { planUndelete, type UndeletePlan } from "../../../../inspect/undelete/plan.ts";
 import { readingText } from "../../../../inspect/undelete/readings.ts";
 import type { Verdict } from "../../../../inspect/undelete/rules.ts";
+import { listedItems } from "../../../../inspect/undelete/skipped.ts";
 import { parseObjectKey } from "../../../../kubernetes/object-key.ts";
 import { toYaml } from "../../../../kubernetes/render.ts";
 import type { Invocation } from "../../../cobra/command.ts";
@@ -21,7 +22,7 @@ import { outputFormat, revisionFlag, rootsFlag, selectionOf } from "./inspect-ar
 import { Inspection } from "./inspection.ts";
 import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine, originText } from "./report-text.ts";
-import { readingCommand } from "./undelete-readings.ts";
+import { leftOutCommand, readingCommand } from "./undelete-readings.ts";
 
 const OLDER_STATE_HINT = "choose an older state with --rev or --at.";
 
@@ -31,7 +32,7 @@ export async function runUndelete(invocation: Invocation): Promise<void> {
   const format = outputFormat(invocation);
   if (format === "yaml" && flags.bool("yes")) throw badArgs("-w yaml exports and --yes writes: choose one");
   await Inspection.run(invocation, async (inspection) => {
-    const plan = await makePlan(inspection, flags, selection);
+    const plan = withLeftOutWarnings(await makePlan(inspection, flags, selection), invocation, format);
     if (plan.outcome === "ambiguous") throw showReadings(inspection, invocation, plan, format);
     if (format === "yaml") return printManifests(inspection, plan);
     inspection.print(format === "json" ? planJson(plan) : widening(selection, plan) + planText(plan));
@@ -96,6 +97,14 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
   );
 }
 
+function withLeftOutWarnings(plan: UndeletePlan, invocation: Invocation, format: string): UndeletePlan {
+  const warnings = plan.leftOut.map(
+    (each) =>
+      `${each.text}; to get ${each.count} of them, run this afterwards: ${leftOutCommand(invocation, each, format)}`,
+  );
+  return { ...plan, warnings: [...warnings, ...plan.warnings] };
+}
+
 function showReadings(inspection: Inspection, invocation: Invocation, plan: UndeletePlan, format: string): CommandExit {
   const readings = plan.readings.map((each) => ({ ...each, command: readingCommand(invocation, each, format) }));
   const text = readings.map((each) => `${readingText(each)}\n  ${each.command}\n`).join("");
@@ -150,10 +159,12 @@ function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
 }
 
 function planText(plan: UndeletePlan): string {
-  const lines = plan.items.map(
+  const { listed, counted } = listedItems(plan.items);
+  const lines = listed.map(
     ({ action, object, note, reason = note }) =>
       `  ${action.padEnd(7)}  ${terminalText(reason ? `${object.key}: ${reason}` : object.key)}\n`,
   );
+  if (counted !== undefined) lines.push(`  skip     ${counted}\n`);
   for (const { volume, claimKey } of rebound(plan))
     lines.push(`  rebind   ${terminalText(`${volume.key}: to ${claimKey}`)}\n`);
   const counts = `${countOf(plan, "restore")} to restore, ${countOf(plan, "skip")} skipped, ${countOf(plan, "refuse")} refused`;
