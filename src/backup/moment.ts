@@ -2,7 +2,6 @@
 
 import { ToolError } from "../base/errors/tool-error.ts";
 import { parseLongDuration } from "../base/text/quantities.ts";
-import type { Point } from "./archive/object-names.ts";
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?$/;
 /**
@@ -38,7 +37,7 @@ export function momentText(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }
 
-export function pointText({ timeMs, revision }: Point): string {
+export function pointText({ timeMs, revision }: { readonly timeMs: number; readonly revision: number }): string {
   return `${momentText(timeMs)} (revision ${revision})`;
 }
 

@@ -9,6 +9,7 @@ import { withOutages } from "../backup/archive/outages.ts";
 import { historiesInLineage } from "../backup/lineage/lineage.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import { originTexts } from "../backup/restore/history-choice.ts";
+import { planRestore } from "../backup/restore/restore-plan.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { EtcdClient } from "../client/etcd-client.ts";
 import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
@@ -24,7 +25,7 @@ import type { OwnAccess } from "./data/lock-out.ts";
 import { MomentCache } from "./data/moment-cache.ts";
 import { Monitor, type MonitorOptions } from "./live/monitor.ts";
 import { Refusal } from "./problem.ts";
-import type { Backups, Health, MemberProcess, Moment, Overview, Session } from "./protocol.ts";
+import type { Backups, Health, MemberProcess, Moment, Overview, ResultOf, Session } from "./protocol.ts";
 
 export const MEMBER_ACTIONS = ["stop", "start", "wipe"] as const;
 export type MemberAction = (typeof MEMBER_ACTIONS)[number];
@@ -180,6 +181,12 @@ export class Backend {
     }));
     const chooseCommand = changing`etcdutl backup choose ${url}`;
     return { histories: described, heads: lineage.heads, problems, restoreCommand, chooseCommand };
+  }
+
+  async backupRevision({ timeMs, history }: Moment): Promise<ResultOf<"backupRevision">> {
+    const archive = await openArchive(this.#backup().url, { patienceMs: 0 });
+    const { point, warnings } = await planRestore(archive, { timeMs, history }).finally(() => archive.close());
+    return { revision: point.revision, warnings };
   }
 
   async controlMember(name: string, action: MemberAction): Promise<null> {

@@ -50,6 +50,8 @@ export interface Params {
   allowLockOut: boolean;
   format: string;
   deletesNew: boolean;
+  /** As `undelete --controllers-restarted`. */
+  isRestarted: boolean;
   detachesLeases: boolean;
   raw: boolean;
   reveal: boolean;
@@ -97,9 +99,11 @@ export interface Calls {
   space: Call<"prefix" | "by", never, Space>;
   activity: Call<"query", never, null, ActivityBatch>;
   backups: Call<never, never, Backups>;
+  /** Returns the revision that a restore to this time ends at. It needs no private key. */
+  backupRevision: Call<"timeMs" | "history", never, { revision: number; warnings: readonly string[] }>;
   leases: Call<"query", never, Capped<Lease>>;
   access: Call<never, never, Access>;
-  undeletePlan: Call<never, At | Selected, UndeletePreview>;
+  undeletePlan: Call<never, At | Selected | "isRestarted", UndeletePreview>;
   /**
    * Writes a key. `revision` is the key's expected modification revision, or 0 for a new key. A new key may be given a
    * TTL or the `id` of a lease.
@@ -331,6 +335,8 @@ export interface KeyDetail extends ShownValue {
   createRevision: number;
   modRevision: number;
   lease: string | undefined;
+  /** True for a Kubernetes object whose deletion has begun, which an undelete can cancel. */
+  isTerminating: boolean;
   /** The exact stored text, for the editor. Absent if the value is masked or cannot be edited. */
   editable: string | undefined;
 }
@@ -492,10 +498,16 @@ export interface UndeletePreview extends Capped<{ key: string; action: string; r
     count: number;
     examples: readonly string[];
   }[];
+  /** The keys of a restored namespace or definition that stay missing. Each entry has a reading that gets `count`. */
+  leftOut: readonly { text: string; selection: Selection; revision: number; count: number }[];
+  /** Counts the skipped Events and Pods, which are not among the items. */
+  skipped: string | undefined;
   limit: HistoryLimit | undefined;
   restorable: number;
-  /** The number of keys that would stay missing. Such a plan is not written. */
+  /** The number of keys that would stay missing or terminating. Such a plan is not written. */
   refused: number;
+  /** True if an object that cannot be read is refused, which a restart of the controller manager may end. */
+  mayNeedRestart: boolean;
   existing: number;
   warnings: readonly string[];
 }

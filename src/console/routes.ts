@@ -82,6 +82,7 @@ export function routesOf(backend: Backend): Routes {
     },
     activity: { needs: ["query"], run: ({ query }, context) => activity.stream(backend.cluster(), query, context) },
     backups: { run: () => backend.backups() },
+    backupRevision: { needs: ["timeMs", "history"], run: (moment) => backend.backupRevision(moment) },
     leases: { needs: ["query"], run: reading(listLeases) },
     access: { run: (_, context) => readAccess(backend.newest(), context) },
     undeletePlan: { run: (params, context) => plans.undelete(params, scanOptions(params, context)) },

@@ -10,6 +10,12 @@ export function shellQuote(word: string): string {
   return `$'${terminalText(word.replaceAll("\\", "\\\\").replaceAll("'", "\\047"))}'`;
 }
 
+/** Quotes a path that the user has typed, and leaves a leading `~`, `~user` or `$HOME` for the shell to expand. */
+export function shellPath(path: string): string {
+  const [, home, rest = ""] = /^(~[\w.-]*|\$HOME|\$\{HOME\})(?:\/(.*))?$/s.exec(path) ?? [];
+  return home === undefined ? shellQuote(path) : `${home.replace(/^\$.*/, "~")}/${rest && shellQuote(rest)}`;
+}
+
 export function shellCommand(words: readonly string[]): string {
   return words.map(shellQuote).join(" ");
 }

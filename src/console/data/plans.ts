@@ -12,7 +12,7 @@ import { applyCopy, planCopy } from "../../inspect/copy.ts";
 import { applyRevert } from "../../inspect/revert/apply.ts";
 import { planRevert, type RevertPlan } from "../../inspect/revert/plan.ts";
 import { historyLimit } from "../../inspect/source/history-limit.ts";
-import { keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
+import { ALL_KEYS, keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
 import type { ScanOptions } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
 import { applyImport, type ImportItem, planImport } from "../../inspect/transfer/import.ts";
@@ -99,9 +99,13 @@ export class Plans {
   }
 
   undelete(params: ParamsOf<"undeletePlan">, options: ScanOptions): Promise<UndeletePreview> {
-    const request = { selection: plannerSelection(params), revision: options.revision };
-    const plan = (source: Source, more: ScanOptions = {}): Promise<UndeletePlan> =>
-      planUndelete({ ...more, ...request, source, cluster: this.#backend.cluster() });
+    const request = { selection: plannerSelection(params), isRestarted: params.isRestarted };
+    const plan = async (source: Source, more: ScanOptions = {}): Promise<UndeletePlan> => {
+      // A moment of the backup is the state to restore from, as with --at.
+      const revision =
+        options.revision ?? (params.timeMs === undefined ? undefined : (await source.view(ALL_KEYS)).revision);
+      return await planUndelete({ ...more, ...request, revision, source, cluster: this.#backend.cluster() });
+    };
     return this.#backend.backed(params, async (source) => {
       const shown = await plan(source, options);
       const digest = digestOf(shown);

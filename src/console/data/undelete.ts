@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import type { Selection as PlannerSelection } from "../../inspect/selection/selection.ts";
 import type { UndeletePlan } from "../../inspect/undelete/plan.ts";
+import { listedItems } from "../../inspect/undelete/skipped.ts";
 import type { Selection, UndeletePreview } from "../protocol.ts";
 import { capped } from "./listings.ts";
 
@@ -22,7 +23,8 @@ function pageSelection(selection: PlannerSelection): Selection {
 /** Summarizes a plan. Keys that cannot be restored come first, so that the item limit never hides them. */
 export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "limit"> {
   const { outcome, revision, timeMs, existing, warnings } = plan;
-  const rows = plan.items.map(({ object, action, note, reason = note }) => ({ key: object.key, action, reason }));
+  const { listed, counted } = listedItems(plan.items);
+  const rows = listed.map(({ object, action, note, reason = note }) => ({ key: object.key, action, reason }));
   const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);
   const [refused, restorable] = [only("refuse"), only("restore")];
   const rebound = plan.volumes
@@ -35,8 +37,11 @@ export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "lim
     revision,
     timeMs,
     readings: plan.readings.map((reading) => ({ ...reading, selection: pageSelection(reading.selection) })),
+    leftOut: plan.leftOut.map((each) => ({ ...each, selection: pageSelection(each.selection) })),
+    skipped: counted,
     restorable: restorable.length + rebound.length,
     refused: refused.length,
+    mayNeedRestart: listed.some(({ action, object }) => action === "refuse" && object.unreadable !== undefined),
     existing,
     warnings,
   };

@@ -7,7 +7,7 @@ import { readKey, type ScanOptions, undefinedOnError } from "../../inspect/sourc
 import type { Entry, Source } from "../../inspect/source/source.ts";
 import { displayedValue, valueText } from "../../inspect/value-text.ts";
 import { type DecodedValue, encryptionOf } from "../../kubernetes/decode.ts";
-import { printableText, valueAt } from "../../kubernetes/document.ts";
+import { printableText, textAt, valueAt } from "../../kubernetes/document.ts";
 import { decodeStored, haveSameContents } from "../../kubernetes/stored-value.ts";
 import { Refusal } from "../problem.ts";
 import type { Display, KeyDetail, ParamsOf, ShownValue, ValueDiff, Versions } from "../protocol.ts";
@@ -36,6 +36,7 @@ export async function readValue(
     createRevision,
     modRevision,
     lease: lease === 0n ? undefined : idHex(lease),
+    isTerminating: textAt(decodeStored(entry).object, "metadata", "deletionTimestamp") !== "",
     editable: shown.isSecret && !params.reveal ? undefined : editableText(value),
   };
 }

@@ -32,6 +32,7 @@ const TYPES: Readonly<Record<keyof Params, "string" | "number" | "boolean">> = {
   allowLockOut: "boolean",
   format: "string",
   deletesNew: "boolean",
+  isRestarted: "boolean",
   detachesLeases: "boolean",
   raw: "boolean",
   reveal: "boolean",

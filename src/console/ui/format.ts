@@ -1,5 +1,6 @@
 /** Formats numbers, times and names for display. */
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { localTimeText } from "../backup-moment.ts";
 import { nameText } from "../key-names.ts";
 import type { Member, Moment } from "../protocol.ts";
 
@@ -23,8 +24,12 @@ export function counted(count: number, noun: string): string {
 
 /** Formats a timestamp in local time, such as `2027-01-31 14:05:00`. */
 export function dateTimeText(timeMs: number): string {
-  const local = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
-  return Number.isNaN(local.getTime()) ? "an invalid time" : local.toISOString().slice(0, 19).replace("T", " ");
+  return localTimeText(timeMs, "second");
+}
+
+/** For a write or a moment of the backup, which the milliseconds tell from the others of its second. */
+export function exactTimeText(timeMs: number): string {
+  return localTimeText(timeMs, "millisecond");
 }
 
 export function timeText(timeMs: number): string {
@@ -33,7 +38,7 @@ export function timeText(timeMs: number): string {
 
 export function momentText({ revision, timeMs }: Moment): string {
   if (timeMs === undefined) return revision === undefined ? "the latest revision" : `revision ${revision}`;
-  return `the backup of ${dateTimeText(timeMs)}${revision === undefined ? "" : ` at revision ${revision}`}`;
+  return `the backup of ${exactTimeText(timeMs)}${revision === undefined ? "" : ` at revision ${revision}`}`;
 }
 
 export function durationText(seconds: number): string {

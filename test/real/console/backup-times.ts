@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
@@ -28,12 +29,12 @@ export async function backupTimes(scenario: Scenario): Promise<void> {
   const member = await start();
   const client = new EtcdClient({ endpoints: member.endpoint });
   defer(() => client.close());
-  /** Returns a whole second at which the key had the value, and which is not the archive's first or last moment. */
+  /** Returns the end of a second at which the key had the value, and which is not the archive's first or last moment. */
   const timeWith = async (value: string): Promise<number> => {
     const write = async (text: string) => untilArchived(log, (await client.put("key", text)).header.revision);
     await write(value);
-    const timeMs = 1000 * Math.floor(Date.now() / 1000 + 1);
-    await until(() => Date.now() >= timeMs + 1000);
+    const timeMs = 1000 * Math.floor(Date.now() / 1000) + 999;
+    await until(() => Date.now() > timeMs);
     await write("later");
     return timeMs;
   };
@@ -43,18 +44,22 @@ export async function backupTimes(scenario: Scenario): Promise<void> {
   await untilArchived(log, 1);
   await ui.view("Backups");
   await ui.sees("Selected moment");
+  await shownTimes(ui, client, log);
   const afterReadMs = await timeWith("before the restore");
   await selects(ui, afterReadMs);
 
   await ui.sees(/NAME is .*--name.*DATA_DIR is .*--data-dir/, "Selected moment");
   await ui.labelled("Member name").fill("default");
-  await ui.labelled("Data directory").fill(dataDir);
-  await ui.sees(dataDir, "Selected moment");
+  await ui.labelled("Data directory").fill("~/data dir");
+  await ui.sees("data dir", "Selected moment");
   const restore = await ui.copied("Copy command");
   assert.doesNotMatch(restore, /=[A-Z_]{4,}/);
   await member.stop("SIGKILL");
-  await run("sh", ["-c", restore.replace("etcdutl", bin("etcdutl"))], { cwd: folder });
-  assert.ok(existsSync(join(dataDir, "member/snap/db")));
+  await run("sh", ["-c", restore.replace("etcdutl", bin("etcdutl"))], {
+    cwd: folder,
+    env: { ...process.env, HOME: folder },
+  });
+  assert.deepEqual([existsSync(join(dataDir, "member/snap/db")), existsSync(join(folder, "~"))], [true, false]);
   await start();
   await until(async () => (await client.get("key").catch(() => undefined))?.value === "before the restore");
   const afterRestoreMs = await timeWith("after the restore");
@@ -68,6 +73,31 @@ export async function backupTimes(scenario: Scenario): Promise<void> {
   await ui.page.getByRole("link", { name: "Browse" }).click();
   await ui.page.getByRole("treeitem", { name: "key" }).click();
   await ui.sees("before the restore", "Value");
+}
+
+/** The time that History shows for a write selects the state with that write, from which an undelete has no doubts. */
+async function shownTimes(ui: ConsolePage, client: EtcdClient, log: string): Promise<void> {
+  const { revision } = (await client.put("brief", "wanted")).header;
+  // Writes within 10 ms share a time.
+  await delay(20);
+  await untilArchived(log, (await client.delete("brief")).header.revision);
+  await ui.go("keys?key=brief&tab=history");
+  await ui.sees(/\d:\d\d\.\d{3}created/, "Versions");
+  const shown = await ui.page.getByRole("option", { name: "created" }).locator("small").textContent();
+  await ui.view("Backups");
+  await ui.labelled("Exact time").fill("yesterday");
+  await ui.sees("Enter a time such as");
+  assert.equal(await ui.labelled("Selected moment").count(), 0);
+  await ui.labelled("Exact time").fill(shown!);
+  await ui.sees(
+    new RegExp(`${shown}, revision ${revision}Browse.*--to-time=${new Date(shown!).toISOString()}`),
+    "Selected moment",
+  );
+  await ui.button("Undelete").click();
+  await ui.labelled("Prefix to restore").fill("brief");
+  await ui.sees(`Values come from revision ${revision}`, "Undelete");
+  assert.equal(await ui.labelled("Undelete").locator(".notice.warn").count(), 0);
+  await ui.confirm("Cancel");
 }
 
 async function scheduledSnapshots(
@@ -96,8 +126,7 @@ async function scheduledSnapshots(
 /** Types a time as the page shows it, to the second, and waits until the restore command has that moment. */
 async function selects(ui: ConsolePage, timeMs: number): Promise<void> {
   const local = new Date(timeMs - 60_000 * new Date(timeMs).getTimezoneOffset()).toISOString().slice(0, 19);
-  // The input's normalized value omits zero seconds.
-  await ui.labelled("Exact time").fill(local.replace(/:00$/, ""));
+  await ui.labelled("Exact time").fill(local.replace("T", " "));
   await ui.sees(`--to-time=${new Date(timeMs).toISOString()}`, "Selected moment");
   assert.doesNotMatch((await ui.page.getByRole("main").textContent())!, /last restorable moment/);
 }

@@ -109,6 +109,12 @@ export class ConsolePage {
     });
   }
 
+  /** Cancels a dialog that has unsaved text. */
+  async discard(): Promise<void> {
+    await this.button("Cancel").click();
+    await this.confirm("Discard");
+  }
+
   async copied(button: string): Promise<string> {
     await this.button(button).click();
     await this.button(button).locator(".lucide-check").waitFor();

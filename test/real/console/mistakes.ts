@@ -8,6 +8,9 @@ export const KEY_MISTAKES: readonly ((steps: Steps) => Promise<void>)[] = [
   movedSecret,
   leaveEditor,
   saveAfterOthers,
+  doubleClicks,
+  deleteChanged,
+  revokeChanged,
   lineEnds,
   revertToDeletion,
   spacesInNames,
@@ -21,7 +24,7 @@ async function passwordForNone({ ui, root }: Steps): Promise<void> {
   for (const label of ["Password", "Repeat password"]) await ui.labelled(label).fill("new");
   await ui.button("Change password").click();
   await ui.sees("this user was added without a password", "Password of certified");
-  await ui.confirm("Cancel");
+  await ui.discard();
   await ui.button("Delete user certified").click();
   await ui.confirm("Delete");
 }
@@ -83,6 +86,9 @@ async function leaveEditor({ ui, root }: Steps): Promise<void> {
   await edit({ ui, root }, "/draft", "a");
   await press({ ui }, "End b");
   await ui.sees("ab", "New value");
+  // The second click lands on Discard.
+  await ui.button("Cancel").dblclick();
+  await ui.button("Keep editing").click();
   const [question] = await Promise.all([
     ui.page.waitForEvent("dialog").then(async (dialog) => dialog.dismiss().then(() => dialog.type())),
     ui.page.evaluate("location.reload()"),
@@ -115,6 +121,53 @@ async function saveAfterOthers({ ui, root, audit }: Steps): Promise<void> {
   await ui.sees("The key was deleted", "Stored version");
   await ui.confirm("Save as a new key");
   assert.equal((await root.get("/shared"))!.value, "ab");
+}
+
+async function doubleClicks({ ui, root }: Steps): Promise<void> {
+  await edit({ ui, root }, "/twice", "same\nold");
+  await press({ ui }, "Control+End !");
+  const { revision } = (await root.put("/twice", "same\ntheirs")).header;
+  await ui.button("Save").click();
+  const overwrite = ui.button(`Save over revision ${revision}`);
+  // However late the second click of a double click comes, it does nothing.
+  await overwrite.click({ trial: true });
+  await overwrite.dispatchEvent("click", { detail: 2 });
+  const marked = (kind: string) => ui.labelled("Stored value").locator(kind).allTextContents();
+  assert.deepEqual([await marked(".cm-deletedLine"), await marked(".cm-changedLine")], [["theirs"], ["old!"]]);
+  await ui.discard();
+  assert.equal((await root.get("/twice"))!.modRevision, revision);
+}
+
+async function deleteChanged({ ui, root, audit }: Steps): Promise<void> {
+  await root.put("/stale", "first");
+  await ui.go("keys?key=/stale");
+  await ui.button("Refresh").click();
+  await ui.sees("first", "Value");
+  await root.put("/stale", "second");
+  await ui.page.getByRole("treeitem", { name: "stale" }).click();
+  await ui.sees("second", "Value");
+  await root.put("/stale", "third");
+  await ui.button("Delete").click();
+  await ui.sees(/has changed since the page showed it.*third/, "Delete key?");
+  await audit("delete-key");
+  await root.put("/stale", "fourth");
+  await ui.button("Delete 1 key").dblclick({ delay: 100 });
+  await ui.sees("fourth", "Current value");
+  assert.equal((await root.get("/stale"))?.value, "fourth");
+  await ui.confirm("Delete 1 key");
+  assert.equal(await root.get("/stale"), undefined);
+}
+
+async function revokeChanged({ ui, root }: Steps): Promise<void> {
+  const { id: lease } = await root.lease(600);
+  await root.put("/held/old", "", { lease });
+  await ui.view("Access");
+  await ui.sees("/held/old", "Leases");
+  await root.delete("/held/old");
+  await root.put("/held/new", "", { lease });
+  await ui.button(`Revoke ${lease.toString(16)}`).click();
+  await ui.sees("/held/new", `Revoke lease ${lease.toString(16)}?`);
+  await ui.confirm("Revoke lease");
 }
 
 async function lineEnds({ ui, root }: Steps): Promise<void> {

@@ -128,7 +128,7 @@ async function edit(ui: ConsolePage, client: EtcdClient): Promise<void> {
   await append(" mine");
   await ui.sees("nothing was written");
   await ui.sees("first mine", "New value");
-  await ui.button("Cancel").click();
+  await ui.discard();
 
   await ui.sees("theirs", "Value");
   await ui.button("Edit").click();

@@ -9,6 +9,9 @@ export const UNDELETES: readonly ((steps: Steps) => Promise<void>)[] = [
   missingKey,
   severalReadings,
   fromBackup,
+  folderByFolder,
+  cancelDeletion,
+  unreadableDependent,
 ];
 
 const OWN_KEY = "/registry/namespaces/shop";
@@ -45,10 +48,15 @@ async function listDeleted({ ui }: Steps, search: string): Promise<void> {
 
 async function restoreNamespace({ ui, root }: Steps): Promise<void> {
   await ui.sees("the plan restores the namespace shop", "Undelete");
+  await ui.sees("Skipped: 1 Pod(s)", "Undelete");
   await ui.confirm("Restore 4 keys");
   const { kvs } = await root.range({ prefix: "/registry/" });
   const { [POD]: _, ...expected } = OBJECTS;
-  assert.deepEqual(Object.fromEntries(kvs.map(({ key, value }) => [key, value])), expected);
+  const withoutUid = ([key, value]: readonly [string, string]) => [key, value.replace(/"uid":"[^"]*"/, "")];
+  assert.deepEqual(
+    Object.fromEntries(kvs.map(({ key, value }) => withoutUid([key, value]))),
+    Object.fromEntries(Object.entries(expected).map(withoutUid)),
+  );
 }
 
 async function wholeNamespace(steps: Steps): Promise<void> {
@@ -88,6 +96,47 @@ async function severalReadings(steps: Steps): Promise<void> {
   await ui.button("Choose").last().click();
   await ui.confirm("Restore 2 keys");
   assert.equal(await root.count({ prefix: "/jobs/" }), 2);
+}
+
+async function folderByFolder(steps: Steps): Promise<void> {
+  const { ui, root, audit } = steps;
+  const keys = ["secrets/cafe/a", "configmaps/cafe/a", "namespaces/cafe"].map((key) => `/registry/${key}`);
+  for (const [i, kind] of ["Secret/a", "ConfigMap/a", "Namespace/cafe"].entries())
+    await root.put(keys[i]!, jsonValue(kind));
+  for (const key of keys) {
+    await root.delete(key);
+    await root.put("/later", "");
+  }
+  await listDeleted(steps, "cafe");
+  await openUndelete(steps, keys[2]!);
+  await ui.sees(/1 key of the namespace cafe.*3 keys of the namespace cafe/, "Readings");
+  await ui.button("Choose").first().click();
+  await ui.sees("2 key(s) of namespace cafe were deleted earlier and are left out", "Undelete");
+  await audit("undelete-left-out");
+  await ui.button("Show that plan").click();
+  await ui.confirm("Restore 3 keys");
+}
+
+async function cancelDeletion({ ui, root }: Steps): Promise<void> {
+  const key = "/registry/configmaps/cafe/held";
+  for (const metadata of [{}, TERMINATING]) await root.put(key, jsonValue("ConfigMap/held", metadata));
+  await ui.go(`keys?key=${key}`);
+  await ui.button("Undelete").click();
+  await ui.sees(`restore${key}its deletion is cancelled`, "Undelete");
+  await ui.confirm("Restore 1 key");
+  assert.doesNotMatch((await root.get(key))!.value, /deletionTimestamp/);
+}
+
+async function unreadableDependent({ ui, root }: Steps): Promise<void> {
+  const own = "/registry/namespaces/vault";
+  await root.put(own, jsonValue("Namespace/vault"));
+  for (const place of ["cafe", "vault"]) await root.put(`/registry/secrets/${place}/kms`, "k8s:enc:kms:v2:key:x");
+  for (const key of ["/registry/secrets/vault/kms", own]) await root.delete(key);
+  await ui.go(`keys?key=${own}`);
+  await ui.button("Undelete").click();
+  await ui.sees(/refuse.*vault\/kms.*--controllers-restarted/, "Undelete");
+  await ui.page.getByLabel("has restarted since the deletion").check();
+  await ui.confirm("Restore 2 keys");
 }
 
 async function fromBackup(steps: Steps): Promise<void> {

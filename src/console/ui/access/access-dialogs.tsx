@@ -1,6 +1,6 @@
 /** The dialogs that change users, roles and permissions. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { prefixRangeEnd } from "../../../base/bytes.ts";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -11,7 +11,7 @@ import { Button, Choice, Dialog } from "../components/controls.tsx";
 import { Checkbox, Field } from "../components/fields.tsx";
 import { Notice, type Parent } from "../components/layout.tsx";
 import { toast } from "../components/toast.tsx";
-import { useWrite } from "../state/calls.ts";
+import { refresh, useWrite } from "../state/calls.ts";
 
 type Closable<Props = unknown> = Props & { onClose: () => void };
 
@@ -21,6 +21,8 @@ interface ChangeProps {
   /** The change to submit, or false while the form is incomplete. */
   change: ParamsOf<"changeAccess"> | false;
   isDanger?: boolean;
+  /** True if the user has typed something. */
+  isDirty?: boolean;
 }
 
 /**
@@ -32,6 +34,7 @@ export function ChangeDialog({
   verb,
   change,
   isDanger,
+  isDirty = false,
   onClose,
   children,
 }: Parent<Closable<ChangeProps>>): VNode {
@@ -40,6 +43,8 @@ export function ChangeDialog({
     onClose();
     toast("Access changed");
   });
+  // The dialog describes the change by the users and roles on the page, which may be old.
+  useEffect(refresh, []);
   const locksOut = problem?.kind === "lock-out";
   const confirm = (
     <Button
@@ -51,7 +56,7 @@ export function ChangeDialog({
     </Button>
   );
   return (
-    <Dialog title={title} problem={locksOut ? undefined : problem} action={confirm} onClose={onClose}>
+    <Dialog title={title} isDirty={isDirty} problem={locksOut ? undefined : problem} action={confirm} onClose={onClose}>
       {children}
       {locksOut && (
         <>
@@ -91,8 +96,8 @@ export function AuthDialog(props: Closable<{ isEnabled: boolean }>): VNode {
   );
 }
 
-/** Returns a password and its two input fields. The password is empty until both fields match. */
-function usePassword(): [password: string, fields: VNode] {
+/** Returns a password, its two input fields, and whether either has text. The password is empty until both fields match. */
+function usePassword(): [password: string, fields: VNode, isDirty: boolean] {
   const [password, setPassword] = useState("");
   const [repeated, setRepeated] = useState("");
   const problem = !password.startsWith(repeated) && "The passwords differ.";
@@ -102,17 +107,17 @@ function usePassword(): [password: string, fields: VNode] {
       <Field label="Repeat password" isPassword value={repeated} problem={problem} onChange={setRepeated} />
     </>
   );
-  return [password === repeated ? password : "", fields];
+  return [password === repeated ? password : "", fields, password + repeated !== ""];
 }
 
 export function NewUserDialog({ onClose }: Closable): VNode {
   const [user, setUser] = useState("");
   const [hasNone, setHasNone] = useState(false);
-  const [password, fields] = usePassword();
+  const [password, fields, isDirty] = usePassword();
   const isComplete = user !== "" && (hasNone || password !== "");
   const change = isComplete && { action: "addUser", user, password: hasNone ? undefined : password };
   return (
-    <ChangeDialog title="New user" verb="Add user" change={change} onClose={onClose}>
+    <ChangeDialog title="New user" verb="Add user" isDirty={isDirty || user !== ""} change={change} onClose={onClose}>
       <Field label="Name" autofocus value={user} onChange={setUser} />
       <Checkbox label="No password: signs in with a client certificate" value={hasNone} onChange={setHasNone} />
       {!hasNone && fields}
@@ -121,10 +126,16 @@ export function NewUserDialog({ onClose }: Closable): VNode {
 }
 
 export function PasswordDialog({ user, onClose }: Closable<{ user: string }>): VNode {
-  const [password, fields] = usePassword();
+  const [password, fields, isDirty] = usePassword();
   const change = password !== "" && { action: "changePassword", user, password };
   return (
-    <ChangeDialog title={`Password of ${nameText(user)}`} verb="Change password" change={change} onClose={onClose}>
+    <ChangeDialog
+      title={`Password of ${nameText(user)}`}
+      verb="Change password"
+      isDirty={isDirty}
+      change={change}
+      onClose={onClose}
+    >
       {fields}
     </ChangeDialog>
   );
@@ -154,6 +165,7 @@ export function NewRoleDialog({ onClose }: Closable): VNode {
     <ChangeDialog
       title="New role"
       verb="Add role"
+      isDirty={role !== ""}
       change={role !== "" && { action: "addRole", role }}
       onClose={onClose}
     >
@@ -179,6 +191,7 @@ export function PermissionDialog({ role, held, onClose }: Closable<{ role: strin
     <ChangeDialog
       title={`New permission for ${nameText(role)}`}
       verb="Grant permission"
+      isDirty={start + end !== ""}
       change={change}
       onClose={onClose}
     >

@@ -75,7 +75,7 @@ export function LeaseCard(): VNode {
                           <DialogButton
                             icon={Trash}
                             label={`Revoke ${each.id}`}
-                            dialog={(close) => <RevokeDialog lease={each} onClose={close} />}
+                            dialog={(close) => <RevokeDialog id={each.id} onClose={close} />}
                           />
                         </div>
                       ),
@@ -134,23 +134,37 @@ function GrantDialog({ onClose }: { onClose: () => void }): VNode {
   );
 }
 
-function RevokeDialog({ lease, onClose }: { lease: Lease; onClose: () => void }): VNode {
-  const count = lease.detail?.keys.total ?? 0;
+function RevokeDialog({ id, onClose }: { id: string; onClose: () => void }): VNode {
+  // The list may be old, and the lease have other keys by now.
+  const load = useRead("leases", { query: id });
+  const lease = load.data?.items.find((each) => each.id === id);
+  const count = lease?.detail?.keys.total ?? 0;
   const revoke = useWrite("revokeLease", () => {
     onClose();
     toast("Lease revoked");
   });
   const confirm = (
-    <Button kind="danger" disabled={revoke.isBusy} onClick={() => revoke.run({ id: lease.id, count })}>
+    <Button kind="danger" disabled={!lease || revoke.isBusy} onClick={() => revoke.run({ id, count })}>
       Revoke lease
     </Button>
   );
   return (
-    <Dialog title={`Revoke lease ${lease.id}?`} problem={revoke.problem} action={confirm} onClose={onClose}>
-      <p>
-        This deletes <strong>{counted(count, "key")}</strong>. A client that holds a lock with this lease loses it.
-      </p>
-      {count > 0 && <LeaseKeys {...lease} />}
+    <Dialog title={`Revoke lease ${id}?`} problem={revoke.problem} action={confirm} onClose={onClose}>
+      <Loaded load={load}>
+        {() =>
+          lease === undefined ? (
+            <p>This lease no longer exists.</p>
+          ) : (
+            <>
+              <p>
+                This deletes <strong>{counted(count, "key")}</strong>. A client that holds a lock with this lease loses
+                it.
+              </p>
+              {count > 0 && <LeaseKeys {...lease} />}
+            </>
+          )
+        }
+      </Loaded>
     </Dialog>
   );
 }

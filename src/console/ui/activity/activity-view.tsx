@@ -106,7 +106,7 @@ function changeRow({ timeMs, revision, type, key, bytes }: Change): VNode {
       {timeMs === undefined ? (
         <small title="Made while this view was closed, at an unknown time">rev. {revision}</small>
       ) : (
-        <small title={dateTimeText(timeMs)}>{timeText(timeMs)}</small>
+        <small title={`Revision ${revision}, seen at ${dateTimeText(timeMs)}`}>{timeText(timeMs)}</small>
       )}
       <ChangeBadge type={type} />
       <Name text={key} />

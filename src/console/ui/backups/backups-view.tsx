@@ -2,15 +2,15 @@
 
 import { Archive, FolderOpen, GitCompare } from "lucide-preact";
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
-import { momentAt, searchedHistories, typedMoment } from "../../backup-moment.ts";
+import { momentAt, searchedHistories, type TypedTime, typedMoment } from "../../backup-moment.ts";
 import type { BackupHistory, Backups } from "../../protocol.ts";
 import { Button, Command } from "../components/controls.tsx";
 import { Card, Notice, Stat } from "../components/layout.tsx";
 import { Empty, Loaded, Loading } from "../components/states.tsx";
-import { bytesText, counted, dateTimeText, durationText, timeText } from "../format.ts";
+import { bytesText, counted, dateTimeText, durationText, exactTimeText, timeText } from "../format.ts";
 import { UndeleteButton } from "../keys/undelete.tsx";
 import { refresh, useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
@@ -26,8 +26,8 @@ import { Timeline } from "./timeline.tsx";
 const choice = new Store<{
   history?: string;
   timeMs?: number;
-  /** For a typed time, the listing that the page showed then. Such a time may be in another backup history. */
-  typedOn?: Backups;
+  /** A typed time, with the listing that the page showed then. Such a time may be in another backup history. */
+  typed?: TypedTime & { on: Backups };
 }>({});
 
 const TYPING_MS = 300;
@@ -109,13 +109,24 @@ interface MomentsProps {
 }
 
 function Moments({ backups, histories, chosenHistory }: MomentsProps): VNode {
-  const { timeMs = endMsOf(chosenHistory), typedOn } = useStore(choice);
+  const { timeMs = endMsOf(chosenHistory), typed } = useStore(choice);
+  // While the field holds no time, no moment is offered: it would be that of some earlier text.
+  const [isInvalid, setInvalid] = useState(false);
+  useLayoutEffect(() => setInvalid(false), [timeMs]);
+  const onType = (time: TypedTime | undefined): void => {
+    setInvalid(time === undefined);
+    choice.set(
+      time
+        ? { history: chosenHistory.id, timeMs: time.toMs, typed: { ...time, on: backups } }
+        : { ...choice.value, timeMs },
+    );
+  };
   const searched = searchedHistories({ ...backups, histories }, chosenHistory);
-  const moment = typedOn ? typedMoment(searched, timeMs) : momentAt(chosenHistory, timeMs);
+  const moment = typed ? typedMoment(searched, typed) : momentAt(chosenHistory, timeMs);
   const history = histories.find(({ id }) => id === moment?.history) ?? chosenHistory;
-  const isAhead = typedOn !== undefined && !moment?.isExact && timeMs > Math.max(...searched.map(endMsOf));
-  const isOutdated = isAhead && typedOn === backups;
-  const rival = typedOn && !moment?.isExact ? typedMoment(histories, timeMs) : undefined;
+  const isAhead = typed !== undefined && timeMs > Math.max(...searched.map(endMsOf));
+  const isOutdated = isAhead && typed.on === backups;
+  const rival = typed && !moment?.isExact ? typedMoment(histories, typed) : undefined;
   // The archive may have grown since it was listed, or be about to.
   useEffect(() => {
     if (!isOutdated && !(isAhead && Math.abs(Date.now() - timeMs) < UPLOAD_WAIT_MS)) return undefined;
@@ -145,14 +156,15 @@ function Moments({ backups, histories, chosenHistory }: MomentsProps): VNode {
           history={history}
           timeMs={timeMs}
           onSlide={(picked) => choice.set({ history: history.id, timeMs: picked })}
-          onType={(typed) => choice.set({ history: chosenHistory.id, timeMs: typed, typedOn: backups })}
+          onType={onType}
         />
       </Card>
       {backups.heads.length === 1 && history.id !== backups.heads[0] && (
         <Notice tone="warn">This history does not hold the newest state.</Notice>
       )}
+      {isInvalid && <Notice tone="warn">Enter a time such as {dateTimeText(endMsOf(history))}, or 10m ago.</Notice>}
       {isOutdated && <Loading />}
-      {!isOutdated && !moment?.isExact && (
+      {!isInvalid && !isOutdated && !moment?.isExact && (
         <Notice tone="warn">
           {dateTimeText(timeMs)} {isAhead ? "is after the end of the backup." : "is not in a restorable period."}{" "}
           {moment !== undefined && "The last restorable moment before it is selected."}
@@ -165,7 +177,7 @@ function Moments({ backups, histories, chosenHistory }: MomentsProps): VNode {
           History {rival.history} has that time, but is not in the lineage of this one.
         </Notice>
       )}
-      {!isOutdated && moment !== undefined && (
+      {!isInvalid && !isOutdated && moment !== undefined && (
         <MomentActions
           moment={{ history: moment.history, timeMs: moment.timeMs }}
           restoreCommand={backups.restoreCommand}
@@ -225,6 +237,9 @@ function MomentActions({
 }): VNode {
   const [comparedMs, setComparedMs] = useState<number>();
   const compareTitle = useSession().kind === "cluster" ? "Compare with now" : "Compare with the source";
+  const point = useRead("backupRevision", moment, { delayMs: TYPING_MS });
+  const note = `${exactTimeText(moment.timeMs)}${point.data ? `, revision ${point.data.revision}` : ""}`;
+  const doubts = point.problem ? [point.problem.message] : (point.data?.warnings ?? []);
   // Pins the selected moment. Otherwise it defaults to the newest, which advances with each refresh.
   const pin = (): void => choice.set(moment);
   const compare = (): void => {
@@ -245,7 +260,12 @@ function MomentActions({
   );
   return (
     <>
-      <Card title="Selected moment" note={dateTimeText(moment.timeMs)} actions={actions}>
+      {doubts.map((text) => (
+        <Notice key={text} tone="warn">
+          {terminalText(text)}
+        </Notice>
+      ))}
+      <Card title="Selected moment" note={note} actions={actions}>
         <RestoreCommand moment={moment} words={restoreCommand} isEncrypted={isEncrypted} />
       </Card>
       {comparedMs === moment.timeMs && <ComparisonCard moment={moment} />}

@@ -34,6 +34,7 @@ export function RestoreCommand({ moment, words, isEncrypted }: Props): VNode {
         {needsKey && <Field label="Key file" placeholder="KEY_FILE" value={keyFile} onChange={fill("keyFile")} />}
       </div>
       <Command
+        pathFlags={needsKey ? ["--data-dir", "--identity"] : ["--data-dir"]}
         words={changing`${words} ${identity} --history=${moment.history}
           --to-time=${new Date(moment.timeMs).toISOString()} --member=${name || "NAME"} --data-dir=${dataDir || "DATA_DIR"}`}
       />

@@ -1,14 +1,17 @@
 /** Shows the restorable periods and gaps of one backup history, with a slider and an input field to pick a time. */
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { ToolError } from "../../../base/errors/tool-error.ts";
+import { parseTypedTime, type TypedTime } from "../../backup-moment.ts";
 import type { BackupHistory, Period } from "../../protocol.ts";
-import { dateTimeText } from "../format.ts";
+import { dateTimeText, exactTimeText } from "../format.ts";
 
 const LISTED_GAPS_MAX = 5;
 
 interface TimeFieldProps {
   timeMs: number;
-  onType: (timeMs: number) => void;
+  /** Called with undefined while the text is no time. */
+  onType: (typed: TypedTime | undefined) => void;
 }
 
 export function Timeline({
@@ -76,17 +79,28 @@ function TimeField({ timeMs, onType }: TimeFieldProps): VNode {
   const ref = useRef<HTMLInputElement>(null);
   // Do not update the field while it has the focus: that would discard digits that the user is typing.
   useLayoutEffect(() => {
-    if (document.activeElement !== ref.current) ref.current!.value = dateTimeText(timeMs);
+    if (document.activeElement !== ref.current) ref.current!.value = exactTimeText(timeMs);
   }, [timeMs]);
   return (
     <label class="row muted grow">
       Exact time
       <input
         ref={ref}
-        type="datetime-local"
-        step={1}
-        onInput={({ currentTarget: { value } }) => value !== "" && onType(Date.parse(value))}
+        type="text"
+        class="mono"
+        size={30}
+        spellcheck={false}
+        onInput={({ currentTarget: { value } }) => onType(typedTimeOf(value))}
       />
     </label>
   );
+}
+
+function typedTimeOf(text: string): TypedTime | undefined {
+  try {
+    return parseTypedTime(text, Date.now());
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
 }

@@ -3,7 +3,7 @@
 import { Check, Copy, type LucideIcon, Search, X } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { shellCommand } from "../../../base/text/shell-quote.ts";
+import { shellPath, shellQuote } from "../../../base/text/shell-quote.ts";
 import { terminalLines } from "../../../base/text/terminal-text.ts";
 import type { Problem } from "../../protocol.ts";
 import { isTransient } from "../state/api.ts";
@@ -12,6 +12,8 @@ import { Notice, type Parent } from "./layout.tsx";
 import { toast } from "./toast.tsx";
 
 export const DEBOUNCE_MS = 300;
+/** How long a dialog's action is disabled after a conflict, when it would write over what the user has not read yet. */
+const CONFLICT_PAUSE_MS = 1000;
 
 interface ButtonProps {
   icon?: LucideIcon;
@@ -22,6 +24,7 @@ interface ButtonProps {
   onClick: () => void;
 }
 
+/** Ignores the second click of a double click. By then this may be another button, or have another effect. */
 export function Button({ icon: Icon, label, kind, disabled, onClick, children }: Parent<ButtonProps>): VNode {
   return (
     <button
@@ -30,7 +33,7 @@ export function Button({ icon: Icon, label, kind, disabled, onClick, children }:
       aria-label={label}
       title={label}
       disabled={disabled}
-      onClick={onClick}
+      onClick={({ detail }) => detail <= 1 && onClick()}
     >
       {Icon && <Icon size={15} />}
       {children}
@@ -54,8 +57,15 @@ export function CopyButton({ text, label, icon = Copy }: { text: string; label: 
   );
 }
 
-export function Command({ words }: { words: readonly string[] }): VNode {
-  const text = shellCommand(words);
+/** `pathFlags` are the flags whose values the user has typed as paths, such as `~/data`. */
+export function Command({ words, pathFlags = [] }: { words: readonly string[]; pathFlags?: readonly string[] }): VNode {
+  const quoted = (word: string): string => {
+    const flag = pathFlags.find((each) => word.startsWith(`${each}=`));
+    const path = flag && shellPath(word.slice(flag.length + 1));
+    // A shell expands ~ only at the start of a word.
+    return path?.startsWith("~") ? `${flag} ${path}` : shellQuote(word);
+  };
+  const text = words.map(quoted).join(" ");
   return (
     <div class="command">
       <code class="grow">{text}</code>
@@ -121,7 +131,7 @@ export function SearchBox({
 interface DialogProps {
   title: string;
   isWide?: boolean;
-  /** True if there are unsaved changes. Escape, the Close button and leaving the page then ask for confirmation. */
+  /** True if there are unsaved changes. Every way to close the dialog or to leave the page then asks first. */
   isDirty?: boolean;
   problem?: Problem | undefined;
   /** The dialog's confirm button. */
@@ -155,15 +165,33 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
     addEventListener("keydown", onKeyDown);
     return () => removeEventListener("keydown", onKeyDown);
   }, [isDirty]);
+  const [readProblem, setReadProblem] = useState<Problem>();
+  useEffect(() => {
+    const timer = setTimeout(setReadProblem, CONFLICT_PAUSE_MS, problem);
+    return () => clearTimeout(timer);
+  }, [problem]);
   // Enter does not confirm wide dialogs, because they contain an editor or a plan that the user should read first.
   const confirmOnEnter = (event: KeyboardEvent): void => {
     if (isWide || event.key !== "Enter" || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
-    ref.current!.querySelector<HTMLElement>(".end > .primary")?.click();
+    ref.current!.querySelector<HTMLElement>(".action > .primary")?.click();
   };
   // Check the target, because dismissing a file picker also fires `cancel`.
-  const onCancel = ({ target }: Event): unknown => target === ref.current && onClose();
+  const onCancel = (event: Event): void => {
+    if (event.target !== ref.current) return;
+    if (isDirty) event.preventDefault();
+    dismiss();
+  };
+  // A browser may close the dialog although the page objects, as on a phone's second Back.
+  const reopen = (): unknown => isDirty && ref.current?.isConnected && ref.current.showModal();
   return (
-    <dialog ref={ref} class={isWide ? "large" : ""} aria-label={title} onCancel={onCancel} onKeyDown={confirmOnEnter}>
+    <dialog
+      ref={ref}
+      class={isWide ? "large" : ""}
+      aria-label={title}
+      onCancel={onCancel}
+      onClose={reopen}
+      onKeyDown={confirmOnEnter}
+    >
       <div class="bar">
         <h2 class="grow">{title}</h2>
         <Button icon={X} label="Close" onClick={dismiss} />
@@ -190,8 +218,10 @@ export function Dialog({ title, isWide, isDirty, problem, action, onClose, child
       )}
       {action && !question && (
         <div class="bar end">
-          <Button onClick={onClose}>Cancel</Button>
-          {action}
+          <Button onClick={dismiss}>Cancel</Button>
+          <fieldset class="action" disabled={problem?.kind === "conflict" && problem !== readProblem}>
+            {action}
+          </fieldset>
         </div>
       )}
     </dialog>

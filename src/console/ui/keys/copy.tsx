@@ -30,6 +30,7 @@ function CopyDialog({ selection, onClose }: { selection: Selection; onClose: () 
       verb={VERBS[action]}
       call="copyPlan"
       params={params}
+      isDirty={params !== undefined}
       onDone={() => navigate({ [scope]: to })}
       onClose={onClose}
     >

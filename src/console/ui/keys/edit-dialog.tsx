@@ -87,9 +87,10 @@ export function EditDialog({
           <Field label="Or an existing lease" placeholder="lease ID" value={lease} onChange={setLease} />
         </div>
       )}
-      <div class={hasConflict ? "columns" : undefined}>
+      {/* What is typed during a save would be lost when the dialog closes. */}
+      <div class={hasConflict ? "columns" : undefined} inert={put.isBusy}>
         <Editor value={value} guess={guessLanguage({ key, value: editable || value })} onChange={setValue} />
-        {hasConflict && <Theirs load={theirs} display={display} onDisplay={setDisplay} />}
+        {hasConflict && <Theirs load={theirs} mine={value} display={display} onDisplay={setDisplay} />}
       </div>
       {revision !== undefined && (
         <p class="muted">
@@ -100,13 +101,15 @@ export function EditDialog({
   );
 }
 
-/** The version that another client stored while the user was editing. */
+/** The version that another client stored while the user was editing, with what a save would change in it. */
 function Theirs({
   load,
+  mine,
   display,
   onDisplay,
 }: {
   load: Load<KeyDetail | null>;
+  mine: string;
   display: Display;
   onDisplay: (display: Display) => void;
 }): VNode {
@@ -122,8 +125,13 @@ function Theirs({
             <Empty icon={FileX} title="The key was deleted">
               Saving creates it again, without any lease that it had.
             </Empty>
-          ) : (
+          ) : stored.text !== stored.editable || stored.text === mine ? (
             <Code label="Stored value" text={stored.text} language={stored.language} />
+          ) : (
+            <>
+              <Code label="Stored value" original={stored.text} text={mine} language={stored.language} />
+              <p class="footnote">Saving replaces the red lines with the green ones.</p>
+            </>
           )
         }
       </Loaded>

@@ -12,7 +12,7 @@ import { ChangeBadge } from "../components/layout.tsx";
 import { Empty, Loaded, Pending } from "../components/states.tsx";
 import { Diff, DisplayControls } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
-import { bytesText, dateTimeText } from "../format.ts";
+import { bytesText, exactTimeText } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
 import { href, isPast, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
@@ -28,10 +28,12 @@ interface Props {
 }
 
 export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean }): VNode {
-  const tab = useStore(route).query["tab"] === "history" ? "history" : "value";
+  // Each click on the key or on a tab makes a new route, and shows what is current.
+  const visit = useStore(route);
+  const tab = visit.query["tab"] === "history" ? "history" : "value";
   const [display, setDisplay] = useState<Display>({});
   const [edited, setEdited] = useState<KeyDetail>();
-  const load = useRead("value", { key: name, ...moment, ...display });
+  const load = useRead("value", { key: name, ...moment, ...display }, { trigger: visit });
   const detail = load.data ?? undefined;
   return (
     <section class="pane" aria-label="Selected key">
@@ -62,8 +64,8 @@ export function KeyPanel({ name, moment, canWrite }: Props & { canWrite: boolean
           )}
           {canWrite && detail && <CopyOrRenameButton selection={{ key: name }} />}
           {isPast(moment) && detail && <RevertButton moment={moment} selection={{ key: name }} />}
-          {canWrite && detail && <DeleteButton selection={{ key: name }} />}
-          {(isPast(moment) ? detail : load.data === null) && (
+          {canWrite && detail && <DeleteButton selection={{ key: name }} seenRevision={detail.modRevision} />}
+          {(isPast(moment) ? detail : load.data === null || detail?.isTerminating) && (
             <UndeleteButton moment={moment} selection={{ key: name }} />
           )}
         </div>
@@ -113,7 +115,7 @@ function Value({ text, language, format, bytes, version, createRevision, modRevi
 }
 
 function History({ name, moment }: Props): VNode {
-  const load = useRead("versions", { key: name, ...moment });
+  const load = useRead("versions", { key: name, ...moment }, { trigger: useStore(route) });
   const [chosen, choose] = useState<number>();
   const { kind, backupUrl } = useSession();
   const hasArchive = kind === "cluster" && backupUrl !== undefined && moment.timeMs === undefined;
@@ -146,7 +148,7 @@ function History({ name, moment }: Props): VNode {
           {(item) => (
             <>
               <span class="grow">Revision {item.revision}</span>
-              {item.timeMs !== undefined && <small>{dateTimeText(item.timeMs)}</small>}
+              {item.timeMs !== undefined && <small>{exactTimeText(item.timeMs)}</small>}
               <ChangeBadge type={item.type} />
             </>
           )}

@@ -8,7 +8,7 @@ import type { Moment } from "../../protocol.ts";
 import { Button, Choice, SearchBox } from "../components/controls.tsx";
 import { Notice } from "../components/layout.tsx";
 import { Empty } from "../components/states.tsx";
-import { dateTimeText } from "../format.ts";
+import { exactTimeText } from "../format.ts";
 import { useSession } from "../state/calls.ts";
 import { href, isPast, momentOf, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
@@ -87,7 +87,7 @@ function PastNotice({ revision, timeMs }: Moment): VNode {
   const leave = (): void => navigate({ revision: undefined, timeMs: undefined, history: undefined });
   return (
     <Notice actions={<Button onClick={leave}>Back to latest</Button>}>
-      Viewing {timeMs === undefined ? "the store" : `the backup of ${dateTimeText(timeMs)}`}
+      Viewing {timeMs === undefined ? "the store" : `the backup of ${exactTimeText(timeMs)}`}
       {revision !== undefined && ` at revision ${revision}`}.
     </Notice>
   );

@@ -32,6 +32,7 @@ interface Props<Name extends PlanCall> {
   call: Name;
   /** The parameters of the planning call. Undefined while the user's options are incomplete. */
   params: ParamsOf<Name> | undefined;
+  isDirty?: boolean;
   onDone?: () => void;
   onClose: () => void;
 }
@@ -40,6 +41,7 @@ export function PlanDialog<Name extends PlanCall>({
   verb,
   call,
   params,
+  isDirty = false,
   onDone,
   onClose,
   children,
@@ -60,7 +62,7 @@ export function PlanDialog<Name extends PlanCall>({
     </Button>
   );
   return (
-    <Dialog title={verb} isWide problem={apply.problem} action={confirm} onClose={onClose}>
+    <Dialog title={verb} isWide isDirty={isDirty} problem={apply.problem} action={confirm} onClose={onClose}>
       {children}
       {!allowWrites && (
         <Notice>

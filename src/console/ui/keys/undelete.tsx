@@ -9,11 +9,13 @@ import { parseObjectKey } from "../../../kubernetes/object-key.ts";
 import { foldersOf, nameText } from "../../key-names.ts";
 import type { Moment, Selection, UndeletePreview } from "../../protocol.ts";
 import { Button, Choice, Dialog, SearchBox } from "../components/controls.tsx";
+import { Checkbox } from "../components/fields.tsx";
 import { Badge, CapNote, Name, Notice, Table, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
 import { toast } from "../components/toast.tsx";
-import { counted, dateTimeText } from "../format.ts";
+import { counted, exactTimeText } from "../format.ts";
 import { useRead, useSession, useWrite } from "../state/calls.ts";
+import { isPast } from "../state/route.ts";
 import { LimitNotice } from "./deleted-keys.tsx";
 
 interface Props {
@@ -23,6 +25,7 @@ interface Props {
 }
 
 type Reading = UndeletePreview["readings"][number];
+type Chosen = Pick<Reading, "selection" | "revision">;
 
 const SCOPES = { key: "Key", prefix: "Prefix", namespace: "Namespace" };
 const TONES: Readonly<Record<string, Tone>> = { restore: "good", refuse: "bad" };
@@ -49,12 +52,13 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
     namespace: parseObjectKey(key || `${selection.prefix ?? ""}name`)?.namespace,
     ...selection,
   });
-  const [reading, setReading] = useState<Reading>();
+  const [reading, setReading] = useState<Chosen>();
+  const [isRestarted, setRestarted] = useState(false);
   const text = texts[scope] ?? "";
   const asked = reading?.selection ?? { [scope]: text };
   const load = useRead(
     "undeletePlan",
-    text ? { ...moment, ...asked, ...(reading && { revision: reading.revision }) } : undefined,
+    text ? { ...moment, ...asked, isRestarted, ...(reading && { revision: reading.revision }) } : undefined,
   );
   const { id = "", restorable = 0, refused = 0 } = load.data ?? {};
   const undelete = useWrite("applyPlan", ({ written }) => {
@@ -96,16 +100,32 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
         </Notice>
       )}
       {reading && (
-        <Notice actions={<Button onClick={() => setReading(undefined)}>Back to all readings</Button>}>
+        <Notice actions={<Button onClick={() => setReading(undefined)}>Back</Button>}>
           You chose {selectionText(reading.selection)} at revision {reading.revision}.
         </Notice>
+      )}
+      {(isRestarted || load.data?.mayNeedRestart) && (
+        <Checkbox
+          label="kube-controller-manager has restarted since the deletion (--controllers-restarted)"
+          value={isRestarted}
+          onChange={setRestarted}
+        />
       )}
       {text === "" ? (
         <Empty icon={Undo2} title={`Enter a ${scope}`}>
           You see the plan before anything is written.
         </Empty>
       ) : (
-        <Loaded load={load}>{(plan) => <Outcome plan={plan} asked={asked} onChoose={setReading} />}</Loaded>
+        <Loaded load={load}>
+          {(plan) => (
+            <Outcome
+              plan={plan}
+              asked={asked}
+              isPinned={reading !== undefined || isPast(moment)}
+              onChoose={setReading}
+            />
+          )}
+        </Loaded>
       )}
     </Dialog>
   );
@@ -117,17 +137,20 @@ function selectionText({ key, prefix = "", namespace }: Selection): string {
 }
 
 function revisionText({ revision, timeMs }: Pick<Reading, "revision" | "timeMs">): string {
-  return `revision ${revision}${timeMs === undefined ? "" : ` (${dateTimeText(timeMs)})`}`;
+  return `revision ${revision}${timeMs === undefined ? "" : ` (${exactTimeText(timeMs)})`}`;
 }
 
 function Outcome({
   plan,
   asked,
+  isPinned,
   onChoose,
 }: {
   plan: UndeletePreview;
   asked: Selection;
-  onChoose: (reading: Reading) => void;
+  /** True if the plan is that of a given revision or moment, and not of a deletion that was searched for. */
+  isPinned: boolean;
+  onChoose: (reading: Chosen) => void;
 }): VNode {
   const { outcome, selection, limit, warnings } = plan;
   return (
@@ -135,6 +158,12 @@ function Outcome({
       {outcome === "found" && selectionText(selection) !== selectionText(asked) && (
         <Notice>This was part of a larger deletion, so the plan restores {selectionText(selection)}.</Notice>
       )}
+      {plan.leftOut.map((each) => (
+        <Notice key={each.text} tone="warn" actions={<Button onClick={() => onChoose(each)}>Show that plan</Button>}>
+          {terminalText(each.text)}. A plan for {selectionText(each.selection)} at revision {each.revision} has{" "}
+          {each.count} of them.
+        </Notice>
+      ))}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
           {terminalText(warning)}
@@ -150,7 +179,9 @@ function Outcome({
       {limit && <LimitNotice limit={limit} />}
       {outcome === "nothing" && (
         <Empty icon={Undo2} title="Nothing to restore">
-          The history has no deletion of {selectionText(asked)}.
+          {isPinned
+            ? `Nothing of ${selectionText(asked)} existed at revision ${plan.revision}. Choose a moment before its deletion.`
+            : `The history has no deletion of ${selectionText(asked)}.`}
         </Empty>
       )}
     </>
@@ -200,22 +231,23 @@ function Readings({
 }
 
 function Plan(plan: UndeletePreview): VNode {
-  const { items, existing, refused } = plan;
+  const { items, existing, refused, skipped } = plan;
   return (
     <>
       <p>
         Values come from {revisionText(plan)}.{" "}
-        {existing > 0 && `${counted(existing, "existing key")} will not be changed.`}
+        {existing > 0 && `${counted(existing, "existing key")} will not be changed. `}
+        {skipped && `Skipped: ${skipped}.`}
       </p>
       {refused > 0 && (
         <Notice tone="bad">
-          {counted(refused, "key")} cannot be restored safely and would stay missing, so nothing is written. Fix the
-          causes, or change the selection.
+          {counted(refused, "key")} cannot be restored safely and would stay missing or terminating, so nothing is
+          written. Fix the causes, or change the selection.
         </Notice>
       )}
       {items.length === 0 ? (
         <Empty icon={Undo2} title="Nothing to restore">
-          All of these keys are in the cluster.
+          {skipped === undefined && "All of these keys are in the cluster."}
         </Empty>
       ) : (
         <div class="card">

@@ -20,6 +20,8 @@ interface ReadOptions<Name extends CallName> {
   readonly pollMs?: number;
   /** Debounces the read, for parameters that change with each keystroke. */
   readonly delayMs?: number;
+  /** The read runs again whenever this changes. */
+  readonly trigger?: unknown;
   readonly onEvent?: (event: EventOf<Name>) => void;
 }
 
@@ -71,7 +73,7 @@ export function useRead<Name extends CallName>(
     if (options.delayMs === undefined) void read();
     else setTimeout(read, options.delayMs);
     return () => controller.abort();
-  }, [id, refreshCount]);
+  }, [id, refreshCount, options.trigger]);
   return state.id === id ? state : {};
 }
 
@@ -89,9 +91,15 @@ export function useWrite<Name extends CallName>(name: Name, onDone?: (result: Re
   const [state, setState] = useState<Omit<Write<Name>, "run">>({ isBusy: false });
   const [closed] = useState(() => new AbortController());
   useEffect(() => () => closed.abort(), []);
+  // A button is disabled only at the next render, so a repeated key can press it twice.
+  const [running] = useState(() => new Set<string>());
   const write = async (params: ParamsOf<Name>): Promise<void> => {
+    const id = JSON.stringify(params);
+    if (running.has(id)) return;
+    running.add(id);
     setState({ isBusy: true });
     const outcome = await call(name, params);
+    running.delete(id);
     setState({ isBusy: false, problem: "problem" in outcome ? outcome.problem : undefined });
     if ("result" in outcome) onDone?.(outcome.result);
     // Report a conflict in a toast too, because the refresh may remove the dialog along with its key or lease.
