@@ -3,6 +3,7 @@
  * permissions or a reader of logs and archives can look. The routes come from the server's own tables.
  */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, request as httpRequest } from "node:http";
@@ -12,6 +13,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { stringify } from "yaml";
 import { GATEWAY_ROUTES } from "../../src/api/http/gateway-routes.ts";
 import { HttpRouter } from "../../src/api/http/router.ts";
 import { listArchive } from "../../src/backup/archive/catalog.ts";
@@ -25,9 +27,13 @@ import { PEER_ROUTES } from "../../src/server/cluster/peer-access.ts";
 import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { recordingLogger } from "../support/collected-log.ts";
+import { callConsole, spawnConsole } from "../support/console-process.ts";
+import { encryptionConfig, sealWith, secretOf } from "../support/encryption.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
+import { jsonValue } from "../support/kubernetes-values.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
+import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import { until } from "../support/until.ts";
 
@@ -277,4 +283,60 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
     const restored = await etcdutl("backup", "restore", backupUrl, `--data-dir=${folder}/restored`);
     assert.equal(restored.code, 0, restored.stderr);
   });
+});
+
+test("no command, error or console gives out an encryption key, or stores a value in clear", {
+  timeout: 300_000,
+}, async (t) => {
+  await using etcd = await startEtcd();
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, timeoutMs: LIMIT_MS });
+  const [label, key] = ["aesgcm/key1", "/registry/secrets/shop/db"];
+  const [secret, seal] = [secretOf(label), await sealWith(label)];
+  const forms = [secret.slice(0, 20), atob(secret), Buffer.from(secret, "base64").toString("hex")];
+  const secretWith = (text: string): Uint8Array => seal(key, jsonValue("Secret/db", {}, { data: { text } }));
+  const yaml = stringify(encryptionConfig([label]));
+  const program = [join(repository, "dist/cli/etcdctl.js"), `--endpoints=${etcd.clientUrl}`, "--command-timeout=60s"];
+  const keys = (text: string): string => `--encryption-provider-config=${write("keys.yaml", text)}`;
+  const etcdctl = async (line: string, code = 0, text = yaml): Promise<string> => {
+    const [status, output] = await new Promise<[unknown, string]>((resolve) => {
+      const args = [...program, ...line.split(" "), keys(text)];
+      execFile(process.execPath, args, { encoding: "latin1" }, (error, stdout, stderr) =>
+        resolve([error?.code ?? 0, stdout + stderr]),
+      );
+    });
+    assert.deepEqual([status, secretsIn(output, forms)], [code, []], output);
+    return output;
+  };
+  await client.put("/registry/namespaces/shop", jsonValue("Namespace/shop"));
+  const { revision } = (await client.put(key, secretWith(VALUE))).header;
+  await client.put(key, secretWith("other"));
+  await etcdctl(`revert ${key} --rev ${revision} --yes -w json`);
+  await client.delete(key);
+  assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} -w yaml`), [VALUE]), [VALUE]);
+  assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} --yes -w json`), [VALUE]), []);
+  assert.deepEqual(secretsIn(await etcdctl(`export ${key} -w yaml`), [VALUE]), []);
+
+  // The secret as an alias, in a syntax error, as a provider, and as the name of a key that has none.
+  for (const broken of [
+    `*${secret}`,
+    `"${secret}`,
+    `${secret}\n      - ${secret}: {}`,
+    `""\n              name: ${secret}`,
+  ])
+    assert.match(await etcdctl(`history ${key}`, 1, yaml.replace(secret, broken)), /keys\.yaml: /);
+
+  const running = await spawnConsole([...program, "console", "--port=0", "--allow-writes", keys(yaml)]);
+  t.after(() => running.stop());
+  const shown = await callConsole(running.url, "value", { key });
+  const revealed = await callConsole(running.url, "value", { key, reveal: true });
+  const session = await callConsole(running.url, "session", {});
+  assert.deepEqual(secretsIn(JSON.stringify([shown, session]), [...forms, VALUE]), []);
+  assert.deepEqual([secretsIn(JSON.stringify(revealed), [...forms, VALUE]), revealed!.editable], [[VALUE], undefined]);
+  const edit = { key, value: revealed!.text, revision: revealed!.modRevision };
+  await assert.rejects(callConsole(running.url, "put", edit), /cannot be edited/);
+
+  for (let at = revision; at <= edit.revision; at++) {
+    const stored = await client.get(key, { revision: at });
+    assert.ok(stored === undefined || stored.value.startsWith("k8s:enc:aesgcm:v1:key1:"));
+  }
 });
