@@ -5,7 +5,8 @@
 import { rawBytes, rawText } from "../base/text/raw-text.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import { confirmedObject } from "../kubernetes/confirmed-object.ts";
-import { decodeValue, hasKubernetesHeader, unreadableReason } from "../kubernetes/decode.ts";
+import { hasKubernetesHeader, unreadableReason } from "../kubernetes/decode.ts";
+import { decodeStored } from "../kubernetes/stored-value.ts";
 import { keyGroups, type ResourceContents, type SampledKey } from "./key-groups.ts";
 
 const KEYS_MAX = 200_000;
@@ -30,7 +31,10 @@ export async function readContents(client: EtcdClient, prefix: string): Promise<
     if (value === undefined) return;
     const object = confirmedObject(key, value);
     samples.push({ key, bytes: key.length + value.length, object });
-    const reason = object === undefined && hasKubernetesHeader(value) && unreadableReason(decodeValue(value));
+    const reason =
+      object === undefined &&
+      hasKubernetesHeader(value) &&
+      unreadableReason(decodeStored({ key: rawBytes(key), value }));
     if (reason) reasons.push(reason);
   };
   while (chosen.length > 0) await Promise.all(chosen.splice(0, CONCURRENT_READS).map(sample));

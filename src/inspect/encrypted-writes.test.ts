@@ -1,4 +1,4 @@
-/** Undelete, revert and import store nothing in clear that was encrypted, and nothing that the API server cannot read. */
+/** Undelete, revert and import keep encrypted objects encrypted, with a key that the API server has. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { sealWith, useTestKeys } from "../../test/support/encryption.ts";

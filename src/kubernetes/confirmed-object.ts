@@ -2,9 +2,11 @@
  * Determines a key's Kubernetes resource and namespace from its stored object. The key's path alone does not identify
  * the resource name that kubectl uses.
  */
-import { decodeValue, isKubernetesObject } from "./decode.ts";
+import { rawBytes } from "../base/text/raw-text.ts";
+import { isKubernetesObject } from "./decode.ts";
 import { textAt } from "./document.ts";
 import { pluralOf } from "./resource-types.ts";
+import { decodeStored } from "./stored-value.ts";
 
 export interface ConfirmedObject {
   /** The resource name as kubectl accepts it: `nodes`, `deployments.apps`, `certificates.cert-manager.io`. */
@@ -19,7 +21,7 @@ const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/;
 
 /** Returns undefined unless the value is a readable Kubernetes object whose namespace and name match the key. */
 export function confirmedObject(key: string, value: Uint8Array): ConfirmedObject | undefined {
-  const { object } = decodeValue(value);
+  const { object } = decodeStored({ key: rawBytes(key), value });
   if (!isKubernetesObject(object)) return undefined;
   const namespace = textAt(object, "metadata", "namespace") || undefined;
   const path = `${namespace === undefined ? "" : `/${namespace}`}/${textAt(object, "metadata", "name")}`;

@@ -19,7 +19,7 @@ export function currentKeyring(): Keyring {
   return keyring;
 }
 
-/** Returns the decrypted value, or the value itself if it is not encrypted or no key opens it. Never store the result. */
+/** Returns the decrypted value, or the value itself if no key opens it. Never store the result. */
 export function plainBytes(stored: StoredValue): Uint8Array {
   return keyring.open(stored)?.plain ?? stored.value;
 }

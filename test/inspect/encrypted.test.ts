@@ -5,7 +5,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { encryptionConfig, sealWith } from "../support/encryption.ts";
+import { readContents } from "../../src/doctor/resource-contents.ts";
+import { encryptionConfig, sealWith, useTestKeys } from "../support/encryption.ts";
 import { compressed, jsonValue } from "../support/kubernetes-values.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
@@ -60,6 +61,13 @@ test("an export keeps the ciphertext, and masks the contents in its comments", a
   assert.match(exported, /# +password: •+\n.*# +name: db/s);
   assert.doesNotMatch(exported, /second/);
   assert.match(await etcdctl(`import ${write("export.yaml", exported)}`), /1 unchanged/);
+});
+
+test("doctor reads the kinds of encrypted objects", async (t) => {
+  await useTestKeys(t, ["secretbox/new"]);
+  const { groups, unreadable } = await readContents(client, "/registry/secrets/");
+  assert.deepEqual([groups[0]!.object?.resource, unreadable], ["secrets", undefined]);
+  assert.match(await etcdctl(`doctor --encryption-provider-config=${write("empty", "")}`, 1), /kind is not/);
 });
 
 test("a file from Windows works, and one that cannot be used is an error", async () => {

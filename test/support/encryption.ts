@@ -12,7 +12,7 @@ export function secretOf(label: string): string {
   return createHash("sha256").update(label).digest("base64");
 }
 
-/** A label is `identity`, or a provider and a key's name: `aesgcm/key1`. A third part gives that name another secret. */
+/** A label is `identity`, or a provider and a key's name: `aesgcm/key1`. A third part changes the secret. */
 export function encryptionConfig(labels: readonly string[], resources: readonly string[] = ["*.*"]): Document {
   const providers = labels.map((label): Document => {
     const [provider = "", name] = label.split("/");

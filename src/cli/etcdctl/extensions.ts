@@ -113,6 +113,7 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
           default: "false",
           usage: "Also report what stands in the way of switching this cluster to etcd-ts, and the next steps",
         },
+        ENCRYPTION_CONFIG,
         {
           name: "skip-hashes",
           kind: "bool",

@@ -186,8 +186,8 @@ function placeOf({ path }: Lifetime): string {
 }
 
 /**
- * Any kind can be an owner, but these hardly ever are. Suspecting them would refuse a plan whenever a Secret was deleted
- * nearby.
+ * Any kind can be an owner, but these hardly ever are. Suspecting them would refuse a plan whenever a Secret was
+ * deleted nearby.
  */
 function mayOwnHidden({ path, isTransient }: Lifetime): boolean {
   return path !== undefined && !isTransient && ![NAMESPACES, "persistentvolumes", "secrets"].includes(path.resource);

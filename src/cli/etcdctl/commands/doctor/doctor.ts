@@ -15,6 +15,7 @@ import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
 import { badArgs } from "../../connection/session.ts";
+import { loadEncryptionKeys } from "../inspect/encryption-keys.ts";
 import { surveyBackup } from "./archive-age.ts";
 
 const EXIT_CODES = { warning: ExitCode.ServerError, critical: ExitCode.ClusterNotHealthy };
@@ -30,6 +31,7 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   const backupUrl = absoluteArchiveUrl(flags.text("backup-url"));
   const parsed = backupUrl === "" ? undefined : parseArchiveUrl(backupUrl);
   if (parsed?.ok === false) throw badArgs(`invalid --backup-url: ${parsed.reason}`);
+  await loadEncryptionKeys(flags);
   const surveyor = new Surveyor(await clientOptions(invocation));
   const { survey, setups } = await withClosing(surveyor, async () => {
     const survey = await surveyor.survey({ skipHashes: flags.bool("skip-hashes") });
