@@ -216,8 +216,8 @@ function checkVolumes(
 }
 
 /**
- * A Pod or the default ServiceAccount is restored after all if a Secret or claim belongs to it, because Kubernetes would
- * delete those.
+ * A Pod or the default ServiceAccount is restored after all if a Secret or claim belongs to it, because Kubernetes
+ * would delete those.
  */
 function omissionsOf(
   objects: readonly StoredObject[],
@@ -241,7 +241,7 @@ function unrewritableOf(created: readonly StoredObject[]): StoredObject[] {
   );
 }
 
-/** Tokens name a ServiceAccount's UID, and a volume its claim's. They keep it if the garbage collector has no use for it. */
+/** Tokens name a ServiceAccount's UID, and a volume its claim's. They keep it unless they are owners. */
 function isKnownByUid({ path }: StoredObject): boolean {
   return path?.resource === "serviceaccounts" || path?.resource === "persistentvolumeclaims";
 }

@@ -9,7 +9,7 @@ import { NAMESPACES } from "./timeline.ts";
 import { uidsIn } from "./uids.ts";
 
 export interface Survivors {
-  /** The contents of a marked Namespace or definition, and the dependents of a marked or deleted owner, transitively. */
+  /** The contents of a marked Namespace or definition, and the direct and indirect dependents of the subjects. */
   readonly endangered: readonly StoredObject[];
   /** The objects that name a deleted or marked object by its UID, each with those UIDs. */
   readonly referrers: ReadonlyMap<StoredObject, readonly string[]>;

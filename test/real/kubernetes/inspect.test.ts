@@ -89,6 +89,7 @@ testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }
   await t.test("a deleted and compacted namespace returns from the backup", () => undeleteNamespace(setup));
   await t.test("the deletion of a namespace and of a volume is cancelled", () => cancelDeletions(setup));
   await t.test("unsafe cases are refused, and kubectl takes the export", () => refuseAndExport(setup));
+  await t.test("an export above 256 KiB applies as its warning says", () => exportLarge(setup));
   await t.test("kinds and labels select what kubectl does", () => selectLikeKubectl(setup));
 });
 
@@ -234,4 +235,27 @@ async function refuseAndExport({ plane, client, etcdctl }: Setup): Promise<void>
   plane.must(["apply", "-f", "-"], etcdctl("undelete --namespace shop -w yaml", 1));
   await untilWebPod(plane);
   assert.equal(plane.must(settings), before);
+}
+
+async function exportLarge({ plane, etcdctl }: Setup): Promise<void> {
+  const manifests = [
+    "kind: Namespace, metadata: {name: large}",
+    `kind: ConfigMap, metadata: {name: board, namespace: large}, data: {a: ${"x".repeat(300_000)}}`,
+    `kind: PersistentVolume, metadata: {name: kept}, spec: {storageClassName: kept, accessModes: [ReadWriteOnce],
+      capacity: {storage: 1Gi}, hostPath: {path: /kept}}`,
+    `kind: PersistentVolumeClaim, metadata: {name: data, namespace: large},
+      spec: {storageClassName: kept, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`,
+  ];
+  const untilBound = (): Promise<string> =>
+    plane.until("the claim is bound", ["get", "-n", "large", "pvc/data"], (text) => text.includes("Bound"));
+  plane.must(["create", "-f", "-"], manifests.map((fields) => `---\n{apiVersion: v1, ${fields}}\n`).join(""));
+  await untilBound();
+  plane.must(["delete", "-n", "large", "configmap/board", "pvc/data"]);
+  await plane.until("the volume is released", ["get", "pv/kept"], (text) => text.includes("Released"));
+  const revision =
+    JSON.parse(etcdctl("history /registry/configmaps/large/board --limit 1 -w json")).kv.mod_revision - 1;
+  const exported = etcdctl(`undelete --namespace large --rev ${revision} -w yaml`);
+  plane.must(["apply", "--server-side", "--force-conflicts", "-f", "-"], exported);
+  await untilBound();
+  assert.equal(plane.must(["get", "-n", "large", "configmap/board", "-o", "jsonpath={.data.a}"]).length, 300_000);
 }
