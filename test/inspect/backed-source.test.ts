@@ -206,3 +206,14 @@ test("a revision that was compacted before its upload is waited for", async () =
   );
   assert.equal(utf8Text(entry!.value), "4");
 });
+
+test("after a restore that keeps the revision, the backup history with the discarded changes is named", async () => {
+  const earlier = (await findOwnBackup(client))!.history;
+  await closers.at(-1)!();
+  const flags = ["--member=a", `--data-dir=${folder}/data`, `--to-revision=${written}`, "--bump-revision=0"];
+  assert.equal((await etcdutl("backup", "restore", url, ...flags)).code, 0);
+  const { client: again } = await start();
+  const source = new BackedSource(new ClusterSource(again), { environment, findBackup: () => findOwnBackup(again) });
+  const limit = await withClosing(source, () => source.otherHistories());
+  assert.match(limit!.hint, new RegExp(`--from and --history: .*${earlier}`));
+});

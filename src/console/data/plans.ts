@@ -116,7 +116,13 @@ export class Plans {
         const { restored } = await applyUndelete(client, fresh);
         return { written: restored + fresh.volumes.filter(({ value }) => value !== undefined).length };
       };
-      const limit = shown.outcome === "compacted" ? await historyLimit(source) : undefined;
+      const isUnknown = shown.outcome === "nothing" && shown.existing === 0 && options.revision === undefined;
+      const limit =
+        shown.outcome === "compacted"
+          ? await historyLimit(source)
+          : isUnknown
+            ? await source.otherHistories?.()
+            : undefined;
       const warnings = [...source.warnings, ...shown.warnings];
       return { ...previewOf(shown), warnings, limit, id: this.#plans.add({ listed: [], apply }) };
     });

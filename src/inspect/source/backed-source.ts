@@ -129,6 +129,10 @@ export class BackedSource implements Source {
     return older && { ...older, message: `${limit.message}, and ${older.message}`, backupUrl };
   }
 
+  async otherHistories(): Promise<HistoryLimit | undefined> {
+    return (await this.#find()).backup?.otherHistories();
+  }
+
   async close(): Promise<void> {
     await (await this.#lookup)?.backup?.close();
   }

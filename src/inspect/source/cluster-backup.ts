@@ -18,7 +18,7 @@ import type { ClusterSource } from "./cluster-source.ts";
 import { retentionOf } from "./history-limit.ts";
 import { ALL_KEYS } from "./key-span.ts";
 import type { Discarded, HistoryLimit, Retention, Source } from "./source.ts";
-import { ancestorsOf, discardedIn, timelineOf } from "./timeline.ts";
+import { ancestorsOf, discardedIn, historiesBeside, timelineOf } from "./timeline.ts";
 
 export interface ClusterBackupOptions
   extends Pick<ArchiveOptions, "identityFiles" | "onProgress" | "onReplay" | "onWarning"> {
@@ -95,8 +95,7 @@ export class ClusterBackup {
     const isUnbroken = kind === "log" && first.revision <= reached && startIndex <= first.index;
     if (isUnbroken || reached === end.revision) return reached;
     if (kind === "log") {
-      this.#catalog ??= listArchive(this.#parts.archive, this.#parts.options.onReplay);
-      const stretch = timelineOf(await this.#catalog, id, reached).at(-1);
+      const stretch = timelineOf(await this.#listed(), id, reached).at(-1);
       // A restore raises the revision, so the one before the restored cluster's first never existed.
       if (stretch !== undefined && (stretch.to === reached || stretch.history.id !== id)) return stretch.to;
     }
@@ -159,10 +158,25 @@ export class ClusterBackup {
     return archiveLimit(await listArchive(archive), { id: this.#own.id, revision: reached, url: options.url });
   }
 
+  async otherHistories(): Promise<HistoryLimit | undefined> {
+    const { url } = this.#parts.options;
+    const ids = historiesBeside(await this.#listed(), this.#own.id).map(({ id }) => id);
+    if (ids.length === 0) return undefined;
+    return {
+      message: `the backup at ${url} has changes in other backup histories, which were not searched`,
+      hint: `choose one with --from and --history: ${ids.join(", ")}`,
+    };
+  }
+
   async close(): Promise<void> {
     this.#parts.archive.close();
     for (const opened of await Promise.allSettled(this.#sources.map(({ source }) => source)))
       if (opened.status === "fulfilled") await opened.value.close();
+  }
+
+  #listed(): Promise<Catalog> {
+    this.#catalog ??= listArchive(this.#parts.archive, this.#parts.options.onReplay);
+    return this.#catalog;
   }
 
   /** All calls share one wait, so that a backup that has stopped delays the command once. */

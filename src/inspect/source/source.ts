@@ -127,5 +127,10 @@ export interface Source {
   discarded?(): Promise<readonly Discarded[]>;
   /** Implemented by sources whose history does not end at a compaction. Call it through `historyLimit()`. */
   historyLimit?(): Promise<HistoryLimit | undefined>;
+  /**
+   * Names the changes in a cluster's backup that its own history cannot reach, even if that is complete. A restore that
+   * keeps the revision leaves such changes behind.
+   */
+  otherHistories?(): Promise<HistoryLimit | undefined>;
   close(): Promise<void>;
 }

@@ -29,7 +29,7 @@ export async function backupTimes(scenario: Scenario): Promise<void> {
   const member = await start();
   const client = new EtcdClient({ endpoints: member.endpoint });
   defer(() => client.close());
-  /** Returns the end of a second at which the key had the value, and which is not the archive's first or last moment. */
+  /** Returns the end of a second at which the key had the value, and which is inside the archive's period. */
   const timeWith = async (value: string): Promise<number> => {
     const write = async (text: string) => untilArchived(log, (await client.put("key", text)).header.revision);
     await write(value);

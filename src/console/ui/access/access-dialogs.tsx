@@ -96,7 +96,7 @@ export function AuthDialog(props: Closable<{ isEnabled: boolean }>): VNode {
   );
 }
 
-/** Returns a password, its two input fields, and whether either has text. The password is empty until both fields match. */
+/** Returns a password, which is empty until its two input fields match, those fields, and whether either has text. */
 function usePassword(): [password: string, fields: VNode, isDirty: boolean] {
   const [password, setPassword] = useState("");
   const [repeated, setRepeated] = useState("");

@@ -88,11 +88,12 @@ async function makePlan(inspection: Inspection, flags: FlagSet, selection: Selec
   const isPlainKey = "key" in selection && parseObjectKey(rawText(selection.key), rootsFlag(flags)) === undefined;
   if (plan.existing > 0 && (isPlainKey || limit === undefined)) return { ...plan, outcome: "nothing" };
   const needsPrefix = "key" in selection && (await isKeyPrefix(source, selection.key));
-  const older = terminalText(limit?.hint ?? `check the selection, or ${OLDER_STATE_HINT}`);
+  const unseen = limit ?? (revision === undefined ? await source.otherHistories?.() : undefined);
+  const older = terminalText(unseen?.hint ?? `check the selection, or ${OLDER_STATE_HINT}`);
   const where = revision === undefined ? "" : ` at revision ${revision}`;
   throw new CommandExit(
     ExitCode.Error,
-    `found nothing to undelete for ${selectionText(selection) || "any key"}${where}${limit ? `: ${terminalText(limit.message)}` : ""}`,
+    `found nothing to undelete for ${selectionText(selection) || "any key"}${where}${unseen ? `: ${terminalText(unseen.message)}` : ""}`,
     needsPrefix ? `${ADD_PREFIX_HINT} For this key alone, ${older}` : older,
   );
 }
