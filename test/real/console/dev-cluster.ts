@@ -164,7 +164,8 @@ async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): P
   await ui.labelled("Selected moment").getByRole("button", { name: "Undelete" }).click();
   await ui.labelled("Prefix to restore").fill("/registry/secrets/shop/");
   await ui.button("Restore 4 keys").click();
-  await ui.sees("No key was removed");
+  // The restored objects have new UIDs.
+  await ui.sees("0 removed4 changed");
 }
 
 async function revertFromBackup(ui: ConsolePage, { url, printed }: ConsoleProcess): Promise<void> {
