@@ -176,7 +176,7 @@ async function undeleteNamespace({ plane, client, url, keys, etcdctl }: Setup): 
   await untilArchived(url, revision);
   assert.match(etcdctl("undelete --namespace shop --yes", 1), /refuse +\S+token: it is encrypted/);
   const output = etcdctl(`undelete --namespace shop ${keys} --yes`);
-  assert.match(output, /skip +\/registry\/events\/.*skip +\/registry\/pods\/.*in 1 transaction/s);
+  assert.match(output, /skip +\d+ Event\(s\) and \d+ Pod\(s\).*in 1 transaction/s);
   await untilWebPod(plane);
   assert.equal(plane.must(read), before);
   // The API server checks a Job's selector against its UID.
