@@ -9,6 +9,8 @@ export interface Deletion {
   target(id: string): string[];
   /** Matches `kind/name` of the objects that the deletion removes, directly or through a controller. */
   readonly taken: RegExp;
+  /** Matches the objects that a finalizer keeps in Terminating. The undelete then cancels the deletion. */
+  readonly held?: RegExp;
   /** The arguments of `etcdctl undelete`. */
   selection(id: string): string[];
   /** What the user selects on the console's Keys page. */
@@ -167,5 +169,27 @@ export const DELETIONS: readonly Deletion[] = [
     taken: /^ConfigMap\//,
     selection: (id) => ["--namespace", id, "--kind", "configmap"],
     keys: (id) => ({ prefix: `/registry/configmaps/${id}/` }),
+  },
+  {
+    name: "a namespace that is still terminating",
+    async create(plane, id) {
+      await createDatabase(plane, id);
+      const metadata = { name: "held", namespace: id, finalizers: ["example.com/hold"] };
+      createObjects(plane, { apiVersion: "v1", kind: "ConfigMap", metadata });
+    },
+    target: (id) => ["namespace", id],
+    taken: /^(?!CustomResourceDefinition\/|PersistentVolume\/|Namespace\/|ConfigMap\/held$)/,
+    held: /^Namespace\/|^ConfigMap\/held$/,
+    selection: (id) => ["--namespace", id],
+    keys: (id) => ({ key: `/registry/namespaces/${id}` }),
+  },
+  {
+    name: "a bound volume that is still terminating",
+    create: createDatabase,
+    target: (id) => ["persistentvolume", id],
+    taken: /^$/,
+    held: /^PersistentVolume\//,
+    selection: (id) => ["--kind", "pv", "--name", id],
+    keys: (id) => ({ key: `/registry/persistentvolumes/${id}` }),
   },
 ];

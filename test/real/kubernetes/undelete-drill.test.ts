@@ -1,18 +1,23 @@
 /**
- * What was deleted under a real API server and its controllers comes back whole: each kind of deletion (deletions.ts),
- * from history and from the backup, through the command, the export and the console. All share one control plane.
+ * What was deleted under a real API server and its controllers comes back whole, and stays through ordinary work: each
+ * kind of deletion (deletions.ts), from history and from the backup, through the command, the export and the console.
+ * Half of the rounds run with encryption at rest. The rounds of each half share one control plane.
  */
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { findOwnBackup } from "../../../src/doctor/own-backup.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
 import { callConsole, spawnConsole } from "../../support/console-process.ts";
+import { encryptionConfig } from "../../support/encryption.ts";
 import { poller } from "../../support/until.ts";
 import { OUR_ETCD, type RunResult, repository, run, startMember, temporaryFolder } from "../reference.ts";
-import { ControlPlane, testEachKubernetes } from "./control-plane.ts";
+import { ControlPlane, type KubernetesVersion, testEachKubernetes } from "./control-plane.ts";
 import { createContainers, createObjects, DELETIONS, type Deletion, definitionOf } from "./deletions.ts";
+import { workIn } from "./ordinary-work.ts";
 
 const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 const NAMESPACED = "configmaps,secrets,persistentvolumeclaims,services,deployments,replicasets,statefulsets,pods";
@@ -21,6 +26,8 @@ const until = poller({ limitMs: 180_000, intervalMs: 300 });
 interface Setup {
   readonly plane: ControlPlane;
   readonly endpoint: string;
+  /** The flag that gives the API server and etcdctl the encryption keys, if there are any. */
+  readonly keys: readonly string[];
 }
 
 /** Each way undoes a deletion, and returns what it showed the user. */
@@ -41,8 +48,8 @@ const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Pro
     return stderr;
   },
   // Each round starts a console. kubectl blocks this process, which could miss that an idle connection was closed.
-  async console({ endpoint }, deletion, id) {
-    const page = await spawnConsole([...etcdctl(endpoint), "console", "--allow-writes"]);
+  async console({ endpoint, keys }, deletion, id) {
+    const page = await spawnConsole([...etcdctl(endpoint), "console", "--allow-writes", ...keys]);
     try {
       const plan = await callConsole(page.url, "undeletePlan", deletion.keys(id));
       assert.deepEqual([plan.outcome, plan.refused], ["found", 0], JSON.stringify(plan));
@@ -54,14 +61,34 @@ const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Pro
   },
 };
 
-const ROUNDS = ["history", "backup"].flatMap((source) =>
-  Object.keys(WAYS).flatMap((way) =>
-    DELETIONS.map((deletion, i) => ({ source, way, deletion, id: `${source}-${way}-${i}` })),
-  ),
-);
+/** Each deletion is undone in each way from one source with encryption, and from the other one without. */
+function roundsOf(isEncrypted: boolean) {
+  return Object.keys(WAYS).flatMap((way, i) =>
+    DELETIONS.flatMap((deletion, k) => {
+      const source = (i + k + Number(isEncrypted)) % 2 === 0 ? "history" : "backup";
+      // An export cannot cancel a deletion.
+      const isPossible = deletion.held === undefined || way !== "export";
+      return isPossible ? { source, way, deletion, id: `${source}-${way}-${k}` } : [];
+    }),
+  );
+}
 
-testEachKubernetes("what was deleted comes back whole", { timeout: 3_600_000 }, async (version, t) => {
+for (const isEncrypted of [false, true])
+  testEachKubernetes(
+    `what was deleted stays back${isEncrypted ? ", encrypted" : ""}`,
+    { timeout: 3_600_000 },
+    (version, t) => drill(t, { version, isEncrypted }),
+  );
+
+async function drill(
+  t: TestContext,
+  { version, isEncrypted }: { version: KubernetesVersion; isEncrypted: boolean },
+): Promise<void> {
+  const rounds = roundsOf(isEncrypted).filter(({ id }) => id.includes(process.env.ROUND ?? ""));
   const folder = temporaryFolder("undelete");
+  const keyFile = join(folder.path, "keys.json");
+  writeFileSync(keyFile, JSON.stringify(encryptionConfig(["aescbc/key1", "identity"])));
+  const keys = isEncrypted ? [`--encryption-provider-config=${keyFile}`] : [];
   const url = `file://${folder.path}/backup`;
   const member = await startMember({
     command: OUR_ETCD,
@@ -79,33 +106,36 @@ testEachKubernetes("what was deleted comes back whole", { timeout: 3_600_000 }, 
     folder: join(folder.path, "plane"),
     etcdServers: [`http://${endpoint}`],
     // Only the test compacts.
-    args: ["--etcd-compaction-interval=0"],
+    args: ["--etcd-compaction-interval=0", ...keys],
     controllerArgs: ["--pvclaimbinder-sync-period=1s"],
     withoutLeaderElection: true,
   });
   stops.push(() => plane.close());
   createContainers(
     plane,
-    ROUNDS.map(({ id }) => id),
+    rounds.map(({ id }) => id),
   );
   await untilArchived(url, 1);
   await until("the member names its backup", async () => (await findOwnBackup(client)) !== undefined);
 
-  for (const { source, way, deletion, id } of ROUNDS) {
+  for (const { source, way, deletion, id } of rounds) {
     await t.test(
       `${deletion.name}, from ${source === "history" ? source : "the backup"}, through the ${way}`,
       async () => {
         await deletion.create(plane, id);
         await untilCollected(plane, id);
-        const keepsUids = way !== "export";
-        const read = (): State => stateOf(plane, id, keepsUids);
+        const read = (): State => stateOf(plane, id, way === "export");
         const before = read();
         const isTaken = (name: string): boolean => deletion.taken.test(name);
-        assert.ok(Object.keys(before).filter(isTaken).length >= 5, Object.keys(before).join());
+        const held = Object.keys(before).filter((name) => deletion.held?.test(name));
+        const takenCount = Object.keys(before).filter(isTaken).length;
+        assert.ok(takenCount >= 5 || held.length > 0, Object.keys(before).join());
+        const isDone = (state: State): boolean =>
+          !Object.keys(state).some(isTaken) && held.every((name) => state[name]?.deletionTimestamp !== undefined);
         plane.must(["delete", "--wait=false", ...deletion.target(id)]);
         await until(
-          "the deletion is complete",
-          () => !Object.keys(read()).some(isTaken),
+          "the deletion has got as far as it can",
+          () => isDone(read()),
           () => Object.keys(read()).join(),
         );
         if (source === "backup") {
@@ -113,23 +143,28 @@ testEachKubernetes("what was deleted comes back whole", { timeout: 3_600_000 }, 
           await client.compact(revision, { physical: true });
           await untilArchived(url, revision);
         }
-        const told = await WAYS[way]!({ plane, endpoint }, deletion, id);
-        assert.equal(told.includes(`is read from the backup at ${url}`), source === "backup", told);
-        await untilCollected(plane, id);
-        let after = before;
-        await until("the objects are back", () => isDeepStrictEqual((after = read()), before)).catch(() => {});
-        assert.deepEqual(after, before, told);
+        const told = await WAYS[way]!({ plane, endpoint, keys }, deletion, id);
+        if (takenCount > 0) assert.equal(told.includes(`is read from the backup at ${url}`), source === "backup", told);
+        const requireBack = async (when: string): Promise<void> => {
+          await untilCollected(plane, id);
+          let after = before;
+          await until("the objects are back", () => isDeepStrictEqual((after = read()), before)).catch(() => {});
+          assert.deepEqual({ when, ...after }, { when, ...before });
+        };
+        await requireBack(`after the undelete: ${told}`);
+        await workIn(plane, id);
+        await requireBack("after further work");
       },
     );
   }
-});
+}
 
 function etcdctl(endpoint: string): string[] {
   return [ETCDCTL, `--endpoints=${endpoint}`, "--dial-timeout=20s", "--command-timeout=60s"];
 }
 
-function undelete({ endpoint }: Setup, args: readonly string[]): RunResult {
-  const result = run([process.execPath, ...etcdctl(endpoint), "undelete", ...args]);
+function undelete({ endpoint, keys }: Setup, args: readonly string[]): RunResult {
+  const result = run([process.execPath, ...etcdctl(endpoint), "undelete", ...args, ...keys]);
   assert.equal(result.code, 0, result.stdout + result.stderr);
   return result;
 }
@@ -145,10 +180,10 @@ async function untilCollected(plane: ControlPlane, id: string): Promise<void> {
   await plane.until("the orphan is collected", ["get", "secret", id, "--ignore-not-found"], (text) => text === "");
 }
 
-type State = Record<string, unknown>;
+type State = Record<string, Record<string, unknown>>;
 
 /** What kubectl lists of a round's objects, by `kind/name`, without what a controller or the API server makes anew. */
-function stateOf(plane: ControlPlane, id: string, keepsUids: boolean): State {
+function stateOf(plane: ControlPlane, id: string, isExported: boolean): State {
   const list = (...args: string[]): any[] => {
     const text = plane.must(["get", ...args, "--ignore-not-found", "-o", "json"]);
     const found = text === "" ? { items: [] } : JSON.parse(text);
@@ -162,23 +197,23 @@ function stateOf(plane: ControlPlane, id: string, keepsUids: boolean): State {
     ...(custom.code === 0 ? JSON.parse(custom.stdout).items : []),
   ];
   const state: State = {};
+  // UIDs change, so a reference is compared by the object that it leads to.
+  const named = (uid: string): string | undefined =>
+    objects.find(({ metadata }) => metadata.uid === uid)?.metadata.name;
   for (const { kind, metadata, spec, data, status } of objects) {
-    const { name, uid, labels, deletionTimestamp, ownerReferences = [] } = metadata;
+    const { name, labels, deletionTimestamp, ownerReferences = [] } = metadata;
     if (name === "kube-root-ca.crt") continue;
     if (kind === "Pod") {
       state[`Pod/${metadata.generateName}`] = { labels, deletionTimestamp };
       continue;
     }
     if (kind === "PersistentVolume")
-      spec.claimRef = { ...spec.claimRef, resourceVersion: undefined, ...(!keepsUids && { uid: undefined }) };
-    // The export cannot refer to the new UID of a custom resource. A Deployment adopts its ReplicaSet.
-    // Nor does a ReplicaSet keep its UID: its Deployment is written first, and may create it again.
-    const isSame = keepsUids && kind !== "ReplicaSet";
-    const owners = keepsUids
-      ? ownerReferences
-      : ownerReferences.filter((each: any) => each.kind !== "Db").map((each: any) => each.name);
+      spec.claimRef = { ...spec.claimRef, resourceVersion: undefined, uid: named(spec.claimRef?.uid) };
+    // The export cannot refer to the new UID of a custom resource.
+    const owners = ownerReferences
+      .filter((each: any) => !isExported || each.kind !== "Db")
+      .map((each: any) => named(each.uid));
     state[`${kind}/${name}`] = {
-      uid: isSame && uid,
       labels,
       deletionTimestamp,
       owners,
