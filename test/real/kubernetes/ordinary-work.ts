@@ -46,7 +46,16 @@ export async function workIn(plane: ControlPlane, namespace: string): Promise<vo
   kubectl("set", "image", "deployment/main", "db=postgres:next");
   await untilPods(pods + 1);
   kubectl("set", "image", "deployment/main", "db=postgres");
-  await untilPods(pods);
+  const observed = [
+    "get",
+    "-n",
+    namespace,
+    "deployment/main",
+    "-o",
+    "jsonpath={.metadata.generation} {.status.observedGeneration}",
+  ];
+  await plane.until("the controller has seen the way back", observed, (text) => /^(\d+) \1$/.test(text));
   const unused = list("replicasets").filter(({ spec }) => spec.template.spec.containers[0].image !== "postgres");
   kubectl("delete", "replicaset", ...unused.map((each) => each.metadata.name));
+  await untilPods(pods);
 }
