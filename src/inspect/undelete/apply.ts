@@ -88,6 +88,9 @@ export async function applyUndelete(
       }
       await write(again);
     }
+    // Without the signal: an interruption between the rounds would leave objects with other UIDs.
+    for (const round of (await rematch?.wakeUps()) ?? [])
+      await new ItemWriter(client, { onWritten() {} }).write(round, new Map());
   } catch (error) {
     if (!(error instanceof EtcdError || error instanceof ConflictError)) throw error;
     const state = `${result.restored} of ${items.length} keys are confirmed written`;

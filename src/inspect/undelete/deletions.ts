@@ -36,7 +36,9 @@ export class Deletions {
     this.#byUid = Map.groupBy(lifetimes, ({ uid }) => uid);
     const claims = Map.groupBy(lifetimes, ({ volumeKey }) => volumeKey);
     for (const each of lifetimes) {
-      const holders = [...this.#holdersOf(each), ...(claims.get(each.key) ?? [])];
+      // Any other volume was deleted for reasons of its own.
+      const lostClaims = each.isReclaimed ? (claims.get(each.key) ?? []).filter(({ isMissing }) => isMissing) : [];
+      const holders = [...this.#holdersOf(each), ...lostClaims];
       for (const holder of holders) if (isCause(holder, each)) this.#link(holder, each);
     }
     this.#linkHiddenDependents(this.#group());

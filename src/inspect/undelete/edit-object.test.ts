@@ -5,6 +5,7 @@ import { compressed, message, protobufValue } from "../../../test/support/kubern
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { type Edit, editedValue } from "./edit-object.ts";
+import { withOwners } from "./released.ts";
 import { unbound, unmarked } from "./revival.ts";
 import { withUids } from "./uids.ts";
 
@@ -64,4 +65,15 @@ test("a claim in protobuf loses its binding", () => {
     message({ 1: "Bound", 2: "ReadWriteOnce", 3: message({ 1: "storage", 2: message({ 1: "1Gi" }) }) }),
   );
   assert.deepEqual(edited(bound, unbound), claim([], message({ 5: "fast" }), message({ 1: "Pending" })));
+});
+
+test("an object in protobuf gets a further owner", () => {
+  const owner = { apiVersion: "v1", kind: "Pod", name: "a", uid: "u", controller: true, blockOwnerDeletion: false };
+  const owned = (...owners: Buffer[]): Buffer => core("ConfigMap", message({ 1: message({ 1: "c", 13: owners }) }));
+  const added = message({ 1: "Pod", 3: "a", 4: "u", 5: "v1", 6: 1, 7: 0 });
+  for (const others of [[], [message({ 4: "other", 99: 1 })]])
+    assert.deepEqual(
+      edited(owned(...others), (object) => withOwners(object, [owner])),
+      owned(...others, added),
+    );
 });

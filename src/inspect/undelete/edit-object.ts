@@ -16,8 +16,8 @@ import { Reader } from "../../proto/reader.ts";
 import { putBytes, putUint32, sizeOfDelimited, sizeOfUint32 } from "../../proto/writer.ts";
 
 /**
- * Returns the changed object, or the same one. It may remove any field or list element, and set strings and lists of
- * strings.
+ * Returns the changed object, or the same one. It may remove any field or list element, append to a list, and set
+ * strings and booleans.
  */
 export type Edit = (object: Document) => Document;
 
@@ -59,7 +59,11 @@ function patched(type: string, message: Uint8Array, change: Change): Uint8Array 
       field.name === "" || field.isWrapped ? whole : valueAt(whole, field.name);
     const [before, after] = [part(change.before), part(change.after)];
     if (before === after) continue;
-    result = replaced(result, number, (old) => (after === undefined ? [] : encoded(field, old, { before, after })));
+    const isFlag = typeof after === "boolean";
+    result = replaced(result, number, (old) =>
+      after === undefined || isFlag ? [] : encoded(field, old, { before, after }),
+    );
+    if (isFlag) result = Buffer.concat([result, flagField(number, after)]);
   }
   return result;
 }
@@ -81,7 +85,7 @@ function encoded({ type, shape, isMessage }: Field, old: Uint8Array[], change: C
   const [before, after] = [listAt(change.before), listAt(change.after)];
   if (!isMessage) return after.map((each) => utf8(each as string));
   if (after.length < before.length) return old.filter((_, i) => after.includes(before[i]!));
-  return old.map((bytes, i) => one(bytes, { before: before[i], after: after[i] }));
+  return after.map((each, i) => one(old[i] ?? new Uint8Array(), { before: before[i], after: each }));
 }
 
 interface Split {
@@ -116,6 +120,12 @@ function replaced(message: Uint8Array, number: number, replace: (old: Uint8Array
     return field;
   });
   return Buffer.concat([...lower, ...fields, ...higher]);
+}
+
+function flagField(number: number, value: boolean): Uint8Array {
+  const field = Buffer.alloc(sizeOfUint32(number << 3) + 1, Number(value));
+  putUint32(field, field.length - 1, number << 3);
+  return field;
 }
 
 function tagOf(number: number): number {

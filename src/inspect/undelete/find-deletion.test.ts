@@ -14,7 +14,7 @@ function lifetime(key: string, start: number, rest: Partial<Lifetime> = {}): Lif
   return {
     ...{ key, path: parseObjectKey(key), createRevision: 2, start, end: start, uid: key, owners: [] },
     ...{ isObserved: true, isBack: false, isMissing: true, isEncrypted: false, isOrphan: false, isTransient: false },
-    ...{ isSelected: false, isExcluded: false, undecided: undefined, volumeKey: undefined },
+    ...{ isSelected: false, isExcluded: false, undecided: undefined, volumeKey: undefined, isReclaimed: false },
     ...rest,
   };
 }

@@ -5,6 +5,7 @@
 import type { Document } from "../../kubernetes/document.ts";
 import { manifestOf, needsServerSideApply, reboundVolume } from "./manifest.ts";
 import type { UndeletePlan } from "./plan.ts";
+import { unmarked } from "./revival.ts";
 import { ADMISSION_WARNING, ALLOCATION_WARNING, BEGUN_REASON, type PlanItem } from "./rules.ts";
 import type { StoredObject } from "./stored-object.ts";
 import { isContainer } from "./timeline.ts";
@@ -64,7 +65,8 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   const exported: Exported[] = [];
   // A live object that merely refers to a deleted one is left to its controller.
   for (const item of plan.items.filter(
-    ({ action, exists, edits }) => action === "refuse" || (action === "restore" && (!exists || edits)),
+    ({ action, exists, edits }) =>
+      action === "refuse" || (action === "restore" && (!exists || edits?.includes(unmarked))),
   )) {
     const reason = obstacleOf(item);
     if (reason === undefined) exported.push(item);

@@ -8,14 +8,16 @@ import { type Choice, isNamed } from "./choice.ts";
 import { missingOf } from "./members.ts";
 import { type PlannedWrites, planWrites } from "./plan-writes.ts";
 import { copyOf, readKeys, readObjects } from "./read-keys.ts";
+import { findReleased } from "./released.ts";
 import { omissionReason } from "./remade.ts";
 import { hasRestartedSince } from "./restart.ts";
 import { BEGUN_REASON, type PlanItem } from "./rules.ts";
 import type { Search, SearchOptions } from "./search.ts";
+import { stalledJobWarnings } from "./stalled.ts";
 import { type StoredObject, storedObject } from "./stored-object.ts";
 import { findSurvivors } from "./survivors.ts";
-import { isContainer, isIrreplaceable, type Lifetime } from "./timeline.ts";
-import { volumeKeyOf } from "./volumes.ts";
+import { isContainer, isIrreplaceable, type Lifetime, NAMESPACES } from "./timeline.ts";
+import { reclaimWarnings, volumeKeyOf } from "./volumes.ts";
 
 export { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "./read-keys.ts";
 
@@ -105,6 +107,10 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     false,
   );
 
+  // Where history lacks the deletion, a user may have removed the reference.
+  const owners = [...absent, ...marked].filter(({ key }) => members.get(key)?.isObserved);
+  const released = await findReleased(owners, { ...place, source, cluster, current, revision });
+
   // A garbage collector that has started since learns of a deleted owner from a dependent that is left.
   const absentUids = new Set(absent.map(({ uid }) => uid));
   const isCollecting = survivors.endangered.some(({ owners }) => owners.some(({ uid }) => absentUids.has(uid)));
@@ -117,6 +123,7 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     newClaims,
     successors,
     survivors,
+    released,
     losses,
     skipped,
     sourceDamage: source.damage,
@@ -138,6 +145,9 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
   for (const { object } of items) existing.delete(object.key);
   if (replaced.length > 0)
     warnings.push(`${replaced.length} object(s) were created again with other contents, such as ${replaced[0]}`);
+  if (marked.some(({ path }) => path?.resource === NAMESPACES))
+    warnings.push(...stalledJobWarnings(survivors.endangered));
+  warnings.push(...reclaimWarnings(planned.volumes.filter(({ claimKey }) => !exists(claimKey))));
   return {
     ...planned,
     items,

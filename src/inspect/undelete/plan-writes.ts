@@ -3,19 +3,21 @@
  * history, so apply.ts uses it again for what Kubernetes deletes during an undelete.
  */
 import { randomUUID } from "node:crypto";
+import { textAt } from "../../kubernetes/document.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import type { Edit } from "./edit-object.ts";
 import { readLiveState } from "./live-state.ts";
 import { readObjects } from "./read-keys.ts";
+import { type Released, withOwners } from "./released.ts";
 import { omissionReason } from "./remade.ts";
 import { unbound, unmarked, unstarted } from "./revival.ts";
 import { decide, type PlanItem } from "./rules.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type { Survivors } from "./survivors.ts";
 import { isContainer, isIrreplaceable } from "./timeline.ts";
-import type { Uids } from "./uids.ts";
+import { type Uids, withUids } from "./uids.ts";
 import {
   bindingOf,
   claimKeyOf,
@@ -53,6 +55,7 @@ export interface WriteRequest extends Place, Omit<ScanOptions, "revision"> {
   /** The UIDs of the deleted objects that exist again. */
   readonly successors: Uids;
   readonly survivors: Survivors;
+  readonly released: Released;
   /** The keys whose objects cannot come back, each with the reason. */
   readonly losses: ReadonlyMap<string, string>;
   readonly skipped: (key: string) => string | undefined;
@@ -112,6 +115,7 @@ export async function planWrites(request: WriteRequest): Promise<PlannedWrites> 
       each.owners.flatMap(({ uid, isAccount }) => (isAccount ? [] : uid)),
     ),
   );
+  for (const reference of [...request.released.values()].flat()) owners.add(textAt(reference, "uid"));
   const uids = new Map(request.successors);
   const items = decided.map((item): PlanItem => {
     const { action, object, newOwners = [] } = item;
@@ -133,6 +137,15 @@ export async function planWrites(request: WriteRequest): Promise<PlannedWrites> 
   });
 
   const known = new Set(decided.filter(({ action }) => action !== "skip").map(({ object }) => object.key));
+  const back = new Set(decided.filter(({ object }) => written.has(object.key)).map(({ object }) => object.uid));
+  for (const [object, lost] of request.released) {
+    const references = lost.filter((each) => back.has(textAt(each, "uid"))).map((each) => withUids(each, uids));
+    if (known.has(object.key) || references.length === 0) continue;
+    known.add(object.key);
+    const edits: Edit[] = [(old) => withOwners(old, references)];
+    const note = "it exists, and gets its owner back";
+    items.push({ action: "restore", object, hasTakenAllocation: false, exists: true, edits, note });
+  }
   for (const [object, named] of survivors.referrers) {
     // A volume's claimRef is changed only as volumes.ts decides.
     const changed = object.path!.resource === "persistentvolumes" ? object.owners.map(({ uid }) => uid) : named;

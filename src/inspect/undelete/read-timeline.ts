@@ -14,7 +14,7 @@ import { readKeys } from "./read-keys.ts";
 import { omissionReason } from "./remade.ts";
 import { storedObject } from "./stored-object.ts";
 import { isContainer, type Lifetime, mayHaveKind, type Period, type Timeline } from "./timeline.ts";
-import { volumeKeyOf } from "./volumes.ts";
+import { reclaimsStorage, volumeKeyOf } from "./volumes.ts";
 
 export type CurrentKeys = ReadonlyMap<string, Pick<Entry, "createRevision" | "modRevision">>;
 
@@ -32,9 +32,9 @@ export interface TimelineOptions extends Omit<ScanOptions, "revision"> {
   readonly isAllowed: (key: string, entry: Entry | undefined) => boolean | Undecided;
 }
 
-type Facts = Pick<
+type Facts = Omit<
   Lifetime,
-  "path" | "uid" | "isEncrypted" | "owners" | "volumeKey" | "isTransient" | "isSelected" | "isExcluded" | "undecided"
+  "key" | "createRevision" | "start" | "end" | "isObserved" | "isBack" | "isMissing" | "isOrphan"
 >;
 
 /** What has been seen of one lifetime. */
@@ -212,6 +212,7 @@ export class TimelineReader {
       ...(object?.isReadable ? structuredClone({ uid: object.uid, owners: object.owners }) : { uid: "", owners: [] }),
       isEncrypted: object?.unreadable === "encrypted",
       volumeKey: object && volumeKeyOf(object),
+      isReclaimed: object !== undefined && reclaimsStorage(object),
       isTransient: isEvent || (object !== undefined && omissionReason(object) !== undefined),
       isSelected: selected !== false,
       isExcluded: allowed === false,

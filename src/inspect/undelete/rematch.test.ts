@@ -177,3 +177,59 @@ test("a volume is refused if its storage goes with its claim, until that is unde
   await mark(VOLUME);
   assert.match(refusalsOf(await plan(VOLUME)), /storage went with the claim/);
 });
+
+test("workloads that were denied Pods are woken after a cancellation, and keep their UIDs", async () => {
+  const workload = (name: string, replicas: number): string => jsonValue(name, {}, { spec: { replicas } });
+  const values = {
+    "replicasets/shop/empty": workload("ReplicaSet/empty", 1),
+    "replicasets/shop/full": workload("ReplicaSet/full", 1),
+    "replicasets/shop/old": workload("ReplicaSet/old", 0),
+    "deployments/shop/web": workload("Deployment/web", 1),
+    "replicasets/other/empty": workload("ReplicaSet/other", 1),
+  };
+  await put({ ...values, "pods/shop/a": jsonValue("Pod/a", ownedBy("ReplicaSet/full")) });
+  await put({ "jobs/shop/a": jsonValue("Job/a") });
+  await mark(SHOP);
+  await compact();
+  const planned = await plan();
+  assert.match(planned.warnings.join(), /1 unfinished Job/);
+  await apply(planned);
+  const entries = await Promise.all(Object.keys(values).map((key) => client.get(`/registry/${key}`)));
+  assert.deepEqual(
+    entries.map((each) => each!.version),
+    [3, 1, 1, 2, 1],
+  );
+  assert.deepEqual(
+    entries.map((each) => each!.value),
+    Object.values(values),
+  );
+  const between = await client.get("/registry/replicasets/shop/empty", { revision: entries[0]!.modRevision - 1 });
+  assert.notEqual(JSON.parse(between!.value).metadata.uid, "ReplicaSet/empty");
+});
+
+for (const policy of ["Retain", "Delete"]) {
+  test(`cancelling a volume's deletion (${policy}) does not repeat an earlier undelete of its claim`, async () => {
+    await put({ ...OWNERS, ...STORAGE, [VOLUME]: STORAGE[VOLUME]!.replace("Delete", policy) });
+    await mark(SHOP);
+    await remove(DB, SET, CLAIM, SHOP);
+    const first = await plan();
+    assert.equal(/storage may be deleted already/.test(first.warnings.join()), policy === "Delete");
+    await apply(first);
+    await remove(SET);
+    await put({ "configmaps/shop/later": jsonValue("ConfigMap/later") });
+    await mark(VOLUME);
+    await apply(await plan(VOLUME));
+    assert.deepEqual(await states(VOLUME, SET), ["live", "gone"]);
+  });
+}
+
+test("a retained volume does not bring the namespace that went before it, but comes with that", async () => {
+  await put({ ...STORAGE, [VOLUME]: STORAGE[VOLUME]!.replace("Delete", "Retain") });
+  await mark(SHOP);
+  await remove(CLAIM, SHOP);
+  await put({ "configmaps/other/later": jsonValue("ConfigMap/later") });
+  await remove(VOLUME);
+  const keysOf = ({ items }: UndeletePlan): string[] => items.map(({ object }) => object.key.slice(10)).sort();
+  assert.deepEqual(keysOf(await plan(VOLUME)), [VOLUME]);
+  assert.deepEqual(keysOf(await plan()), [SHOP, CLAIM, VOLUME]);
+});

@@ -11,6 +11,7 @@ import { currentKeys } from "./read-timeline.ts";
 import { omissionReason } from "./remade.ts";
 import { unmarked } from "./revival.ts";
 import type { PlanItem } from "./rules.ts";
+import { wakeUpsOf } from "./stalled.ts";
 import { type StoredObject, storedObject } from "./stored-object.ts";
 import { findSurvivors } from "./survivors.ts";
 import { NAMESPACES } from "./timeline.ts";
@@ -53,6 +54,7 @@ export class Rematch {
       newClaims: new Map(),
       successors: new Map(),
       survivors: await findSurvivors(cluster, keys, { gone: absent, marked }, options),
+      released: new Map(),
       // A provisioner deletes a volume's storage first, and its object afterwards.
       losses: new Map(taken.filter(reclaimsStorage).map((each) => [each.key, "its storage has been deleted"])),
       skipped: () => undefined,
@@ -61,6 +63,17 @@ export class Rematch {
     });
     for (const { action, object } of planned.items) if (action === "refuse") this.#expected.delete(object.key);
     return planned;
+  }
+
+  /** Plans the writes that make the controllers in cancelled namespaces work again. */
+  async wakeUps(): Promise<PlanItem[][]> {
+    const [cluster, options] = [this.#cluster, this.#options];
+    const marked = [...this.#cancelled]
+      .flatMap((key) => this.#expected.get(key) ?? [])
+      .filter(({ path }) => path!.resource === NAMESPACES);
+    if (marked.length === 0) return [];
+    const keys = (await currentKeys(cluster, options.spans, options)).keys();
+    return wakeUpsOf((await findSurvivors(cluster, keys, { gone: [], marked }, options)).endangered);
   }
 
   /** At the end of its pass, the namespace controller removes its finalizer even from a Namespace that is active. */

@@ -75,7 +75,7 @@ export async function findSurvivors(
  * Objects refer to others in their own namespace, or to cluster-scoped ones. A Namespace or volume has its dependents
  * in no other namespace, which spares reading the whole cluster.
  */
-function keysNear(subjects: readonly Subject[], keys: Iterable<string>, roots: readonly string[]): string[] {
+export function keysNear(subjects: readonly Subject[], keys: Iterable<string>, roots: readonly string[]): string[] {
   const paths = subjects.map(({ path }) => path!);
   const cluster = new Set(paths.flatMap(({ root }) => rootsOfCluster(root)));
   const namespaces = new Set(paths.map((path) => (path.resource === NAMESPACES ? path.name : path.namespace)));

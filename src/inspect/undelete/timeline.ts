@@ -31,6 +31,8 @@ export interface Lifetime {
   readonly isOrphan: boolean;
   /** For a claim, the key of its volume. */
   readonly volumeKey: string | undefined;
+  /** True for a volume that Kubernetes deletes after its claim. */
+  readonly isReclaimed: boolean;
   /** True if it is never restored, as an Event, a leased key or a controller's Pod. */
   readonly isTransient: boolean;
   readonly isSelected: boolean;

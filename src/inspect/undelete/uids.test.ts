@@ -213,3 +213,20 @@ test("an undelete fails if Kubernetes deletes an unreadable object again", async
   await lose({ [SECRET]: KMS });
   await assert.rejects(applyUndelete(client, await plan(), { wait: () => remove(SECRET) }), /lost the race.*password/);
 });
+
+test("what the garbage collector released gets its owner back, unless it has another controller by now", async () => {
+  const [shared, adopted] = ["configmaps/shop/shared", "configmaps/shop/adopted"];
+  const [first] = ownedBy("ConfigMap/db").ownerReferences;
+  const second = { kind: "Secret", name: "b", uid: "Secret/b" };
+  const value = (name: string, ...ownerReferences: object[]): string => jsonValue(name, { ownerReferences });
+  await put({ [DB]: OWNERS[DB]!, [shared]: value("ConfigMap/shared", first!, second) });
+  await put({ [adopted]: value("ConfigMap/adopted", first!) });
+  await remove(DB);
+  await put({ [shared]: value("ConfigMap/shared", second) });
+  await put({ [adopted]: value("ConfigMap/adopted", { ...second, controller: true }) });
+  const planned = await plan(DB);
+  assert.deepEqual(manifestsOf(planned).failures, []);
+  await apply(planned);
+  assert.deepEqual((await read(shared)).metadata.ownerReferences, [second, { ...first, uid: await uidOf(DB) }]);
+  assert.equal((await read(adopted)).metadata.ownerReferences.length, 1);
+});

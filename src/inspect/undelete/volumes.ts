@@ -57,6 +57,16 @@ export function lostStorageReason(object: StoredObject): string | undefined {
     : undefined;
 }
 
+/** Nothing in etcd tells whether a provisioner is at work. Refusing the claim would only make the loss certain. */
+export function reclaimWarnings(unclaimed: readonly VolumeBinding[]): string[] {
+  return unclaimed
+    .filter(({ volume }) => reclaimsStorage(volume))
+    .map(
+      ({ volume }) =>
+        `${volume.key} has the reclaim policy Delete and has lost its claim, so its storage may be deleted already; check its data afterwards`,
+    );
+}
+
 /** Returns why taking the deletion mark off a volume would not save its storage. */
 export function doomedVolumeReason(volume: StoredObject, claim: StoredObject | undefined): string | undefined {
   const uid = reclaimsStorage(volume) ? textAt(specOf(volume), "claimRef", "uid") : "";

@@ -192,4 +192,19 @@ export const DELETIONS: readonly Deletion[] = [
     selection: (id) => ["--kind", "pv", "--name", id],
     keys: (id) => ({ key: `/registry/persistentvolumes/${id}` }),
   },
+  {
+    // Kubernetes deletes the Pods first. Their controllers stay, and are denied new ones.
+    name: "a namespace that waits for a Pod",
+    async create(plane, id) {
+      await createDatabase(plane, id);
+      const metadata = { generateName: "held", namespace: id, finalizers: ["example.com/hold"] };
+      const spec = { containers: [{ name: "a", image: "a" }] };
+      plane.must(["create", "-f", "-"], JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata, spec }));
+    },
+    target: (id) => ["namespace", id],
+    taken: /^Pod\/(?!held$)/,
+    held: /^Namespace\/|^Pod\/held$/,
+    selection: (id) => ["--namespace", id],
+    keys: (id) => ({ key: `/registry/namespaces/${id}` }),
+  },
 ];
