@@ -49,7 +49,7 @@ export function jsonValue(kindAndName: string, metadata: object = {}, rest: obje
   return JSON.stringify({ apiVersion: "v1", kind, metadata: { name, uid: kindAndName, ...metadata }, ...rest });
 }
 
-export function ownedBy(kindAndName: string): object {
+export function ownedBy(kindAndName: string): { ownerReferences: object[] } {
   const [kind, name] = kindAndName.split("/");
   return { ownerReferences: [{ kind, name, uid: kindAndName, controller: true }] };
 }

@@ -197,7 +197,7 @@ export const DELETIONS: readonly Deletion[] = [
     name: "a namespace that waits for a Pod",
     async create(plane, id) {
       await createDatabase(plane, id);
-      const metadata = { generateName: "held", namespace: id, finalizers: ["example.com/hold"] };
+      const metadata = { generateName: "held", namespace: id, labels: { held: "" }, finalizers: ["example.com/hold"] };
       const spec = { containers: [{ name: "a", image: "a" }] };
       plane.must(["create", "-f", "-"], JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata, spec }));
     },

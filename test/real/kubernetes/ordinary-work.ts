@@ -13,10 +13,10 @@ export async function workIn(plane: ControlPlane, namespace: string): Promise<vo
   const untilPods = (count: number): Promise<string> =>
     plane.until(
       `there are ${count} Pods`,
-      ["get", "-n", namespace, "pods", "-o", "name"],
+      ["get", "-n", namespace, "pods", "-l", "!held", "-o", "name"],
       (text) => text.split("\n").filter(Boolean).length === count,
     );
-  const pods = list("pods").length;
+  const pods = list("pods").filter((each) => each.metadata.labels?.held === undefined).length;
 
   // A second owner that goes away makes the garbage collector check all owners of its dependents.
   const metadata = { name: "second-owner", namespace };
@@ -34,7 +34,7 @@ export async function workIn(plane: ControlPlane, namespace: string): Promise<vo
   // A Pod that loses its label is released and replaced.
   kubectl("label", "pods", "-l", "app=main", "app=released", "--overwrite");
   await untilPods(pods + 1);
-  kubectl("delete", "pods", "--all", "--wait=false");
+  kubectl("delete", "pods", "-l", "!held", "--wait=false");
   await untilPods(pods);
 
   kubectl("scale", "deployment/main", "--replicas=2");
