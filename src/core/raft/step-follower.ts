@@ -110,12 +110,13 @@ function forwardToLeader(raft: RaftState, message: Message): void {
 }
 
 /**
- * True if the leader has another entry than one that this node has committed. That happens only if an operator has let
- * the others go on without writes that this node holds.
+ * True if the leader has another entry than one that this node has committed. That happens only if the others have gone
+ * on without writes that this node holds. A leader with a shorter log is answered, and then stops (replication.ts).
  * DIVERGES: etcd acknowledges its own entries as the leader's, and then stays behind without saying why (ADR 0061).
  */
-function contradictsCommitted(raft: RaftState, { index, logTerm, entries }: Message): boolean {
+function contradictsCommitted(raft: RaftState, { index, logTerm, entries, commit }: Message): boolean {
   const { log } = raft;
+  if (Math.max(commit, index + entries.length) < log.committed) return false;
   const committedCount = Math.min(entries.length, log.committed - index);
   const entry = committedCount > 0 ? entries[committedCount - 1] : undefined;
   const ownTerm = log.termOrZero(entry?.index ?? index);

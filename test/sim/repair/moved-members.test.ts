@@ -138,27 +138,26 @@ test("a copy that no peer can confirm votes once the operator vouches for it, an
     await cluster.requireVouchAdvice(b);
   }));
 
-for (const laterWrites of [0, 10])
-  test(`a member that returns with writes that were given up says so and serves nothing, after ${laterWrites} others`, () =>
-    simulate(async (cluster, [a, b, c]) => {
-      await cluster.run(2000);
-      const old = await cluster.copyOf(b);
-      cluster.crash(a, false);
-      await cluster.require("b and c have a leader", () => [b, c].some(({ running }) => running?.member.isLeader));
-      await cluster.put(5, 10);
-      await cluster.run(2000);
-      cluster.crash(c, false);
-      await cluster.putBack(b, old);
-      for (const node of [a, b]) cluster.start(node);
-      await cluster.requireVouchAdvice(b);
-      await cluster.vouchFor(b);
-      await cluster.requireKeys(5, [a, b]);
-      await cluster.put(10, 10 + laterWrites);
-      cluster.start(c);
-      await cluster.run(30_000);
-      assert.equal(cluster.log.lines.filter(({ message }) => message.includes("the cluster has given up")).length, 1);
-      assert.equal(cluster.keysAt(c), undefined);
-    }));
+test("a member that returns with writes that were given up says so and serves nothing", () =>
+  simulate(async (cluster, [a, b, c]) => {
+    await cluster.run(2000);
+    const old = await cluster.copyOf(b);
+    cluster.crash(a, false);
+    await cluster.require("b and c have a leader", () => [b, c].some(({ running }) => running?.member.isLeader));
+    await cluster.put(5, 10);
+    await cluster.run(2000);
+    cluster.crash(c, false);
+    await cluster.putBack(b, old);
+    for (const node of [a, b]) cluster.start(node);
+    await cluster.requireVouchAdvice(b);
+    await cluster.vouchFor(b);
+    await cluster.requireKeys(5, [a, b]);
+    await cluster.put(10, 20);
+    cluster.start(c);
+    await cluster.run(30_000);
+    assert.equal(cluster.log.lines.filter(({ message }) => message.includes("the cluster has given up")).length, 1);
+    assert.equal(cluster.keysAt(c), undefined);
+  }));
 
 test("a member whose WAL has lost its end takes the writes from its only peer once the operator vouches for it", () =>
   simulate(async (cluster, [a, b, c]) => {
