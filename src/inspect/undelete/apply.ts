@@ -88,9 +88,9 @@ export async function applyUndelete(
       }
       await write(again);
     }
-    // Without the signal: an interruption between the rounds would leave objects with other UIDs.
-    for (const round of (await rematch?.wakeUps()) ?? [])
-      await new ItemWriter(client, { onWritten() {} }).write(round, new Map());
+    const woken = await rematch?.wakeUps();
+    // Without the signal: an interruption would leave dependents with their owners' old UIDs.
+    if (woken) await new ItemWriter(client, { onWritten() {} }).write(woken.items, woken.uids);
   } catch (error) {
     if (!(error instanceof EtcdError || error instanceof ConflictError)) throw error;
     const state = `${result.restored} of ${items.length} keys are confirmed written`;

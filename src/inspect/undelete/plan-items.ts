@@ -13,7 +13,7 @@ import { omissionReason } from "./remade.ts";
 import { hasRestartedSince } from "./restart.ts";
 import { BEGUN_REASON, type PlanItem } from "./rules.ts";
 import type { Search, SearchOptions } from "./search.ts";
-import { stalledJobWarnings } from "./stalled.ts";
+import { stallWarnings } from "./stalled.ts";
 import { type StoredObject, storedObject } from "./stored-object.ts";
 import { findSurvivors } from "./survivors.ts";
 import { isContainer, isIrreplaceable, type Lifetime, NAMESPACES } from "./timeline.ts";
@@ -145,8 +145,7 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
   for (const { object } of items) existing.delete(object.key);
   if (replaced.length > 0)
     warnings.push(`${replaced.length} object(s) were created again with other contents, such as ${replaced[0]}`);
-  if (marked.some(({ path }) => path?.resource === NAMESPACES))
-    warnings.push(...stalledJobWarnings(survivors.endangered));
+  if (marked.some(({ path }) => path?.resource === NAMESPACES)) warnings.push(...stallWarnings(survivors.endangered));
   warnings.push(...reclaimWarnings(planned.volumes.filter(({ claimKey }) => !exists(claimKey))));
   return {
     ...planned,

@@ -178,34 +178,32 @@ test("a volume is refused if its storage goes with its claim, until that is unde
   assert.match(refusalsOf(await plan(VOLUME)), /storage went with the claim/);
 });
 
-test("workloads that were denied Pods are woken after a cancellation, and keep their UIDs", async () => {
-  const workload = (name: string, replicas: number): string => jsonValue(name, {}, { spec: { replicas } });
-  const values = {
-    "replicasets/shop/empty": workload("ReplicaSet/empty", 1),
-    "replicasets/shop/full": workload("ReplicaSet/full", 1),
-    "replicasets/shop/old": workload("ReplicaSet/old", 0),
-    "deployments/shop/web": workload("Deployment/web", 1),
-    "replicasets/other/empty": workload("ReplicaSet/other", 1),
-  };
-  await put({ ...values, "pods/shop/a": jsonValue("Pod/a", ownedBy("ReplicaSet/full")) });
-  await put({ "jobs/shop/a": jsonValue("Job/a") });
-  await mark(SHOP);
-  await compact();
-  const planned = await plan();
-  assert.match(planned.warnings.join(), /1 unfinished Job/);
-  await apply(planned);
-  const entries = await Promise.all(Object.keys(values).map((key) => client.get(`/registry/${key}`)));
-  assert.deepEqual(
-    entries.map((each) => each!.version),
-    [3, 1, 1, 2, 1],
-  );
-  assert.deepEqual(
-    entries.map((each) => each!.value),
-    Object.values(values),
-  );
-  const between = await client.get("/registry/replicasets/shop/empty", { revision: entries[0]!.modRevision - 1 });
-  assert.notEqual(JSON.parse(between!.value).metadata.uid, "ReplicaSet/empty");
-});
+for (const hasHidden of [false, true]) {
+  test(`workloads that were denied Pods are woken after a cancellation${hasHidden ? ", but keep their UIDs beside a hidden Secret" : ""}`, async () => {
+    const workload = (name: string, replicas: number): string => jsonValue(name, {}, { spec: { replicas } });
+    const values = {
+      "replicasets/shop/short": workload("ReplicaSet/short", 2),
+      "pods/shop/a": jsonValue("Pod/a", ownedBy("ReplicaSet/short")),
+      "replicasets/shop/full": workload("ReplicaSet/full", 1),
+      "pods/shop/b": jsonValue("Pod/b", ownedBy("ReplicaSet/full")),
+      "replicasets/shop/old": workload("ReplicaSet/old", 0),
+      "jobs/shop/a": jsonValue("Job/a"),
+      "replicasets/other/short": workload("ReplicaSet/other", 1),
+    };
+    await put({ ...values, ...(hasHidden && { "secrets/shop/a": "k8s:enc:kms:v2:a:hidden" }) });
+    await mark(SHOP);
+    await compact();
+    const planned = await plan();
+    assert.match(planned.warnings.join(), /unfinished Jobs/);
+    assert.equal(/workloads may get no new Pods/.test(planned.warnings.join()), hasHidden);
+    await apply(planned);
+    const versions = Object.keys(values).map(async (key) => (await client.get(`/registry/${key}`))!.version);
+    assert.deepEqual(await Promise.all(versions), [...(hasHidden ? [1, 1] : [2, 2]), 1, 1, 1, 2, 1]);
+    const { uid } = (await read("replicasets/shop/short")).metadata;
+    assert.equal(uid === "ReplicaSet/short", hasHidden);
+    assert.equal((await read("pods/shop/a")).metadata.ownerReferences[0].uid, uid);
+  });
+}
 
 for (const policy of ["Retain", "Delete"]) {
   test(`cancelling a volume's deletion (${policy}) does not repeat an earlier undelete of its claim`, async () => {

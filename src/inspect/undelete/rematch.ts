@@ -66,12 +66,12 @@ export class Rematch {
   }
 
   /** Plans the writes that make the controllers in cancelled namespaces work again. */
-  async wakeUps(): Promise<PlanItem[][]> {
+  async wakeUps(): Promise<Pick<PlannedWrites, "items" | "uids">> {
     const [cluster, options] = [this.#cluster, this.#options];
     const marked = [...this.#cancelled]
       .flatMap((key) => this.#expected.get(key) ?? [])
       .filter(({ path }) => path!.resource === NAMESPACES);
-    if (marked.length === 0) return [];
+    if (marked.length === 0) return wakeUpsOf([]);
     const keys = (await currentKeys(cluster, options.spans, options)).keys();
     return wakeUpsOf((await findSurvivors(cluster, keys, { gone: [], marked }, options)).endangered);
   }

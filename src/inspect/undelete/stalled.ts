@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import { valueAt } from "../../kubernetes/document.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { hasFinished } from "./manifest.ts";
-import { merged } from "./revival.ts";
+import type { PlannedWrites } from "./plan-writes.ts";
 import type { PlanItem } from "./rules.ts";
 import type { StoredObject } from "./stored-object.ts";
 
@@ -15,44 +15,39 @@ const WAITING: readonly string[] = ["replicasets", "replicationcontrollers", "da
 /** Their controllers try again when the object is written. */
 const IDLE: readonly string[] = ["deployments", "statefulsets", "cronjobs", "jobs", "services"];
 
-/**
- * Returns two rounds of writes for the contents of a namespace. The first gives another UID to what lacks Pods, and the
- * second gives the old one back, so that no reference has to follow.
- */
-export function wakeUpsOf(contents: readonly StoredObject[]): PlanItem[][] {
+/** Returns the writes for the contents of a namespace. What lacks Pods gets a new UID, and its dependents follow. */
+export function wakeUpsOf(contents: readonly StoredObject[]): Pick<PlannedWrites, "items" | "uids"> {
   const live = contents.filter(({ isReadable, isTerminating }) => isReadable && !isTerminating);
   const pods = Map.groupBy(
     live.flatMap(({ path, owners }) => (path!.resource === "pods" ? owners : [])),
     ({ uid }) => uid,
   );
-  const waiting = live
-    .filter((each) => WAITING.includes(each.path!.resource) && (pods.get(each.uid)?.length ?? 0) < replicasOf(each))
-    .map((object) => ({ object, passing: randomUUID() }));
-  const itemOf = (object: StoredObject, uid: string): PlanItem => ({
-    action: "restore",
-    object,
-    hasTakenAllocation: false,
-    exists: true,
-    edits: [(old) => merged(old, { metadata: { uid } })],
-  });
-  return [
-    waiting.map(({ object, passing }) => itemOf(object, passing)),
-    [
-      ...waiting.map(({ object, passing }) => itemOf({ ...object, uid: passing }, object.uid)),
-      ...live.filter(({ path }) => IDLE.includes(path!.resource)).map((each) => itemOf(each, each.uid)),
-    ],
-  ];
+  const lacksPods = (each: StoredObject): boolean =>
+    WAITING.includes(each.path!.resource) && (pods.get(each.uid)?.length ?? 0) < replicasOf(each);
+  const waiting = contents.every(({ isReadable }) => isReadable) ? live.filter(lacksPods) : [];
+  const uids = new Map(waiting.map(({ uid }) => [uid, randomUUID()]));
+  const others = live.filter(
+    ({ path, owners }) => IDLE.includes(path!.resource) || owners.some(({ uid }) => uids.has(uid)),
+  );
+  const items = Array.from(
+    new Set([...waiting, ...others]),
+    (object): PlanItem => ({ action: "restore", object, hasTakenAllocation: false, exists: true }),
+  );
+  return { items, uids };
 }
 
-/** Nothing but its deletion ends the wait of a Job's controller. */
-export function stalledJobWarnings(contents: readonly StoredObject[]): string[] {
-  const jobs = contents.filter(
-    ({ path, entry }) => path!.resource === "jobs" && !hasFinished(decodeStored(entry).object),
-  );
-  if (jobs.length === 0) return [];
-  return [
-    `${jobs.length} unfinished Job(s) may get no new Pods, such as ${jobs[0]!.key}; if so, delete and undelete them`,
-  ];
+/** Names what `wakeUpsOf()` cannot help. Nothing but its deletion ends the wait of a Job's controller. */
+export function stallWarnings(contents: readonly StoredObject[]): string[] {
+  const job = contents.find(({ path, entry }) => path!.resource === "jobs" && !hasFinished(decodeStored(entry).object));
+  const hidden = contents.find(({ isReadable }) => !isReadable);
+  const warnings: string[] = [];
+  if (job) warnings.push(`unfinished Jobs may get no new Pods, such as ${job.key}; if so, delete and undelete them`);
+  if (hidden && contents.some(({ path }) => WAITING.includes(path!.resource)))
+    warnings.push(
+      `workloads may get no new Pods, as ${hidden.key} is ${hidden.unreadable} and could not follow their new UIDs; ` +
+        "give --encryption-provider-config, or restart kube-controller-manager afterwards",
+    );
+  return warnings;
 }
 
 function replicasOf({ entry }: StoredObject): number {
