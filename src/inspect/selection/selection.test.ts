@@ -176,7 +176,7 @@ test("a second Kubernetes cluster is noticed without reading all keys, and must 
 test("revert and diff select by the labels of either version, and report those that cannot be read", async () => {
   const revision = await write({
     "deployments/shop/gained": labelled("db"),
-    "deployments/shop/gone": labelled("web"),
+    "configmaps/shop/gone": labelled("web"),
     "deployments/shop/lost": labelled("web"),
     "deployments/shop/other": labelled("db"),
     "deployments/shop/same": labelled("web"),
@@ -185,7 +185,7 @@ test("revert and diff select by the labels of either version, and report those t
   });
   await write({
     "deployments/shop/gained": labelled("web"),
-    "deployments/shop/gone": undefined,
+    "configmaps/shop/gone": undefined,
     "deployments/shop/lost": labelled("broken"),
     "deployments/shop/new": labelled("web"),
     "deployments/shop/other": labelled("db", 2),
