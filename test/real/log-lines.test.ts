@@ -73,7 +73,9 @@ test("start, stop and restart log etcd's messages", { skip: missing("etcd") }, a
     const dataDir = join(folder.path, "data");
     for (let start = 0; start < 2; start++) {
       const member = await startMember({ command, dataDir, ...ports, args: [metrics] });
-      for (let waited = 0; start === 0 && !member.log().includes("cluster version is updated"); waited++) {
+      // etcd handles signals only once it notifies the init daemon.
+      const awaited = [start === 0 ? "cluster version is updated" : "", command === OUR_ETCD ? "" : "init daemon"];
+      for (let waited = 0; !awaited.every((text) => member.log().includes(text)); waited++) {
         assert.ok(waited < 500, member.log());
         await delay(20);
       }
