@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerState } from "./bootstrap-step.ts";
 import { createMember } from "./member.ts";
-import { restoredStatus, restoredStep } from "./restored-step.ts";
+import { hasLostSupport, restoredStatus, restoredStep } from "./restored-step.ts";
 
 /** Creates voters 1 to 3, and learner 4. */
 const members = (started: bigint[] = []) =>
@@ -48,4 +48,13 @@ test("a restored voter does not join a running minority, a different restored st
 test("a restored learner does not count towards the majority", () => {
   assert.equal(step(4n, waiting(5n), silent, silent), "wait");
   assert.equal(step(4n, waiting(3n), waiting(3n), silent), 3n);
+});
+
+test("a restored voter notices that a peer has gone over to another cluster ID", () => {
+  const own = { clusterId: 5n, memberId: 1n, members: members() };
+  const hasLost = (before: PeerState, after: PeerState): boolean =>
+    hasLostSupport(own, new Map([["b", before]]), new Map([["b", after]]));
+  for (const after of [waiting(9n), running(9n)]) assert.equal(hasLost(waiting(5n), after), true);
+  for (const after of [waiting(5n), running(5n), silent]) assert.equal(hasLost(waiting(5n), after), false);
+  assert.equal(hasLost(waiting(3n), waiting(9n)), false);
 });

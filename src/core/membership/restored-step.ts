@@ -70,6 +70,18 @@ export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, Pee
   return { kind: "wait", reason: `${quorum} members must be restored from the same state: ${texts.join("; ")}` };
 }
 
+/** True if a peer that offered this member's cluster ID has since taken another. */
+export function hasLostSupport(
+  own: RestoredMember,
+  before: ReadonlyMap<string, PeerState>,
+  after: ReadonlyMap<string, PeerState>,
+): boolean {
+  return [...after].some(
+    ([name, state]) =>
+      offeredId(own, before.get(name)!) === own.clusterId && (offeredId(own, state) ?? own.clusterId) !== own.clusterId,
+  );
+}
+
 /**
  * Returns a peer's cluster ID if the peer was restored from the same data as this member, and has never run together
  * with this member.

@@ -8,6 +8,7 @@ import { idHex } from "../../base/bytes.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
 import {
   hasDerivedId,
+  hasLostSupport,
   type RestoredMember,
   type RestoredStep,
   restoredStatus,
@@ -55,8 +56,13 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
     for (; clock.now() < endMs; await sleep(clock, RETRY_MS)) {
       const states = await probeMembers({ ...environment, peers }, others, endMs - clock.now());
       const step = restoredStep(own, states);
-      if (step.kind === "start" && [...states.values()].some(({ kind }) => kind === "empty"))
+      const waiting = others.filter(({ name, id }) => states.get(name || idHex(id))?.kind === "empty");
+      if (step.kind === "start" && [...states.values()].some(({ kind }) => kind === "empty")) {
         await sleep(clock, LINGER_MS);
+        // A peer may have been about to adopt a third member's ID, which would leave this member alone with its own.
+        const later = await probeMembers({ ...environment, peers }, hasDerivedId(own) ? [] : waiting, LINGER_MS);
+        if (hasLostSupport(own, states, later)) continue;
+      }
       if (step.kind === "wait") logWait(step.reason);
       else if (step.kind !== "adopt" || !hasDerivedId(own)) return step;
     }
