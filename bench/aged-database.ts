@@ -17,7 +17,7 @@ import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { EMPTY_BYTES, utf8 } from "../src/base/bytes.ts";
-import { CompactionRequest, StatusResponse } from "../src/proto/generated/rpc.ts";
+import { CompactionRequest, StatusResponse } from "../src/base/proto/generated/rpc.ts";
 import { type ControlGroup, cpuGroup } from "../test/support/control-group.ts";
 import { Prng } from "../test/support/prng.ts";
 import { cpuSeconds, median } from "./figures.ts";

@@ -13,7 +13,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import { PutRequest, RangeRequest, WatchRequest } from "../src/proto/generated/rpc.ts";
+import { PutRequest, RangeRequest, WatchRequest } from "../src/base/proto/generated/rpc.ts";
 import { cpuSeconds, median } from "./figures.ts";
 import { FLOODS, httpAnswer, KEYS, LAST_KEY, PORT, watch } from "./floods.ts";
 import { fill, killAll, REAL_ETCD, readStream, type Server, sleep, start, work } from "./measured-server.ts";

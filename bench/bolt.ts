@@ -10,10 +10,10 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { monitorEventLoopDelay, performance } from "node:perf_hooks";
-import { SILENT_LOGGER } from "../src/io/logger.ts";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { NodeFileSystem } from "../src/io/node/file-system.ts";
-import { BoltBackend } from "../src/storage/bolt/backend.ts";
+import { SILENT_LOGGER } from "../src/base/io/logger.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { NodeFileSystem } from "../src/base/io/node/file-system.ts";
+import { BoltBackend } from "../src/etcd/disk/bolt/backend.ts";
 
 const valueBytes = Number(process.argv[2] ?? 300);
 const count = Number(process.argv[3] ?? 200_000);

@@ -29,7 +29,7 @@ const seconds = Number(values.seconds);
 const callers = Number(values.callers);
 
 const SERVER = `
-import { startEtcd } from ${JSON.stringify(new URL("../src/server/index.ts", import.meta.url).href)};
+import { startEtcd } from ${JSON.stringify(new URL("../src/start/index.ts", import.meta.url).href)};
 const etcd = await startEtcd();
 process.on("message", () => void etcd.close().then(() => process.exit(0)));
 process.send(etcd.port);

@@ -6,7 +6,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { listWeight } from "../src/console/key-names.ts";
+import { listWeight } from "../src/apps/console/key-names.ts";
 import { callConsole as call, spawnConsole } from "../test/support/console-process.ts";
 import { freePort } from "../test/support/free-port.ts";
 import { repository } from "../test/support/repository.ts";

@@ -10,9 +10,9 @@ import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs, promisify } from "node:util";
-import { listArchive } from "../src/backup/archive/catalog.ts";
-import type { Point } from "../src/backup/archive/object-names.ts";
-import { openArchive } from "../src/backup/open-archive.ts";
+import { listArchive } from "../src/recovery/backup/archive/catalog.ts";
+import type { Point } from "../src/recovery/backup/archive/object-names.ts";
+import { openArchive } from "../src/recovery/backup/open-archive.ts";
 import { median, recordFigures } from "./figures.ts";
 import { killAll, REAL_ETCD, type Server, sleep, start, startLoad, work } from "./measured-server.ts";
 

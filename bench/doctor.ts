@@ -10,8 +10,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { withClosing } from "../src/base/io/closing.ts";
 import { EtcdClient } from "../src/client/etcd-client.ts";
-import { withClosing } from "../src/io/closing.ts";
 import { ProcessCluster } from "../test/real/process-cluster.ts";
 import { repository, run } from "../test/real/reference.ts";
 

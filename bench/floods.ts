@@ -6,9 +6,9 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { finished } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8 } from "../src/base/bytes.ts";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import { PutRequest, RangeRequest, WatchRequest } from "../src/proto/generated/rpc.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { PutRequest, RangeRequest, WatchRequest } from "../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../src/wire/client/grpc-channel.ts";
 
 export const PORT = 23710;
 /** The member has the keys k10000 to k29999, with values of 1 kB. */

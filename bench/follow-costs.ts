@@ -11,7 +11,7 @@
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import * as rpc from "../src/proto/generated/rpc.ts";
+import * as rpc from "../src/base/proto/generated/rpc.ts";
 import { cpuSeconds } from "./figures.ts";
 import { fill, killAll, REAL_ETCD, readStream, sleep, start, work } from "./measured-server.ts";
 

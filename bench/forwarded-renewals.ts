@@ -10,7 +10,7 @@
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { LeaseService } from "../src/proto/generated/rpc.ts";
+import { LeaseService } from "../src/base/proto/generated/rpc.ts";
 import { type Kind, ProcessCluster } from "../test/real/process-cluster.ts";
 import { reference } from "../test/real/reference.ts";
 import { dial } from "./dial.ts";

@@ -11,7 +11,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import * as rpc from "../src/proto/generated/rpc.ts";
+import * as rpc from "../src/base/proto/generated/rpc.ts";
 import { killAll, REAL_ETCD, type Server, sleep, start, startLoad, work } from "./measured-server.ts";
 import { call } from "./single-requests.ts";
 

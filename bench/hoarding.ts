@@ -11,7 +11,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import { KVService } from "../src/proto/generated/rpc.ts";
+import { KVService } from "../src/base/proto/generated/rpc.ts";
 import { memoryGroup } from "../test/support/control-group.ts";
 import { fillForHoarders, HOARDERS } from "../test/support/hoarders.ts";
 import { type Hoarder, hoard } from "../test/support/hoarding.ts";

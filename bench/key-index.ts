@@ -5,9 +5,9 @@
  *
  * Times include making each key's string, as a request does, and garbage collection.
  */
-import { Lessor } from "../src/core/lease/lessor.ts";
-import { KeyIndex } from "../src/core/mvcc/key-index.ts";
-import { FROM_KEY } from "../src/core/mvcc/ordered-keys.ts";
+import { Lessor } from "../src/etcd/state/lease/lessor.ts";
+import { KeyIndex } from "../src/etcd/state/mvcc/key-index.ts";
+import { FROM_KEY } from "../src/etcd/state/mvcc/ordered-keys.ts";
 import { cpuMs } from "../test/support/cpu-time.ts";
 import { liveBytes } from "../test/support/garbage.ts";
 import { MemoryBackend } from "../test/support/memory-backend.ts";

@@ -12,7 +12,7 @@ import { get } from "node:http";
 import { connect, type Socket } from "node:net";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import * as rpc from "../src/proto/generated/rpc.ts";
+import * as rpc from "../src/base/proto/generated/rpc.ts";
 import { maskedFrame } from "../test/support/http-client.ts";
 import { REAL_ETCD, type Server } from "./measured-server.ts";
 import { type Action, call, measureCases, txn } from "./single-requests.ts";

@@ -10,9 +10,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import { PutRequest, PutResponse, RangeRequest } from "../src/proto/generated/rpc.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { PutRequest, PutResponse, RangeRequest } from "../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../src/wire/client/grpc-channel.ts";
 import { killAll, REAL_ETCD, sleep, start, startLoad, work } from "./measured-server.ts";
 import { call } from "./single-requests.ts";
 

@@ -13,7 +13,7 @@ import { once } from "node:events";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
+import { RangeRequest, RangeResponse } from "../src/base/proto/generated/rpc.ts";
 import { cpuSeconds, printBesideEtcd, quantile, recordFigures } from "./figures.ts";
 import { etcdAndBuilds, fill, killAll, type Server, sleep, start, stop, work } from "./measured-server.ts";
 import { scatteredPodKey } from "./scattered.ts";

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import { TxnRequest } from "../src/proto/generated/rpc.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { TxnRequest } from "../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../src/wire/client/grpc-channel.ts";
 
 const clock = new NodeClock();
 export const REAL_ETCD: string = join(

@@ -11,7 +11,7 @@
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { LimitDrill, OPERATIONS, type OperationName } from "../test/memory/limit-drill.ts";
+import { LimitDrill, OPERATIONS, type OperationName } from "../test/etcd/memory/limit-drill.ts";
 
 const STEPS = [...(Object.keys(OPERATIONS) as OperationName[]), "snapshot"] as const;
 

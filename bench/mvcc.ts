@@ -6,13 +6,6 @@
  * Prints microseconds per operation (median of seven rounds).
  */
 import { itemsOf } from "../src/base/collections/sequence.ts";
-import { applyDeleteRange } from "../src/core/kv/delete-range.ts";
-import { applyPut } from "../src/core/kv/put.ts";
-import { encodeRangeResponse, executeRange } from "../src/core/kv/range.ts";
-import { planRange } from "../src/core/kv/range-plan.ts";
-import { ResponseHeaderEncoder } from "../src/core/kv/response-header.ts";
-import type { Backend, Bucket, PinnedReader, SortedEntries } from "../src/core/mvcc/backend.ts";
-import { Store } from "../src/core/mvcc/store.ts";
 import {
   Compare,
   DeleteRangeRequest,
@@ -20,8 +13,15 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from "../src/proto/generated/rpc.ts";
-import { crc32c } from "../src/storage/crc32c.ts";
+} from "../src/base/proto/generated/rpc.ts";
+import { crc32c } from "../src/etcd/disk/crc32c.ts";
+import { applyDeleteRange } from "../src/etcd/state/kv/delete-range.ts";
+import { applyPut } from "../src/etcd/state/kv/put.ts";
+import { encodeRangeResponse, executeRange } from "../src/etcd/state/kv/range.ts";
+import { planRange } from "../src/etcd/state/kv/range-plan.ts";
+import { ResponseHeaderEncoder } from "../src/etcd/state/kv/response-header.ts";
+import type { Backend, Bucket, PinnedReader, SortedEntries } from "../src/etcd/state/mvcc/backend.ts";
+import { Store } from "../src/etcd/state/mvcc/store.ts";
 import { applyTxn } from "../test/support/apply-txn.ts";
 import { pairOf } from "../test/support/lazy-entries.ts";
 import { NoLeases } from "../test/support/map-leases.ts";

@@ -5,10 +5,10 @@
  *
  * The target is 0.8 us to decode and encode a PutRequest with a 16-byte key and a 256-byte value.
  */
-import { KeyValue } from "../src/proto/generated/kv.ts";
-import { Entry, Message, MessageType } from "../src/proto/generated/raft.ts";
-import { PutRequest, PutResponse, RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
-import type { MessageCodec } from "../src/proto/message-codec.ts";
+import { KeyValue } from "../src/base/proto/generated/kv.ts";
+import { Entry, Message, MessageType } from "../src/base/proto/generated/raft.ts";
+import { PutRequest, PutResponse, RangeRequest, RangeResponse } from "../src/base/proto/generated/rpc.ts";
+import type { MessageCodec } from "../src/base/proto/message-codec.ts";
 
 const ROUNDS = 400_000;
 let sink = 0;

@@ -15,7 +15,7 @@ import {
   newEntry,
   RawNode,
   SILENT_RAFT_LOGGER,
-} from "../src/core/raft/index.ts";
+} from "../src/etcd/raft/index.ts";
 
 const BATCH = 50;
 const DATA = new Uint8Array(100);

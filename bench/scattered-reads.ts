@@ -11,7 +11,7 @@
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { keyAfter, utf8 } from "../src/base/bytes.ts";
-import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
+import { RangeRequest, RangeResponse } from "../src/base/proto/generated/rpc.ts";
 import { cpuSeconds, median } from "./figures.ts";
 import { fill, loopDelays, probe, REAL_ETCD, type Server, start, work } from "./measured-server.ts";
 import { scattered } from "./scattered.ts";

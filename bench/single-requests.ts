@@ -4,7 +4,7 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { TxnRequest } from "../src/proto/generated/rpc.ts";
+import { TxnRequest } from "../src/base/proto/generated/rpc.ts";
 import { forgetPeak, memoryMiB } from "./figures.ts";
 import { killAll, loopDelays, probe, type Server, sleep, start, work } from "./measured-server.ts";
 

@@ -25,8 +25,8 @@ import {
   PutResponse,
   RangeRequest,
   TxnRequest,
-} from "../src/proto/generated/rpc.ts";
-import { SEGMENT_BYTES } from "../src/storage/wal/wal-options.ts";
+} from "../src/base/proto/generated/rpc.ts";
+import { SEGMENT_BYTES } from "../src/etcd/disk/wal/wal-options.ts";
 import { memoryMiB, quantile, recordFigures } from "./figures.ts";
 import {
   etcdctl,

@@ -8,9 +8,9 @@
 import { once } from "node:events";
 import { open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import { PutRequest } from "../src/proto/generated/rpc.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { PutRequest } from "../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../src/wire/client/grpc-channel.ts";
 
 const SYNC_PAUSE_MS = 50;
 

@@ -10,12 +10,12 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { listDeleted } from "../src/apps/console/data/deleted.ts";
+import { listFolder, searchKeys } from "../src/apps/console/data/listings.ts";
+import { followChanges } from "../src/apps/inspect/activity.ts";
+import { ClusterSource } from "../src/apps/inspect/source/cluster-source.ts";
+import { ALL_KEYS } from "../src/apps/inspect/source/key-span.ts";
 import { EtcdClient } from "../src/client/index.ts";
-import { listDeleted } from "../src/console/data/deleted.ts";
-import { listFolder, searchKeys } from "../src/console/data/listings.ts";
-import { followChanges } from "../src/inspect/activity.ts";
-import { ClusterSource } from "../src/inspect/source/cluster-source.ts";
-import { ALL_KEYS } from "../src/inspect/source/key-span.ts";
 import { OUR_ETCD, type ReferenceProgram, reference, startMember, temporaryFolder } from "../test/real/reference.ts";
 import { cpuSeconds } from "./figures.ts";
 import { timedEtcdctl } from "./timed-etcdctl.ts";

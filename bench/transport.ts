@@ -9,11 +9,11 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import * as grpc from "@grpc/grpc-js";
-import { SILENT_LOGGER } from "../src/io/logger.ts";
-import { NodeClock } from "../src/io/node/clock.ts";
-import { GrpcChannel } from "../src/net/transport/client/grpc-channel.ts";
-import type { GrpcRouter } from "../src/net/transport/grpc/server-call.ts";
-import { Transport } from "../src/net/transport/server/transport.ts";
+import { SILENT_LOGGER } from "../src/base/io/logger.ts";
+import { NodeClock } from "../src/base/io/node/clock.ts";
+import { GrpcChannel } from "../src/wire/client/grpc-channel.ts";
+import type { GrpcRouter } from "../src/wire/grpc/server-call.ts";
+import { Transport } from "../src/wire/server/transport.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../test/support/test-certificates.ts";
 
 const PATH = "/bench.Echo/Call";

@@ -21,7 +21,7 @@ import {
   RequestOp,
   TxnRequest,
   WatchRequest,
-} from "../src/proto/generated/rpc.ts";
+} from "../src/base/proto/generated/rpc.ts";
 import { loopDelays, probe, sleep, start, work } from "./measured-server.ts";
 
 const { values: options, positionals } = parseArgs({

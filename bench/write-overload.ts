@@ -10,7 +10,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { utf8 } from "../src/base/bytes.ts";
-import { KVService } from "../src/proto/generated/rpc.ts";
+import { KVService } from "../src/base/proto/generated/rpc.ts";
 import { type Kind, ProcessCluster } from "../test/real/process-cluster.ts";
 import { dial } from "./dial.ts";
 import { quantile } from "./figures.ts";

@@ -53,16 +53,16 @@ bundle(
 );
 for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
 writeFileSync(join(dist, "cli/COMMIT"), `${sourceCommit(root)}\n`);
-bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
+bundle(["backup-worker=src/recovery/backup/writer/worker.ts"], AS_COMMONJS);
 buildConsoleAssets();
 // Libraries keep their white space, because users' stack traces point into them.
-bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
-const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts", "kubernetes/index=src/kubernetes/index.ts"];
+bundle(["server/index=src/start/index.ts"], AS_FUNCTION);
+const IMPORTED = ["server/index=src/start/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/etcd/raft/index.ts", "kubernetes/index=src/apps/kubernetes/index.ts"];
 bundle(IMPORTED, ["--format=esm", "--out-extension:.js=.mjs"]);
 // A variant for bundlers, which would omit the file that server/index.mjs reads. Addons are resolved from the location
 // of the user's bundle. The banner cannot test `typeof __filename`: webpack makes that "string" even in an ES module.
 bundle(
-  ["server/bundled=src/server/index.ts"],
+  ["server/bundled=src/start/index.ts"],
   [
     "--format=esm",
     "--out-extension:.js=.mjs",

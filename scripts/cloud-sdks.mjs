@@ -5,7 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { root } from "./repository.mjs";
 
-/** The exports that src/backup/store uses at run time, by package. */
+/** The exports that src/recovery/backup/store uses at run time, by package. */
 const SDKS = JSON.parse(readFileSync(join(root, "scripts/cloud-sdks.json"), "utf8"));
 
 /** Options of esbuild that make a bundle load the SDKs from dist/sdk/. */

@@ -7,9 +7,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { codeFile, loadBundle, sealCode } from "../src/base/io/node/compiled-code.ts";
 import { restoreFlags } from "../src/cli/v8-flags.ts";
 import { compare, EtcdClient, op } from "../src/client/index.ts";
-import { codeFile, loadBundle, sealCode } from "../src/io/node/compiled-code.ts";
 
 const USES: Readonly<Record<string, (folder: string) => Promise<void>>> = {
   "server/index": useLibrary,
@@ -25,7 +25,7 @@ const bundle = bundleOf(name);
 const { script, run } = loadBundle(bundle);
 // The other bundles also need the library, to start a server.
 const library = name === "server/index" ? run() : loadBundle(bundleOf("server/index")).run();
-const { startEtcd } = library as typeof import("../src/server/index.ts");
+const { startEtcd } = library as typeof import("../src/start/index.ts");
 await USES[name]!(folder);
 writeFileSync(codeFile(bundle), sealCode(script.createCachedData(), readFileSync(bundle)));
 exit(0);

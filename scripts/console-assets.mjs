@@ -18,9 +18,9 @@ export function buildConsoleAssets() {
   const { outputFiles, metafile } = buildSync({
     absWorkingDir: root,
     entryPoints: [
-      { in: "src/console/ui/main.tsx", out: "app" },
-      { in: "src/console/ui/styles/app.css", out: "app" },
-      { in: "src/console/ui/icon.svg", out: "icon" },
+      { in: "src/apps/console/ui/main.tsx", out: "app" },
+      { in: "src/apps/console/ui/styles/app.css", out: "app" },
+      { in: "src/apps/console/ui/icon.svg", out: "icon" },
     ],
     loader: { ".svg": "copy", ".woff2": "file" },
     bundle: true,

@@ -21,7 +21,7 @@ if (!existsSync(program)) {
 const typedoc = [program, "--options", join(root, "typedoc.json")];
 // Every declaration of the client and the embedded server must have a doc comment.
 const strict = ["Class", "Function", "Interface"].flatMap((kind) => ["--requiredToBeDocumented", kind]);
-const codec = ["--intentionallyNotExported", "src/proto/message-codec.ts:MessageCodec"];
-const entries = ["client", "server"].flatMap((name) => ["--entryPoints", `src/${name}/index.ts`]);
+const codec = ["--intentionallyNotExported", "src/base/proto/message-codec.ts:MessageCodec"];
+const entries = ["client", "start"].flatMap((name) => ["--entryPoints", `src/${name}/index.ts`]);
 runOrExit(process.execPath, [...typedoc, ...strict, ...entries, ...codec, "--emit", "none"]);
 runOrExit(process.execPath, [...typedoc, ...process.argv.slice(2)]);

@@ -14,7 +14,7 @@ import { rmSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { reasonOf } from "../../src/base/errors/failure-reason.ts";
-import { StatusResponse } from "../../src/proto/generated/rpc.ts";
+import { StatusResponse } from "../../src/base/proto/generated/rpc.ts";
 import { type MemoryGroup, memoryGroup } from "../../test/support/control-group.ts";
 import { quantile } from "../figures.ts";
 import { fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "../measured-server.ts";

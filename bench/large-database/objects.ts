@@ -1,7 +1,7 @@
 /** The data of the large-database benchmark, and the lists that an API server makes of it. Each list is verified. */
 import { strict as assert } from "node:assert";
 import { randomBytes } from "node:crypto";
-import { RangeRequest, RangeResponse } from "../../src/proto/generated/rpc.ts";
+import { RangeRequest, RangeResponse } from "../../src/base/proto/generated/rpc.ts";
 import type { Server } from "../measured-server.ts";
 import { scattered } from "../scattered.ts";
 

@@ -3,4 +3,7 @@ import { writeFileSync } from "node:fs";
 import { pinnedReleases } from "./releases.ts";
 import { kubernetesTables } from "./tables.ts";
 
-writeFileSync(new URL("../../src/kubernetes/generated/tables.ts", import.meta.url), kubernetesTables(pinnedReleases()));
+writeFileSync(
+  new URL("../../src/apps/kubernetes/generated/tables.ts", import.meta.url),
+  kubernetesTables(pinnedReleases()),
+);

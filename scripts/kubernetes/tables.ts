@@ -1,6 +1,6 @@
 /**
  * Builds the decoder's tables from the Go modules of Kubernetes. `generated.proto` has the wire types, the Go structs
- * have the JSON rules, and the two are joined by field number. src/kubernetes/schema.ts describes the result.
+ * have the JSON rules, and the two are joined by field number. src/apps/kubernetes/schema.ts describes the result.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -23,7 +23,7 @@ interface Tables {
 }
 
 /**
- * The text of src/kubernetes/generated/tables.ts. The first release takes precedence; the others add the kinds and
+ * The text of src/apps/kubernetes/generated/tables.ts. The first release takes precedence; the others add the kinds and
  * fields that it has removed.
  */
 export function kubernetesTables(releases: readonly Release[]): string {

@@ -1,6 +1,6 @@
 /**
  * Writes the TypeScript of one proto file: for each message its interface, straight-line functions that size, write
- * (back to front) and read it, its field table and its codec. See src/proto/README.md for how the result is used.
+ * (back to front) and read it, its field table and its codec. See src/base/proto/README.md for how the result is used.
  */
 import type { EnumModel, FieldModel, FileModel, MessageModel, ServiceModel, TypeRef } from "./schema.ts";
 
@@ -91,7 +91,7 @@ function zero(out: Source, field: FieldModel): string {
   if (isOptional(field)) return "undefined";
   switch (field.kind) {
     case "bytes":
-      return out.use("../../base/bytes.ts", "EMPTY_BYTES");
+      return out.use("../../bytes.ts", "EMPTY_BYTES");
     case "string":
       return '""';
     case "bool":

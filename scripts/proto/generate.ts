@@ -1,5 +1,5 @@
 /**
- * `npm run generate`: writes src/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails when
+ * `npm run generate`: writes src/base/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails when
  * a file would change.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ export function generate(root: string): Map<string, string> {
 
 function main(): void {
   const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
-  const target = join(root, "src", "proto", "generated");
+  const target = join(root, "src", "base", "proto", "generated");
   const files = generate(root);
   const check = process.argv.includes("--check");
   mkdirSync(target, { recursive: true });

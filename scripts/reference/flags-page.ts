@@ -1,7 +1,7 @@
 /** The reference page of the server's flags, from the option table. */
 import { FILE_ONLY_OPTIONS } from "../../src/cli/config/config-file-keys.ts";
 import { helpLines, USAGE } from "../../src/cli/flags/help.ts";
-import { OPTIONS, type TableOption } from "../../src/server/config/options/option-table.ts";
+import { OPTIONS, type TableOption } from "../../src/etcd/member/config/options/option-table.ts";
 import { code, fenced, page, prose, table } from "./markdown.ts";
 
 const INTRODUCTION = `Each flag has a variable: \`--data-dir\` is \`ETCD_DATA_DIR\`. Its key in a configuration file is its name unless the

@@ -1,7 +1,7 @@
 /** The reference page of metrics, from the families that a member registers. */
 import { mock } from "node:test";
-import { MetricFamilies } from "../../src/api/http/metric-families.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { MetricFamilies } from "../../src/base/metric-families.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { code, page, prose, table } from "./markdown.ts";
 
 const INTRODUCTION = `A member serves these at \`/metrics\` on its client URLs and on \`--listen-metrics-urls\`. A family appears there once it

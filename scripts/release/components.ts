@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { gunzipSync } from "node:zlib";
-import { loadBundle } from "../../src/io/node/compiled-code.ts";
+import { loadBundle } from "../../src/base/io/node/compiled-code.ts";
 import { repository } from "../../test/support/repository.ts";
 import { sha256Of } from "./release-node.ts";
 

@@ -72,7 +72,7 @@ async function bundleEntryPoints(stage: string): Promise<void> {
   const alias = Object.fromEntries(sdks.map((name) => [name, `#sdk/${basename(name)}`]));
   await bundle(
     { ...AS_FUNCTION, alias, external: ["#sdk/*"] },
-    "src/backup/writer/worker.ts",
+    "src/recovery/backup/writer/worker.ts",
     "dist/backup-worker.cjs",
   );
   await bundle(AS_FUNCTION, "src/cli/launch.ts", "launch.cjs");

@@ -3,7 +3,7 @@
  * another directory.
  */
 import { resolve } from "node:path";
-import { absoluteArchiveUrl, isArchiveUrl } from "../backup/store/archive-url.ts";
+import { absoluteArchiveUrl, isArchiveUrl } from "../etcd/member/config/archive-url.ts";
 
 const PATH_FLAGS: ReadonlySet<string> = new Set([
   ...["cacert", "cert", "key", "identity", "encryption-provider-config"],

@@ -1,5 +1,5 @@
 /** The bundle `dev.cjs`: `etcd dev`, and the internal `etcd dev member FLAGS` with which it starts each member. */
-import { loadBundle } from "../io/node/compiled-code.ts";
+import { loadBundle } from "../base/io/node/compiled-code.ts";
 import { runProgram } from "./cobra/program.ts";
 import { DEV_PROGRAM } from "./dev/dev-command.ts";
 import { runProcess } from "./etcdctl/etcdctl-process.ts";

@@ -3,7 +3,7 @@
  * (extensions) do not slow down the startup of `etcdctl get`. Any other command line (an extension, help, a usage
  * error) is passed to the full program, `etcdctl-full.cjs`.
  */
-import { loadBundle } from "../io/node/compiled-code.ts";
+import { loadBundle } from "../base/io/node/compiled-code.ts";
 import { runInvocation, validInvocation } from "./cobra/program.ts";
 import { runProcess } from "./etcdctl/etcdctl-process.ts";
 import { ETCDCTL } from "./etcdctl/etcdctl-program.ts";

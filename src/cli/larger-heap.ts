@@ -6,8 +6,8 @@
  */
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
-import { memoryLimit } from "../io/node/memory-usage.ts";
-import { isSingleExecutable } from "../io/package-files.ts";
+import { memoryLimit } from "../base/io/node/memory-usage.ts";
+import { isSingleExecutable } from "../base/io/package-files.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 
 /**

@@ -5,7 +5,7 @@
  */
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
-import { loadBundle } from "../io/node/compiled-code.ts";
+import { loadBundle } from "../base/io/node/compiled-code.ts";
 
 const program = basename(fileURLToPath(import.meta.url), ".js");
 const isProxy = program === "etcd" && ["gateway", "grpc-proxy"].includes(process.argv[2] ?? "");

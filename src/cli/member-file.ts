@@ -1,8 +1,8 @@
 /** Recognizes the files of a member, which no command's output may replace. */
 import { open, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
-import { takeLock } from "../io/node/file-lock.ts";
-import { systemPath } from "../io/node/system-path.ts";
+import { takeLock } from "../base/io/node/file-lock.ts";
+import { systemPath } from "../base/io/node/system-path.ts";
 
 const MEMBER_PATH = /\/member\/snap\/db$|\/[0-9a-f]{16}-[0-9a-f]{16}\.wal$/;
 /** A database is a whole number of these. A snapshot is not, because a checksum follows its database. */

@@ -1,8 +1,8 @@
 /** Versions that the programs print. */
 import { availableParallelism } from "node:os";
-import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
-import type { LogFields } from "../io/logger.ts";
-import { readPackageFile } from "../io/package-files.ts";
+import type { LogFields } from "../base/io/logger.ts";
+import { readPackageFile } from "../base/io/package-files.ts";
+import { SERVER_VERSION_TEXT } from "../etcd/state/version/server-version.ts";
 import { goPlatform, type ProgramVersions } from "./flags/help.ts";
 
 /** Reads the package version from the package.json above the compiled program. */

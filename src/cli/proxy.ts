@@ -1,7 +1,7 @@
 /** The entry point of `etcd gateway` and `etcd grpc-proxy`. It is a separate bundle that does not load the server. */
 
-import { NodeClock } from "../io/node/clock.ts";
-import { NodeRandom } from "../io/node/random.ts";
+import { NodeClock } from "../base/io/node/clock.ts";
+import { NodeRandom } from "../base/io/node/random.ts";
 import { logProcessWarnings } from "./log/process-warnings.ts";
 import { openLogger } from "./log/zap-logger.ts";
 import { writeError, writeOut } from "./print/output.ts";

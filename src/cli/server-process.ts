@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
-import { memoryLimit } from "../io/node/memory-usage.ts";
-import { allowEarlyCollections } from "../io/node/node-process-memory.ts";
+import { memoryLimit } from "../base/io/node/memory-usage.ts";
+import { allowEarlyCollections } from "../base/io/node/node-process-memory.ts";
 import { writeError } from "./print/output.ts";
 import { exitOnUncaughtException, stackOf } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";

@@ -4,9 +4,9 @@
  */
 import { utf8 } from "../base/bytes.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
-import { FileError } from "../io/file-system.ts";
-import type { Logger } from "../io/logger.ts";
-import { sendDatagram } from "../io/node/unix-datagram.ts";
+import { FileError } from "../base/io/file-system.ts";
+import type { Logger } from "../base/io/logger.ts";
+import { sendDatagram } from "../base/io/node/unix-datagram.ts";
 
 const RETRY_MS = 50;
 

@@ -1,6 +1,6 @@
 /** The V8 flags that the server and the proxies set at run time. docs/internals/tuning.md has the reasons. */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.ts";
+import { garbageBytes, semiSpaceBytesMax } from "../etcd/member/config/memory-budget.ts";
 
 const DEFAULT_GROWTH_FACTOR = 2;
 /** V8's optimizing compilers, except those that Node's command line turns off. */

@@ -6,12 +6,12 @@
 import { resolve } from "node:path";
 import { joinHostPort } from "../base/go/go-address.ts";
 import { isSecure } from "../base/go/go-url.ts";
+import { sleep } from "../base/io/clock.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
-import { sleep } from "../io/clock.ts";
-import type { ServerConfig } from "../server/config/config.ts";
-import type { EtcdServer } from "../server/start/etcd-server.ts";
+import type { ServerConfig } from "../etcd/member/config/config.ts";
+import type { EtcdServer } from "../start/etcd-server.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 import { writeOut } from "./print/output.ts";
 

@@ -6,7 +6,7 @@ import { RETRY_WRITE_MESSAGE } from "../base/errors/damage-refusal.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import { GrpcCode } from "../base/errors/grpc-code.ts";
-import type { CallStatus } from "../net/transport/client/grpc-client-call.ts";
+import type { CallStatus } from "../wire/client/grpc-client-call.ts";
 
 /**
  * Error kinds that are not in etcd's error table:

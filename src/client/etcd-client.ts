@@ -11,9 +11,9 @@
 
 import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
+import type { Clock, Timer } from "../base/io/clock.ts";
+import { NodeClock } from "../base/io/node/clock.ts";
 import { splitUrlList } from "../base/text/url-list.ts";
-import type { Clock, Timer } from "../io/clock.ts";
-import { NodeClock } from "../io/node/clock.ts";
 import { AuthClient } from "./admin/auth-client.ts";
 import { ClusterClient } from "./admin/cluster-client.ts";
 import { MaintenanceClient } from "./admin/maintenance-client.ts";

@@ -2,7 +2,7 @@
 /** Entry point of `etcd-ts/client`, the public client. docs/reference/client.md has examples. */
 export type { EtcdErrorName } from "../base/errors/etcd-error.ts";
 export { GrpcCode } from "../base/errors/grpc-code.ts";
-export type { Clock, Timer } from "../io/clock.ts";
+export type { Clock, Timer } from "../base/io/clock.ts";
 export type {
   AuthStatusResponse,
   DefragmentResponse,
@@ -15,7 +15,7 @@ export type {
   MemberUpdateResponse,
   MoveLeaderResponse,
   ResponseHeader,
-} from "../proto/generated/rpc.ts";
+} from "../base/proto/generated/rpc.ts";
 export { type Access, AuthClient, type Permission } from "./admin/auth-client.ts";
 export { ClusterClient, type Member } from "./admin/cluster-client.ts";
 export {

@@ -1,7 +1,7 @@
 /** Tests how keys are translated between a namespace and the whole key space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startEtcd } from "../server/index.ts";
+import { startEtcd } from "../start/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { op } from "./kv/operation.ts";
 

@@ -1,7 +1,7 @@
 /** Tests that mistaken arguments are rejected at the call instead of causing harm later. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startEtcd } from "../server/index.ts";
+import { startEtcd } from "../start/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { KeyPrefix } from "./kv/key-range.ts";
 import { op } from "./kv/operation.ts";

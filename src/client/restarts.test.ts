@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.ts";
 import { until } from "../../test/support/until.ts";
-import { type Etcd, startEtcd } from "../server/index.ts";
+import { type Etcd, startEtcd } from "../start/index.ts";
 import type { Lock } from "./concurrency/lock.ts";
 import { EtcdError } from "./errors.ts";
 import { EtcdClient } from "./etcd-client.ts";

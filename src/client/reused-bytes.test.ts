@@ -1,7 +1,7 @@
 /** Tests that the client copies bytes that it keeps, so that callers can reuse their buffers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startEtcd } from "../server/index.ts";
+import { startEtcd } from "../start/index.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { op } from "./kv/operation.ts";
 import { compare } from "./kv/transaction.ts";

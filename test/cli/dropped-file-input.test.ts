@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 

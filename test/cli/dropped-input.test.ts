@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8Text } from "../../src/base/bytes.ts";
-import { EtcdClient } from "../../src/client/index.ts";
 import {
   AuthService,
   ClusterService,
   KVService,
   LeaseService,
   MaintenanceService,
-} from "../../src/proto/generated/rpc.ts";
-import { startEtcd } from "../../src/server/index.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { EtcdClient } from "../../src/client/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { etcdctl, member, played } from "../support/played-member.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 import { until } from "../support/until.ts";

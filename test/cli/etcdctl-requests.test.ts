@@ -13,8 +13,7 @@ import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { type EtcdErrorName, etcdError } from "../../src/base/errors/etcd-error.ts";
-import type { GrpcMethod, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import type { Event } from "../../src/proto/generated/kv.ts";
+import type { Event } from "../../src/base/proto/generated/kv.ts";
 import {
   AlarmAction,
   AlarmType,
@@ -27,8 +26,9 @@ import {
   WatchRequest,
   WatchResponse,
   WatchService,
-} from "../../src/proto/generated/rpc.ts";
-import type { Init } from "../../src/proto/message-codec.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { Init } from "../../src/base/proto/message-codec.ts";
+import type { GrpcMethod, ServerCall } from "../../src/wire/grpc/server-call.ts";
 import { etcdctl, member, played } from "../support/played-member.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";

@@ -13,9 +13,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
+import { SnapshotResponse } from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { SnapshotResponse } from "../../src/proto/generated/rpc.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { repository } from "../support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { before, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
-import { MARKER_FILES } from "../../src/core/start/markers.ts";
+import { MARKER_FILES } from "../../src/recovery/rules/markers.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { pasted } from "../support/pasted.ts";

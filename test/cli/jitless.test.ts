@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { filesIn } from "../backup/sample-archive.ts";
+import { filesIn } from "../recovery/sample-archive.ts";
 import { freePort } from "../support/free-port.ts";
 import { repository } from "../support/repository.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";

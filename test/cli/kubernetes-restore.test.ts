@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { NodeFileSystem } from "../../src/base/io/node/file-system.ts";
 import { runEtcdutl } from "../../src/cli/etcdutl/run-etcdutl.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { untilArchived } from "../support/archived-revision.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { hostUrl, type PartialServerConfig, startEtcd } from "../../src/server/index.ts";
+import { hostUrl, type PartialServerConfig, startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { repository } from "../support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";

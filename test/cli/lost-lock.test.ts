@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
-import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { type Etcd, startEtcd } from "../../src/start/index.ts";
 import { etcdPart } from "../support/etcd-part.ts";
 import { repository } from "../support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { EtcdClient } from "../../src/client/index.ts";
-import { hostUrl, startEtcd } from "../../src/server/index.ts";
+import { hostUrl, startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parseMetrics } from "../../src/apps/doctor/metrics.ts";
 import { FlagSet } from "../../src/cli/flags/flag-set.ts";
 import { EtcdClient, op } from "../../src/client/index.ts";
-import { parseMetrics } from "../../src/doctor/metrics.ts";
-import { OPTIONS } from "../../src/server/config/options/option-table.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { OPTIONS } from "../../src/etcd/member/config/options/option-table.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { repository } from "../support/repository.ts";
 import { until } from "../support/until.ts";
 

@@ -5,7 +5,7 @@ import { copyFileSync, linkSync, readdirSync, readFileSync, symlinkSync, writeFi
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { EtcdClient } from "../../src/client/index.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { repository } from "../support/repository.ts";

@@ -5,8 +5,6 @@ import { type TestContext, test } from "node:test";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { EtcdClient } from "../../src/client/index.ts";
-import type { GrpcMethod, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
 import {
   ClusterService,
   KVService,
@@ -15,11 +13,13 @@ import {
   MaintenanceService,
   type Member,
   WatchService,
-} from "../../src/proto/generated/rpc.ts";
-import type { Init } from "../../src/proto/message-codec.ts";
-import { startEtcd } from "../../src/server/index.ts";
-import { MockBucket } from "../backup/mock-bucket.ts";
-import { useTestCredentials } from "../backup/test-credentials.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { Init } from "../../src/base/proto/message-codec.ts";
+import { EtcdClient } from "../../src/client/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
+import type { GrpcMethod, ServerCall } from "../../src/wire/grpc/server-call.ts";
+import { MockBucket } from "../recovery/mock-bucket.ts";
+import { useTestCredentials } from "../recovery/test-credentials.ts";
 import { etcdctl, member, played } from "../support/played-member.ts";
 import { repository } from "../support/repository.ts";
 import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";

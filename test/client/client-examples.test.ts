@@ -11,12 +11,15 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { format } from "node:util";
 import { transformSync } from "esbuild";
 import { EtcdClient } from "../../src/client/index.ts";
-import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { type Etcd, startEtcd } from "../../src/start/index.ts";
 
 const here = fileURLToPath(import.meta.url);
 /** The same module as this test's, source or compiled. */
 const moduleOf = (name: string): string =>
-  new URL(`../../src/${name}/index${here.endsWith(".ts") ? ".ts" : ".js"}`, import.meta.url).href;
+  new URL(
+    `../../src/${name === "server" ? "start" : name}/index${here.endsWith(".ts") ? ".ts" : ".js"}`,
+    import.meta.url,
+  ).href;
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-examples-"));
 const DEFAULT_ENDPOINT = "http://127.0.0.1:2379";
 let etcd: Etcd;

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type EtcdErrorName, etcdError } from "../../src/base/errors/etcd-error.ts";
+import { KVService, LeaseService, WatchService } from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import type { GrpcMethod, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { KVService, LeaseService, WatchService } from "../../src/proto/generated/rpc.ts";
+import type { GrpcMethod, ServerCall } from "../../src/wire/grpc/server-call.ts";
 import { echoTransport } from "../support/echo-transport.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";

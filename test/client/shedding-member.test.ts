@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { KVService } from "../../src/base/proto/generated/rpc.ts";
 import { Connection } from "../../src/cli/etcdctl/connection/connection.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { KVService } from "../../src/proto/generated/rpc.ts";
 import { PLAIN_CONNECTION } from "../support/etcdctl-connection.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { repository } from "../support/repository.ts";
 
 const read = (name: string): string => readFileSync(join(repository, "contrib", name), "utf8");

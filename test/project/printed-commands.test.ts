@@ -25,9 +25,9 @@ const NOT_COMMANDS: readonly string[] = [
   "src/cli/etcd.ts",
   "src/cli/etcdctl/connection/pasted-etcdctl.ts",
   "src/cli/proxy.ts",
-  "src/console/ui/keys/export.tsx",
-  "src/doctor/report.ts",
-  "src/server/cluster/join/printed-commands.ts",
+  "src/apps/console/ui/keys/export.tsx",
+  "src/apps/doctor/report.ts",
+  "src/recovery/login/printed-commands.ts",
 ];
 /** Commands that change nothing, unless they have --yes. */
 const READING = new RegExp(

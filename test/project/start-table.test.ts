@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { ROWS, type RowName } from "../../src/core/start/start-table.ts";
+import { ROWS, type RowName } from "../../src/start/rules/start-table.ts";
 
 const PAGE = "docs/ARCHITECTURE.md";
-const SOURCE = "src/core/start/start-table.ts";
-const BEGIN = "<!-- Generated from core/start/start-table.ts by test/project/start-table.test.ts. -->\n";
+const SOURCE = "src/start/rules/start-table.ts";
+const BEGIN = "<!-- Generated from start/rules/start-table.ts by test/project/start-table.test.ts. -->\n";
 const END = "<!-- End of the generated tables. -->\n";
 
 interface Group {

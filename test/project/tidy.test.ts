@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { repository as root } from "../support/repository.ts";
 
 const FOUNDATION = ["base", "proto", "codec", "core", "io", "io/node"];
-/** Layer -> the layers it may import. `io` holds interfaces; `io/node` implements them on the real system. */
+/** Layer -> the layers it may import. `io` holds interfaces; `base/io/node` implements them on the real system. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   base: [],
   proto: ["base"],
@@ -241,16 +241,16 @@ test("no folder or file is named utils, helpers, common or misc", () => {
 test("no source file is dead: each is reached from an entry point or a test", () => {
   const entries = [
     "src/client/index.ts",
-    "src/server/index.ts",
-    "src/server/library.ts",
-    "src/core/raft/index.ts",
-    "src/kubernetes/index.ts",
+    "src/start/index.ts",
+    "src/start/library.ts",
+    "src/etcd/raft/index.ts",
+    "src/apps/kubernetes/index.ts",
     "src/cli/etcd.ts",
     "src/cli/launch.ts",
     "src/cli/executable/main.ts",
     "src/cli/proxy.ts",
     "src/cli/dev.ts",
-    "src/console/ui/main.tsx",
+    "src/apps/console/ui/main.tsx",
     "src/cli/etcdctl.ts",
     "src/cli/etcdctl-core.ts",
     "src/cli/etcdutl.ts",

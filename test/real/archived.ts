@@ -1,6 +1,6 @@
 /** `etcdutl backup` for tests with real programs. */
 import assert from "node:assert/strict";
-import type { Catalog } from "../../src/backup/archive/catalog.ts";
+import type { Catalog } from "../../src/recovery/backup/archive/catalog.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { eventually } from "./reference.ts";
 

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import test from "node:test";
 import { SignJWT } from "jose";
 import { utf8 } from "../../src/base/bytes.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import type { GrpcError } from "../../src/net/transport/client/grpc-error.ts";
-import { LeaderRequest } from "../../src/proto/generated/election.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { LeaderRequest } from "../../src/base/proto/generated/election.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
+import type { GrpcError } from "../../src/wire/client/grpc-error.ts";
 import { missing, OUR_ETCD, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const own = generateKeyPairSync("ec", { namedCurve: "P-256" });

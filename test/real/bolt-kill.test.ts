@@ -1,7 +1,7 @@
 /**
  * A writer is killed (SIGKILL) in its loop of durable commits that reuse pages: every acknowledged batch is there
  * afterwards, whole, and the file is sound. The real file system and real fdatasync; power losses are simulated in
- * storage/bolt/backend-failure.test.ts.
+ * etcd/disk/bolt/backend-failure.test.ts.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -9,12 +9,12 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { BoltBackend } from "../../src/storage/bolt/backend.ts";
-import { checkBoltFile } from "../../src/storage/bolt/checker.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { NodeFileSystem } from "../../src/base/io/node/file-system.ts";
+import { BoltBackend } from "../../src/etcd/disk/bolt/backend.ts";
+import { checkBoltFile } from "../../src/etcd/disk/bolt/checker.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
 import { missing, mustRun, temporaryFolder } from "./reference.ts";
 
 const KEYS = 200;

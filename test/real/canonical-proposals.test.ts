@@ -1,8 +1,14 @@
 /** Writes in unusual encodings, sent through our member, leave the same data on a member of etcd 3.6. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  AuthService,
+  KVService,
+  LeaseGrantRequest,
+  LeaseService,
+  TxnRequest,
+} from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { AuthService, KVService, LeaseGrantRequest, LeaseService, TxnRequest } from "../../src/proto/generated/rpc.ts";
 import { Dice, RANDOM_LEASES, RandomRequests } from "../support/kv-requests.ts";
 import { randomWrite } from "../support/noncanonical.ts";
 import { enveloped, GrpcWire } from "./parity/grpc-wire.ts";

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from "../../src/proto/generated/rpc.ts";
+import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from "../../src/base/proto/generated/rpc.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "./process-cluster.ts";
 import { missing } from "./reference.ts";

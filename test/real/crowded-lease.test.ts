@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
+import { LeaseKeys } from "../../src/etcd/state/lease/lease-keys.ts";
 
 test("keys can be added to and removed from a lease that has nine million keys", () => {
   const count = 9_000_000;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { MigrationReport } from "../../src/doctor/migration-report.ts";
+import type { MigrationReport } from "../../src/apps/doctor/migration-report.ts";
 import { pasted } from "../support/pasted.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { eventually, missing, type ReferenceProgram, reference } from "./reference.ts";

@@ -5,15 +5,15 @@ import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { EtcdClient } from "../../src/client/etcd-client.ts";
-import type { Report } from "../../src/doctor/report.ts";
+import type { Report } from "../../src/apps/doctor/report.ts";
 import {
   AlarmAction,
   AlarmRequest,
   AlarmResponse,
   AlarmType,
   MaintenanceService,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";

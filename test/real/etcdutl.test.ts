@@ -17,8 +17,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { readWal } from "../../src/storage/wal/wal-reader.ts";
+import { NodeFileSystem } from "../../src/base/io/node/file-system.ts";
+import { readWal } from "../../src/etcd/disk/wal/wal-reader.ts";
 import { etcdPart } from "../support/etcd-part.ts";
 import { etcdutl as ours } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";

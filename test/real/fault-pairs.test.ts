@@ -7,9 +7,9 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { NodeFileSystem } from "../../src/base/io/node/file-system.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { claimDirectory } from "../../src/storage/member-record.ts";
+import { claimDirectory } from "../../src/recovery/markers/member-record.ts";
 import { SeededRandom } from "../sim/random.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import {

@@ -1,8 +1,8 @@
 /** The parts of a database file, as far as stock etcd reports them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fileSpace } from "../../src/apps/doctor/file-space.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { fileSpace } from "../../src/doctor/file-space.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { missing } from "./reference.ts";
 

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newEcKey } from "../../src/tls/ec-key.ts";
-import { goTrust } from "../../src/tls/go-trust.ts";
+import { newEcKey } from "../../src/wire/tls/ec-key.ts";
+import { goTrust } from "../../src/wire/tls/go-trust.ts";
 import {
   authorityKeyId,
   basicConstraints,

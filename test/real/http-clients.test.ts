@@ -13,8 +13,8 @@ import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { absent, temporaryFolder } from "./reference.ts";
 

@@ -5,8 +5,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { repository, temporaryFolder } from "./reference.ts";
 

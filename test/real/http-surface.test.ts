@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { text64 } from "../support/gateway-client.ts";
 import { type Answer, type Asked, http1 } from "../support/http-client.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";

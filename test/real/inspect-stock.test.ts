@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { keyHistory } from "../../src/apps/inspect/history.ts";
+import { ClusterSource } from "../../src/apps/inspect/source/cluster-source.ts";
+import { openSource } from "../../src/apps/inspect/source/open-source.ts";
+import { spaceUsage } from "../../src/apps/inspect/space-usage.ts";
+import { exportKeys } from "../../src/apps/inspect/transfer/export.ts";
+import { applyImport, planImport } from "../../src/apps/inspect/transfer/import.ts";
+import { ImportFile } from "../../src/apps/inspect/transfer/import-file.ts";
+import { withClosing } from "../../src/base/io/closing.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import { keyHistory } from "../../src/inspect/history.ts";
-import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
-import { openSource } from "../../src/inspect/source/open-source.ts";
-import { spaceUsage } from "../../src/inspect/space-usage.ts";
-import { exportKeys } from "../../src/inspect/transfer/export.ts";
-import { applyImport, planImport } from "../../src/inspect/transfer/import.ts";
-import { ImportFile } from "../../src/inspect/transfer/import-file.ts";
-import { withClosing } from "../../src/io/closing.ts";
 import { checkSource, collect, writeHistory } from "../support/source-contract.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 

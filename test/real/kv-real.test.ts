@@ -8,17 +8,6 @@ import test from "node:test";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { EMPTY_BYTES, latin1, utf8 } from "../../src/base/bytes.ts";
 import { EtcdError } from "../../src/base/errors/etcd-error.ts";
-import { applyDeleteRange } from "../../src/core/kv/delete-range.ts";
-import { inOneBuffer } from "../../src/core/kv/encoded-chunks.ts";
-import { applyPut } from "../../src/core/kv/put.ts";
-import { encodeRangeResponse, executeRange } from "../../src/core/kv/range.ts";
-import { RangeStream } from "../../src/core/kv/range-stream.ts";
-import { checkPutRequest, checkTxnRequest } from "../../src/core/kv/request-validation.ts";
-import { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
-import { isTxnReadonly } from "../../src/core/kv/txn.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { CompactionStep } from "../../src/core/mvcc/compaction.ts";
-import { Store } from "../../src/core/mvcc/store.ts";
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -31,9 +20,20 @@ import {
   RangeResponse,
   TxnRequest,
   TxnResponse,
-} from "../../src/proto/generated/rpc.ts";
-import type { MethodInfo } from "../../src/proto/message-codec.ts";
-import { crc32c } from "../../src/storage/crc32c.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../src/base/proto/message-codec.ts";
+import { crc32c } from "../../src/etcd/disk/crc32c.ts";
+import { applyDeleteRange } from "../../src/etcd/state/kv/delete-range.ts";
+import { inOneBuffer } from "../../src/etcd/state/kv/encoded-chunks.ts";
+import { applyPut } from "../../src/etcd/state/kv/put.ts";
+import { encodeRangeResponse, executeRange } from "../../src/etcd/state/kv/range.ts";
+import { RangeStream } from "../../src/etcd/state/kv/range-stream.ts";
+import { checkPutRequest, checkTxnRequest } from "../../src/etcd/state/kv/request-validation.ts";
+import { ResponseHeaderEncoder } from "../../src/etcd/state/kv/response-header.ts";
+import { isTxnReadonly } from "../../src/etcd/state/kv/txn.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { CompactionStep } from "../../src/etcd/state/mvcc/compaction.ts";
+import { Store } from "../../src/etcd/state/mvcc/store.ts";
 import { applyTxn } from "../support/apply-txn.ts";
 import { compactionStep } from "../support/compaction-steps.ts";
 import { KvModel } from "../support/kv-model.ts";

@@ -1,8 +1,8 @@
 /** A quota of 8 GB allows more revisions of one key than a V8 array can hold. This test takes a gigabyte of memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FoundRevision } from "../../src/core/mvcc/key-entry.ts";
-import { KeyIndex } from "../../src/core/mvcc/key-index.ts";
+import { FoundRevision } from "../../src/etcd/state/mvcc/key-entry.ts";
+import { KeyIndex } from "../../src/etcd/state/mvcc/key-index.ts";
 
 test("a key may be written sixty million times between two compactions", () => {
   const index = new KeyIndex();

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { openStore } from "../../src/backup/open-archive.ts";
-import { ACCESS_KEY, SECRET_KEY, useTestCredentials } from "../backup/test-credentials.ts";
+import { openStore } from "../../src/recovery/backup/open-archive.ts";
+import { ACCESS_KEY, SECRET_KEY, useTestCredentials } from "../recovery/test-credentials.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { eventually, temporaryFolder } from "./reference.ts";

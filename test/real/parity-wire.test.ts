@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
 import { nestedGroups } from "../support/nested-messages.ts";
 import { enveloped, type GrpcAnswer, type Headers } from "./parity/grpc-wire.ts";
 import { Twins } from "./parity/twins.ts";

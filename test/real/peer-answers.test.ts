@@ -5,14 +5,14 @@
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { after, before, describe, test } from "node:test";
-import { MessageStreamEncoder } from "../../src/codec/raft-stream/message-stream.ts";
-import { Message, MessageType } from "../../src/core/raft/types.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeDialer } from "../../src/net/peer/node-dialer.ts";
-import { PeerRequests } from "../../src/net/peer/peer-requests.ts";
-import { LeaseInternalRequest } from "../../src/proto/generated/lease.ts";
-import { LeaseKeepAliveRequest } from "../../src/proto/generated/rpc.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { LeaseInternalRequest } from "../../src/base/proto/generated/lease.ts";
+import { LeaseKeepAliveRequest } from "../../src/base/proto/generated/rpc.ts";
+import { MessageStreamEncoder } from "../../src/etcd/member/peer/format/message-stream.ts";
+import { NodeDialer } from "../../src/etcd/member/peer/node-dialer.ts";
+import { PeerRequests } from "../../src/etcd/member/peer/peer-requests.ts";
+import { Message, MessageType } from "../../src/etcd/raft/types.ts";
 import { type Kind, ProcessCluster } from "./process-cluster.ts";
 import { etcdctl, eventually, missing } from "./reference.ts";
 

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { MoveLeaderRequest, MoveLeaderResponse, type StatusResponse } from "../../src/proto/generated/rpc.ts";
+import { MoveLeaderRequest, MoveLeaderResponse, type StatusResponse } from "../../src/base/proto/generated/rpc.ts";
 import { GrpcJsClient } from "../support/grpc-js-client.ts";
 import { LoopbackNetwork, type MemberAddress, type MemberNetwork } from "./member-network.ts";
 import { OUR_ETCD, reference, temporaryFolder } from "./reference.ts";

@@ -9,7 +9,7 @@ import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { http1 } from "../support/http-client.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

@@ -11,7 +11,7 @@ import {
   MemberAddResponse,
   MemberRemoveRequest,
   MemberRemoveResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
 import { ResumingWatch } from "./chaos/resuming-watch.ts";
 import { SteadyWriter } from "./chaos/steady-writer.ts";
 import { type Kind, ProcessCluster } from "./process-cluster.ts";

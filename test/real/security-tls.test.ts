@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import type { ServerConfig } from "../../src/server/config/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import type { ServerConfig } from "../../src/etcd/member/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import {
   CertificateAuthority,
   type TestCertificate,

@@ -2,7 +2,7 @@
 import { createServer } from "node:https";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { listenOnLoopback } from "../backup/mock-bucket.ts";
+import { listenOnLoopback } from "../recovery/mock-bucket.ts";
 import type { CertificateAuthority } from "../support/certificate-authority.ts";
 
 export const FEDERATED_TOKEN = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJldGNkIn0.c2lnbmF0dXJl";

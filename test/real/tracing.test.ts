@@ -6,18 +6,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { type CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import { GrpcError } from "../../src/net/transport/client/grpc-error.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
 import {
   CampaignRequest,
   LeaderKey,
   LeaderRequest,
   ProclaimRequest,
   ResignRequest,
-} from "../../src/proto/generated/election.ts";
-import { HealthCheckRequest } from "../../src/proto/generated/health.ts";
-import { LockRequest, LockResponse, UnlockRequest } from "../../src/proto/generated/lock.ts";
+} from "../../src/base/proto/generated/election.ts";
+import { HealthCheckRequest } from "../../src/base/proto/generated/health.ts";
+import { LockRequest, LockResponse, UnlockRequest } from "../../src/base/proto/generated/lock.ts";
 import {
   AuthRoleAddRequest,
   AuthStatusRequest,
@@ -38,7 +36,9 @@ import {
   WatchCancelRequest,
   WatchCreateRequest,
   WatchRequest,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { type CallOptions, GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
+import { GrpcError } from "../../src/wire/client/grpc-error.ts";
 import { type CollectedSpan, TraceCollector } from "../support/trace-collector.ts";
 import { missing, OUR_ETCD, reference, startMember, temporaryFolder } from "./reference.ts";
 

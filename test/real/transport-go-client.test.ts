@@ -8,12 +8,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import type { GrpcMethod, GrpcRouter } from "../../src/net/transport/grpc/server-call.ts";
-import { Transport } from "../../src/net/transport/server/transport.ts";
-import type { ListenerTls } from "../../src/net/transport/socket/tls-context.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
 import {
   PutRequest,
   PutResponse,
@@ -21,7 +18,10 @@ import {
   RangeResponse,
   WatchRequest,
   WatchResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { GrpcMethod, GrpcRouter } from "../../src/wire/grpc/server-call.ts";
+import { Transport } from "../../src/wire/server/transport.ts";
+import type { ListenerTls } from "../../src/wire/socket/tls-context.ts";
 import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../support/test-certificates.ts";
 import { missing, type ReferenceProgram, reference } from "./reference.ts";
 

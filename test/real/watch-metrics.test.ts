@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { utf8 } from "../../src/base/bytes.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import type { GrpcClientCall } from "../../src/net/transport/client/grpc-client-call.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
+import { GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
+import type { GrpcClientCall } from "../../src/wire/client/grpc-client-call.ts";
 import { http1 } from "../support/http-client.ts";
 import { missing, OUR_ETCD, reference, startMember, temporaryFolder } from "./reference.ts";
 

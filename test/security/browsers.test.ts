@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { get } from "node:http";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { http1, http2 } from "../support/http-client.ts";
 import { startLocalProxy } from "../support/local-proxy.ts";

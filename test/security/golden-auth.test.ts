@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { applyAuth, authRequest } from "../../src/core/apply/auth-requests.ts";
-import { RaftRequestReader } from "../../src/core/apply/raft-request.ts";
-import { AuthStore } from "../../src/core/auth/auth-store.ts";
+import { applyAuth, authRequest } from "../../src/etcd/state/apply/auth-requests.ts";
+import { RaftRequestReader } from "../../src/etcd/state/apply/raft-request.ts";
+import { AuthStore } from "../../src/etcd/state/auth/auth-store.ts";
 import { golden, goldenBucket, hex, unhex } from "../support/golden-membership.ts";
 import { MemoryBackend } from "../support/memory-backend.ts";
 import { MapTokenKeeper } from "../support/token-keeper.ts";

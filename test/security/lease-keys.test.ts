@@ -5,11 +5,11 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { LeaseTimeToLiveRequest } from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { encodeLeaseKeys } from "../../src/core/lease/lease-time.ts";
-import { LeaseTimeToLiveRequest } from "../../src/proto/generated/rpc.ts";
-import { NO_PEER_REQUESTS } from "../../src/server/member/peer-transport.ts";
-import { MemberLeaseServer } from "../../src/server/services/lease-server.ts";
+import { MemberLeaseServer } from "../../src/etcd/api/services/lease-server.ts";
+import { NO_PEER_REQUESTS } from "../../src/etcd/member/peer-transport.ts";
+import { encodeLeaseKeys } from "../../src/etcd/state/lease/lease-time.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 

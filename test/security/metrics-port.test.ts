@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/server/index.ts";
+import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/start/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
-import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { type Etcd, startEtcd } from "../../src/start/index.ts";
 import { metric } from "../support/http-client.ts";
 import { type PermissionMatrix, permissionMatrix } from "../support/permission-matrix.ts";
 import { until } from "../support/until.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { type Etcd, startEtcd } from "../../src/start/index.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
 async function post(etcd: Etcd, path: string, body: object, authorization = ""): Promise<Record<string, string>> {

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { basicConstraints, FOR_LOCALHOST, keyUsage, OddCertificate } from "../support/odd-certificates.ts";
 import { repository } from "../support/repository.ts";

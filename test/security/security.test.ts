@@ -7,7 +7,7 @@
  *   passwords, hashes and tokens in no log line and no error
  *
  * Silent and slow handshakes (GHSA-6vch-q96h-7gc3), half-sent heads and floods:
- * src/net/transport/server/{tls,http,abuse}.test.ts.
+ * src/wire/server/{tls,http,abuse}.test.ts.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -17,16 +17,16 @@ import { type ChannelCredentials, Client, credentials, Metadata, type ServiceErr
 import { SignJWT } from "jose";
 import { utf8 } from "../../src/base/bytes.ts";
 import { hostUrl } from "../../src/base/go/go-url.ts";
+import type { LogFields } from "../../src/base/io/logger.ts";
+import { PermissionType } from "../../src/base/proto/generated/auth.ts";
+import { LockRequest, LockResponse, UnlockRequest } from "../../src/base/proto/generated/lock.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { FrameType, Http2ErrorCode } from "../../src/codec/http2/frame.ts";
-import { AccessChecks } from "../../src/core/auth/access-checks.ts";
-import type { LogFields } from "../../src/io/logger.ts";
-import { PermissionType } from "../../src/proto/generated/auth.ts";
-import { LockRequest, LockResponse, UnlockRequest } from "../../src/proto/generated/lock.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
-import type { ServerConfig } from "../../src/server/config/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import type { ServerConfig } from "../../src/etcd/member/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { AccessChecks } from "../../src/etcd/state/auth/access-checks.ts";
+import { type Etcd, startEtcd } from "../../src/start/index.ts";
+import { FrameType, Http2ErrorCode } from "../../src/wire/http2/format/frame.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 import { recordingLogger } from "../support/collected-log.ts";
 import { frame, RawHttp2 } from "../support/raw-http2.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/server/index.ts";
+import { DEFAULT_SERVER_CONFIG, startEtcd } from "../../src/start/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { http1 } from "../support/http-client.ts";

@@ -8,7 +8,7 @@
  * without permissions gets no access, and a replaced password cannot log in.
  */
 import { utf8 } from "../../src/base/bytes.ts";
-import { PermissionType } from "../../src/proto/generated/auth.ts";
+import { PermissionType } from "../../src/base/proto/generated/auth.ts";
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -20,7 +20,7 @@ import {
   AuthUserRevokeRoleRequest,
   PutRequest,
   RangeRequest,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -5,10 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { AccessChecks } from "../../src/core/auth/access-checks.ts";
-import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -20,9 +16,13 @@ import {
   WatchCreateRequest,
   WatchRequest,
   WatchResponse,
-} from "../../src/proto/generated/rpc.ts";
-import { MemberLocalKv } from "../../src/server/services/local-kv-server.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { MemberLocalKv } from "../../src/etcd/api/services/local-kv-server.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { AccessChecks } from "../../src/etcd/state/auth/access-checks.ts";
+import type { AuthInfo } from "../../src/etcd/state/auth/auth-info.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { SimulatedCluster } from "./cluster.ts";

@@ -1,11 +1,11 @@
 /** Checks that a backup is a valid database whose keys match the revision log at the backup's newest revision. */
 
 import { latin1 } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { isTombstoneKey, mainOf } from "../../src/core/mvcc/revision-key.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
-import { BoltFile } from "../../src/storage/bolt/bolt-file.ts";
-import { BoltPinnedReader } from "../../src/storage/bolt/pinned-reader.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
+import { BoltFile } from "../../src/etcd/disk/bolt/bolt-file.ts";
+import { BoltPinnedReader } from "../../src/etcd/disk/bolt/pinned-reader.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { isTombstoneKey, mainOf } from "../../src/etcd/state/mvcc/revision-key.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SeededRandom } from "./random.ts";

@@ -3,9 +3,9 @@
  * onto the disk of a new member.
  */
 
-import { restoreSnapshot } from "../../src/backup/restore/snapshot-source.ts";
 import { concatBytes } from "../../src/base/bytes.ts";
-import { SnapshotRequest, SnapshotResponse } from "../../src/proto/generated/rpc.ts";
+import { SnapshotRequest, SnapshotResponse } from "../../src/base/proto/generated/rpc.ts";
+import { restoreSnapshot } from "../../src/recovery/backup/restore/snapshot-source.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SlowCall } from "./slow-call.ts";

@@ -1,6 +1,7 @@
 /** Injects flipped bits and faulty writes into a member's disk. */
-import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/codec/bolt/meta.ts";
-import { FileError } from "../../src/io/file-system.ts";
+
+import { FileError } from "../../src/base/io/file-system.ts";
+import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/etcd/disk/bolt/format/meta.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import type { SeededRandom } from "./random.ts";
 

@@ -4,9 +4,7 @@
  * iterations, so faults can occur in the middle. Concurrent reads must see all of the keys or none.
  */
 import { latin1, utf8, utf8Text } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { executeRange } from "../../src/core/kv/range.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
 import {
   Compare,
   CompareResult,
@@ -20,7 +18,9 @@ import {
   RangeRequest,
   TxnRequest,
   TxnResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { executeRange } from "../../src/etcd/state/kv/range.ts";
 import type { ClientWorld } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";

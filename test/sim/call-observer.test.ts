@@ -1,12 +1,12 @@
 /** The observer reports each call once, with its real outcome, also when the client does not wait for it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FinishedCall } from "../../src/api/observer/finished-call.ts";
-import { observeCalls } from "../../src/api/observer/observe-calls.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import type { UnaryMethod } from "../../src/net/transport/grpc/server-call.ts";
-import { KVService } from "../../src/proto/generated/rpc.ts";
+import { KVService } from "../../src/base/proto/generated/rpc.ts";
+import type { FinishedCall } from "../../src/etcd/api/observer/finished-call.ts";
+import { observeCalls } from "../../src/etcd/api/observer/observe-calls.ts";
+import type { UnaryMethod } from "../../src/wire/grpc/server-call.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { clusterOf } from "./serving-cluster.ts";
 

@@ -1,12 +1,12 @@
 /** What the log and the metrics say of members that are catching up, and that they say nothing of others. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MetricFamilies } from "../../src/api/http/metric-families.ts";
 import { idHex } from "../../src/base/bytes.ts";
-import { type Message, MessageType } from "../../src/core/raft/types.ts";
-import { sleep } from "../../src/io/clock.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import { catchUpFamilies } from "../../src/server/monitoring/member-families.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { MetricFamilies } from "../../src/base/metric-families.ts";
+import { catchUpFamilies } from "../../src/etcd/api/monitoring/member-families.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { type Message, MessageType } from "../../src/etcd/raft/types.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

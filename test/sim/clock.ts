@@ -7,7 +7,7 @@
  *
  * Example: `clock.setTimer(10_000, f); await clock.run(10_000)` calls f without waiting in real time.
  */
-import type { Clock, Timer } from "../../src/io/clock.ts";
+import type { Clock, Timer } from "../../src/base/io/clock.ts";
 
 interface Event {
   readonly atMs: number;

@@ -1,8 +1,8 @@
 /** Requests during leader changes, and cluster versions: specific situations that the random runs have found. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DowngradeAction } from "../../src/proto/generated/rpc.ts";
-import { VersionKeeper } from "../../src/server/member/upkeep/version-keeper.ts";
+import { DowngradeAction } from "../../src/base/proto/generated/rpc.ts";
+import { VersionKeeper } from "../../src/etcd/member/upkeep/version-keeper.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { runScenario } from "./scenario.ts";
 import { clusterOf, grant, requestPut, settled } from "./serving-cluster.ts";

@@ -2,15 +2,16 @@
  * A cluster of simulated members with invariant checkers, and the operations that a fault injector uses on it. One seed
  * determines the whole run.
  */
-import { memberId } from "../../src/core/membership/member.ts";
-import { FileError } from "../../src/io/file-system.ts";
-import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
-import { BackendFatalError, BackendOutOfSpaceError } from "../../src/storage/bolt/errors.ts";
-import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
-import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
+
+import { FileError } from "../../src/base/io/file-system.ts";
+import { BackendFatalError, BackendOutOfSpaceError } from "../../src/etcd/disk/bolt/errors.ts";
+import { BootstrapError } from "../../src/etcd/disk/bootstrap-error.ts";
+import { WalWriteError } from "../../src/etcd/disk/wal/wal-problem.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { MemberRemovedError } from "../../src/etcd/member/peer/peer-error.ts";
+import { memberId } from "../../src/etcd/state/membership/member.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { assertEqualsFullScan, type LeasedStore } from "../support/full-scan.ts";
 import { SimulatedClock } from "./clock.ts";
 import { ClientWorld } from "./kv-client.ts";

@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { AlarmType, CompactionRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import { AlarmType, CompactionRequest, PutRequest } from "../../src/base/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { damageText, dropChecksums } from "./bit-rot.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { Fault } from "./faults.ts";

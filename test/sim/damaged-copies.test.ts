@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WalEntries } from "../../src/server/member/raft/wal-entries.ts";
+import { WalEntries } from "../../src/etcd/member/raft/wal-entries.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";

@@ -4,8 +4,6 @@ import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { RETRY_WRITE_MESSAGE } from "../../src/base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { wholeBody } from "../../src/net/transport/http/http-exchange.ts";
-import { withoutChecksum } from "../../src/offline/replay/snapshot-checksum.ts";
 import {
   AlarmType,
   KVService,
@@ -13,9 +11,11 @@ import {
   PutRequest,
   RangeRequest,
   WatchService,
-} from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import { openDatabaseCopy } from "../../src/server/member/snapshot/database-copy.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { openDatabaseCopy } from "../../src/etcd/member/snapshot/database-copy.ts";
+import { withoutChecksum } from "../../src/recovery/offline/replay/snapshot-checksum.ts";
+import { wholeBody } from "../../src/wire/http/http-exchange.ts";
 import { DATABASE, damageText, dropChecksums } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -4,7 +4,7 @@
  * New clients then use it under all kinds of faults.
  */
 // The server imports this lazily, which would take real time that is not simulated.
-import "../../src/server/member/bootstrap/force-new-cluster.ts";
+import "../../src/etcd/member/bootstrap/force-new-cluster.ts";
 import { restore, takeBackup } from "./backup.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";

@@ -4,22 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HubWatch } from "../../src/api/grpc/local-watch.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { planRange } from "../../src/core/kv/range-plan.ts";
-import { sleep } from "../../src/io/clock.ts";
-import { FileError } from "../../src/io/file-system.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { FileError } from "../../src/base/io/file-system.ts";
 import {
   CompactionRequest,
   DeleteRangeRequest,
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from "../../src/proto/generated/rpc.ts";
-import { BackendFatalError, BoltDamagedError, BoltUnsupportedError } from "../../src/storage/bolt/errors.ts";
-import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
-import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { HubWatch } from "../../src/etcd/api/grpc/local-watch.ts";
+import { BackendFatalError, BoltDamagedError, BoltUnsupportedError } from "../../src/etcd/disk/bolt/errors.ts";
+import { BootstrapError } from "../../src/etcd/disk/bootstrap-error.ts";
+import { WalWriteError } from "../../src/etcd/disk/wal/wal-problem.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { planRange } from "../../src/etcd/state/kv/range-plan.ts";
 import { SimulatedClock } from "./clock.ts";
 import { MemberEndedError, runLife } from "./life.ts";
 import { machine, seedOr, statesOf } from "./lone-member.ts";

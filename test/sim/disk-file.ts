@@ -3,7 +3,7 @@
  * completed.
  */
 import assert from "node:assert/strict";
-import { type File, FileError } from "../../src/io/file-system.ts";
+import { type File, FileError } from "../../src/base/io/file-system.ts";
 import { DiskContent, SECTOR_BYTES } from "./disk-content.ts";
 import type { DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";

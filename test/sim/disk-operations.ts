@@ -3,8 +3,8 @@
  * completes through the clock's queue after its latency, so a seed replays a run exactly. After a crash of the disk,
  * its operations never settle, as if the process had died.
  */
-import type { Clock } from "../../src/io/clock.ts";
-import { FileError } from "../../src/io/file-system.ts";
+import type { Clock } from "../../src/base/io/clock.ts";
+import { FileError } from "../../src/base/io/file-system.ts";
 import type { SeededRandom } from "./random.ts";
 
 export const DISK_OPERATIONS = [

@@ -2,9 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { executeRange } from "../../src/core/kv/range.ts";
-import { createMember } from "../../src/core/membership/member.ts";
 import {
   AuthenticateRequest,
   AuthRoleAddRequest,
@@ -14,9 +11,12 @@ import {
   WatchCreateRequest,
   WatchRequest,
   WatchResponse,
-} from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import type { Member } from "../../src/server/member/member.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import type { Member } from "../../src/etcd/member/member.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { executeRange } from "../../src/etcd/state/kv/range.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { beginCall } from "./served-calls.ts";

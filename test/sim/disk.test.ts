@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { sleep } from "../../src/io/clock.ts";
-import { type File, FileError } from "../../src/io/file-system.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { type File, FileError } from "../../src/base/io/file-system.ts";
 import { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk, type SimulatedDiskOptions } from "./disk.ts";
 import { DiskContent } from "./disk-content.ts";

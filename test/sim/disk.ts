@@ -10,8 +10,8 @@
  *   disk is the one that the next process sees.
  * - Sector writes are atomic, which etcd's WAL relies on, unless `tornSectors` is set.
  */
-import type { Clock } from "../../src/io/clock.ts";
-import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
+import type { Clock } from "../../src/base/io/clock.ts";
+import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/base/io/file-system.ts";
 import { type DiskWrite, type FileDisk, FileNode, newIdentity, SimulatedFile } from "./disk-file.ts";
 import { type DiskFault, DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";

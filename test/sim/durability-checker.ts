@@ -3,11 +3,12 @@
  * upload may begin only when the WAL has the last entry that it covers. What is durable is taken from the WAL's own
  * promises, not from the gate that is being checked.
  */
-import { loadConsistentIndex } from "../../src/core/apply/consistent-index.ts";
-import type { BackendReader } from "../../src/core/mvcc/backend.ts";
-import type { Member } from "../../src/server/member/member.ts";
-import type { BoltFile } from "../../src/storage/bolt/bolt-file.ts";
-import type { WriteBuffer } from "../../src/storage/bolt/commit/write-buffer.ts";
+
+import type { BoltFile } from "../../src/etcd/disk/bolt/bolt-file.ts";
+import type { WriteBuffer } from "../../src/etcd/disk/bolt/commit/write-buffer.ts";
+import type { Member } from "../../src/etcd/member/member.ts";
+import { loadConsistentIndex } from "../../src/etcd/state/apply/consistent-index.ts";
+import type { BackendReader } from "../../src/etcd/state/mvcc/backend.ts";
 import type { Findings } from "./violation.ts";
 
 interface Position {

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import { LeaseGrantRequest, PutRequest } from "../../src/base/proto/generated/rpc.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { DISK_OPERATIONS, type DiskFault } from "./disk-operations.ts";
 import { checkSame, laggingFollower } from "./lagging-follower.ts";
 import { runLife } from "./life.ts";

@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageType, newMessage } from "../../src/core/raft/types.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import type { DialRequest, DialResponse, PeerDialer } from "../../src/net/peer/dialer.ts";
-import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import { MESSAGE_STREAM } from "../../src/net/peer/stream-kind.ts";
-import { createPeers } from "../../src/server/cluster/peers.ts";
-import { runMember } from "../../src/server/start/running-member.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import type { DialRequest, DialResponse, PeerDialer } from "../../src/etcd/member/peer/dialer.ts";
+import { MemberRemovedError } from "../../src/etcd/member/peer/peer-error.ts";
+import { MESSAGE_STREAM } from "../../src/etcd/member/peer/stream-kind.ts";
+import { MessageType, newMessage } from "../../src/etcd/raft/types.ts";
+import { createPeers } from "../../src/start/listeners/peers.ts";
+import { runMember } from "../../src/start/running-member.ts";
 import { SimulatedClock } from "./clock.ts";
 import { LogRing, SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";

@@ -1,10 +1,10 @@
 /** The checks after fault injection has stopped: all members run again, their states are equal, and no caller hangs. */
 import { EtcdError } from "../../src/base/errors/etcd-error.ts";
+import { AlarmType, DowngradeAction } from "../../src/base/proto/generated/rpc.ts";
 import { versionText } from "../../src/base/text/semver.ts";
-import { SERVER_MINOR_VERSION } from "../../src/core/version/server-version.ts";
-import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import { AlarmType, DowngradeAction } from "../../src/proto/generated/rpc.ts";
-import type { Member } from "../../src/server/member/member.ts";
+import type { Member } from "../../src/etcd/member/member.ts";
+import { MemberRemovedError } from "../../src/etcd/member/peer/peer-error.ts";
+import { SERVER_MINOR_VERSION } from "../../src/etcd/state/version/server-version.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";
 import { storedValue } from "./kv-client.ts";

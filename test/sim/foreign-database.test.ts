@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loadConsistentIndex, saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "../../src/etcd/state/apply/consistent-index.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import type { SimulatedNode } from "./node.ts";

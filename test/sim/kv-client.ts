@@ -5,10 +5,7 @@
  */
 
 import { latin1, latin1Bytes, utf8, utf8Text } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { inOneBuffer } from "../../src/core/kv/encoded-chunks.ts";
-import { executeRange } from "../../src/core/kv/range.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
 import {
   Compare,
   CompareResult,
@@ -21,8 +18,11 @@ import {
   RequestOp,
   TxnRequest,
   TxnResponse,
-} from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { inOneBuffer } from "../../src/etcd/state/kv/encoded-chunks.ts";
+import { executeRange } from "../../src/etcd/state/kv/range.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { SimulatedClock } from "./clock.ts";
 import type { KeyCall, TimedCall } from "./linearizability.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,6 +1,6 @@
 /** Sets up a follower that needs a snapshot from its leader to catch up. */
 import assert from "node:assert/strict";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";

@@ -1,15 +1,15 @@
 /** Lease requests to which the leader cannot respond immediately. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { createMember } from "../../src/core/membership/member.ts";
 import {
   AlarmAction,
   AlarmType,
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
   LeaseRevokeRequest,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
 

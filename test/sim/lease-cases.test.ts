@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
+import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import type { SimulatedCluster } from "./cluster.ts";

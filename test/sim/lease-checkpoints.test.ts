@@ -1,9 +1,9 @@
 /** Lease checkpoints that are in flight in the log must not let the next leader expire a lease early. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
+import { LeaseRevokeRequest } from "../../src/base/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { clusterOf, grant, grantAgainBeforeNextProposal } from "./serving-cluster.ts";
 
 const CHECKPOINTS = { features: { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true }, leaseCheckpointMs: 1000 };

@@ -4,8 +4,8 @@
  * cluster has recovered.
  */
 import { latin1Bytes, utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest, TxnRequest } from "../../src/proto/generated/rpc.ts";
+import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest, TxnRequest } from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import type { ClientWorld } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";

@@ -1,9 +1,9 @@
 /** Data directories that etcd creates and can restart from, but that our members would never create. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { databaseFileName, parseSnapshotFileName } from "../../src/codec/snap/snapshot-file.ts";
-import { saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
-import { saveMember } from "../../src/core/membership/membership-store.ts";
+import { databaseFileName, parseSnapshotFileName } from "../../src/etcd/disk/snap/format/snapshot-file.ts";
+import { saveConsistentIndex } from "../../src/etcd/state/apply/consistent-index.ts";
+import { saveMember } from "../../src/etcd/state/membership/membership-store.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";

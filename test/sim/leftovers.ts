@@ -1,7 +1,7 @@
 /**
  * Checks that no calls, compactions, readers or files have leaked once the faults are over and all clients are served.
  */
-import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
+import { readCompactionMarks } from "../../src/etcd/state/mvcc/compaction-marks.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { LongCalls } from "./long-calls.ts";
 import type { SimulatedNode } from "./node.ts";

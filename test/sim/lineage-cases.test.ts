@@ -1,9 +1,9 @@
 /** Backup lineages and wrong clocks, in specific situations. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listArchive } from "../../src/backup/archive/catalog.ts";
-import { HistoryChoiceError } from "../../src/backup/restore/history-choice.ts";
-import type { RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
+import { listArchive } from "../../src/recovery/backup/archive/catalog.ts";
+import { HistoryChoiceError } from "../../src/recovery/backup/restore/history-choice.ts";
+import type { RestoreTarget } from "../../src/recovery/backup/restore/restore-plan.ts";
 import { LineageWorld, RETENTION_MS } from "./lineage-world.ts";
 import { ShippingCluster } from "./shipping-cluster.ts";
 

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HistoryChoiceError } from "../../src/backup/restore/history-choice.ts";
 import { ToolError } from "../../src/base/errors/tool-error.ts";
+import { HistoryChoiceError } from "../../src/recovery/backup/restore/history-choice.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import { type Defeats, LineageWorld } from "./lineage-world.ts";
 

@@ -4,24 +4,24 @@
  */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { Archive } from "../../src/backup/archive/archive.ts";
-import { listArchive } from "../../src/backup/archive/catalog.ts";
-import { choiceNote } from "../../src/backup/lineage/new-notes.ts";
-import { newNoteName } from "../../src/backup/lineage/note.ts";
-import { archiveBump } from "../../src/backup/restore/backup-source.ts";
-import { planRestore, type RestorePlan, type RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
-import { restoreSnapshot } from "../../src/backup/restore/snapshot-source.ts";
-import { type ArchiveWriter, StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { latin1 } from "../../src/base/bytes.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { withTemporaryDirectory } from "../../src/base/io/node/temporary-directory.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
+import { RangeRequest } from "../../src/base/proto/generated/rpc.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
-import { executeRange } from "../../src/core/kv/range.ts";
-import { sleep } from "../../src/io/clock.ts";
-import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
-import { RangeRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import { ContinuousBackup } from "../../src/server/jobs/backup/continuous-backup.ts";
-import { MemoryStore } from "../backup/memory-store.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { executeRange } from "../../src/etcd/state/kv/range.ts";
+import { ContinuousBackup } from "../../src/features/backup/continuous-backup.ts";
+import { Archive } from "../../src/recovery/backup/archive/archive.ts";
+import { listArchive } from "../../src/recovery/backup/archive/catalog.ts";
+import { choiceNote } from "../../src/recovery/backup/lineage/new-notes.ts";
+import { newNoteName } from "../../src/recovery/backup/lineage/note.ts";
+import { archiveBump } from "../../src/recovery/backup/restore/backup-source.ts";
+import { planRestore, type RestorePlan, type RestoreTarget } from "../../src/recovery/backup/restore/restore-plan.ts";
+import { restoreSnapshot } from "../../src/recovery/backup/restore/snapshot-source.ts";
+import { type ArchiveWriter, StoreWriter } from "../../src/recovery/backup/writer/archive-writer.ts";
+import { MemoryStore } from "../recovery/memory-store.ts";
 import { snapshotAt } from "../support/snapshot-at.ts";
 import { until } from "../support/until.ts";
 import { SimulatedClock } from "./clock.ts";
@@ -115,7 +115,7 @@ export class LineageWorld {
       this.#running = { node, backup };
     };
     // A forced start imports a module, which takes real time.
-    if (config?.forceNewCluster === true) await import("../../src/server/member/bootstrap/force-new-cluster.ts");
+    if (config?.forceNewCluster === true) await import("../../src/etcd/member/bootstrap/force-new-cluster.ts");
     const starting = node.start();
     if (config?.forceNewCluster === true)
       await until(() => this.world.run(20).then(() => node.alive), "the start", Infinity);

@@ -3,10 +3,15 @@
  * violation if two clients hold the same lock, or if one still waits after all others have left.
  */
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { CampaignRequest, CampaignResponse, LeaderKey, ResignRequest } from "../../src/proto/generated/election.ts";
-import { LockRequest, LockResponse, UnlockRequest } from "../../src/proto/generated/lock.ts";
-import { LeaseGrantRequest } from "../../src/proto/generated/rpc.ts";
+import {
+  CampaignRequest,
+  CampaignResponse,
+  LeaderKey,
+  ResignRequest,
+} from "../../src/base/proto/generated/election.ts";
+import { LockRequest, LockResponse, UnlockRequest } from "../../src/base/proto/generated/lock.ts";
+import { LeaseGrantRequest } from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { ignore } from "./harm-tools.ts";
 import type { ClientWorld } from "./kv-client.ts";
 import { DRIFT_MAX } from "./lease-client.ts";

@@ -1,7 +1,7 @@
 /**
  * A simulated single-member cluster. It snapshots and commits often, so that a short script includes several of each.
  */
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
 import { SimulatedClock } from "./clock.ts";
 import { LogRing, SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";

@@ -5,8 +5,7 @@
  */
 import { concatBytes, latin1, utf8 } from "../../src/base/bytes.ts";
 import { GrpcCode as Code, type GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
 import {
   CompactionRequest,
   DefragmentRequest,
@@ -18,7 +17,8 @@ import {
   RangeStreamResponse,
   SnapshotRequest,
   SnapshotResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { checkBackup } from "./backup-check.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";

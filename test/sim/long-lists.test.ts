@@ -1,14 +1,14 @@
 /** Long lists whose client stops reading, or whose disk stalls. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kvMethods } from "../../src/api/grpc/kv.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import { ConditionalTxn } from "../../src/core/kv/conditional-txn.ts";
-import { LargeRange } from "../../src/core/kv/large-range.ts";
-import { planRange } from "../../src/core/kv/range-plan.ts";
-import { planReadonlyTxn } from "../../src/core/kv/txn.ts";
-import { CompareTarget, KVService, RangeRequest, TxnRequest, TxnResponse } from "../../src/proto/generated/rpc.ts";
+import { CompareTarget, KVService, RangeRequest, TxnRequest, TxnResponse } from "../../src/base/proto/generated/rpc.ts";
+import { kvMethods } from "../../src/etcd/api/grpc/kv.ts";
+import { ConditionalTxn } from "../../src/etcd/state/kv/conditional-txn.ts";
+import { LargeRange } from "../../src/etcd/state/kv/large-range.ts";
+import { planRange } from "../../src/etcd/state/kv/range-plan.ts";
+import { planReadonlyTxn } from "../../src/etcd/state/kv/txn.ts";
 import { FakeCall, OpenGate } from "../support/fake-call.ts";
 import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

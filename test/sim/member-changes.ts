@@ -1,5 +1,5 @@
 /** Membership changes that a simulated operator makes during faults. */
-import { createMember, type Member } from "../../src/core/membership/member.ts";
+import { createMember, type Member } from "../../src/etcd/state/membership/member.ts";
 import { type HarmTools, ignore } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -6,13 +6,14 @@
  * before and so announced their address. Messages from removed members are rejected. A lost connection is reported to
  * Raft as unreachable. The receiver of a snapshot stores the database before it sees the message.
  */
-import { type Message, Message as MessageCodec, MessageType } from "../../src/core/raft/types.ts";
-import { sleep } from "../../src/io/clock.ts";
-import { isReadFailure } from "../../src/server/member/disk-error-guard.ts";
-import type { MemberHost } from "../../src/server/member/member-host.ts";
-import type { MemberNetwork } from "../../src/server/member/member-parts.ts";
-import type { PeerTransport } from "../../src/server/member/peer-transport.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+
+import { sleep } from "../../src/base/io/clock.ts";
+import { isReadFailure } from "../../src/etcd/member/disk-error-guard.ts";
+import type { MemberHost } from "../../src/etcd/member/member-host.ts";
+import type { MemberNetwork } from "../../src/etcd/member/member-parts.ts";
+import type { PeerTransport } from "../../src/etcd/member/peer-transport.ts";
+import { type Message, Message as MessageCodec, MessageType } from "../../src/etcd/raft/types.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { Listener, SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { removeChange } from "../../src/core/membership/conf-change-context.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import { saveMember } from "../../src/core/membership/membership-store.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { EntryType, NONE } from "../../src/core/raft/types.ts";
-import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import { PutRequest } from "../../src/proto/generated/rpc.ts";
-import { healthSource } from "../../src/server/services/health-source.ts";
+import { PutRequest } from "../../src/base/proto/generated/rpc.ts";
+import { healthSource } from "../../src/etcd/api/services/health-source.ts";
+import { MemberRemovedError } from "../../src/etcd/member/peer/peer-error.ts";
+import { EntryType, NONE } from "../../src/etcd/raft/types.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { removeChange } from "../../src/etcd/state/membership/conf-change-context.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
+import { saveMember } from "../../src/etcd/state/membership/membership-store.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
 import { CONFIG } from "./cluster.ts";
 import { settle } from "./final-checks.ts";
 import { memberNetwork } from "./member-network.ts";
@@ -378,7 +378,7 @@ test("--force-new-cluster makes a new cluster of the last member, with all commi
 
 test("--force-new-cluster permanently drops an uncommitted membership change and the entries after it", async () => {
   // The import takes real time that is not simulated.
-  await import("../../src/server/member/bootstrap/force-new-cluster.ts");
+  await import("../../src/etcd/member/bootstrap/force-new-cluster.ts");
   const { cluster, leader } = await clusterOf(3, 1);
   await put(cluster, leader, "committed", "v");
   for (const node of cluster.nodes) if (node !== leader) cluster.crash(node, true);

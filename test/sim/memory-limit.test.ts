@@ -1,12 +1,12 @@
 /** Members with little free memory: long deletions, responses that do not fit, and snapshots (ADR 0063). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kvMethods } from "../../src/api/grpc/kv.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { isTombstoneKey } from "../../src/core/mvcc/revision-key.ts";
-import { DeleteRangeRequest, KVService, TxnRequest } from "../../src/proto/generated/rpc.ts";
+import { DeleteRangeRequest, KVService, TxnRequest } from "../../src/base/proto/generated/rpc.ts";
+import { kvMethods } from "../../src/etcd/api/grpc/kv.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { isTombstoneKey } from "../../src/etcd/state/mvcc/revision-key.ts";
 import { FakeCall, OpenGate } from "../support/fake-call.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkSame, fallBehind, SNAPSHOTS } from "./lagging-follower.ts";

@@ -1,10 +1,10 @@
 /**
  * Members of a cluster whose data directories are moved away while they run (ADR 0047). With real files:
- * `test/storage/removed-data-dir.test.ts`.
+ * `test/etcd/disk/removed-data-dir.test.ts`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DATA_DIR_CHECK_MS } from "../../src/server/member/upkeep/data-dir-watch.ts";
+import { DATA_DIR_CHECK_MS } from "../../src/etcd/member/upkeep/data-dir-watch.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkEqual, settle } from "./final-checks.ts";
 import { Nemesis } from "./nemesis.ts";

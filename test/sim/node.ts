@@ -8,18 +8,18 @@
  */
 
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import type { LogFields, Logger } from "../../src/io/logger.ts";
-import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import type { RepairEnvironment } from "../../src/server/cluster/repair/repair-environment.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
-import { type MemberConfig, memberConfig } from "../../src/server/config/member-config.ts";
-import { type MemberNetwork, NO_NETWORK } from "../../src/server/member/member-parts.ts";
-import { handOverLeadership } from "../../src/server/member/raft/leadership-transfer.ts";
-import type { Bcrypt } from "../../src/server/services/auth/password-hasher.ts";
-import type { LaunchPlan } from "../../src/server/start/launch-plan.ts";
-import { MemberLoop, type MemberRun } from "../../src/server/start/member-loop.ts";
-import { type RunningMember, runMember } from "../../src/server/start/running-member.ts";
-import { dataDir } from "../../src/storage/data-dir.ts";
+import type { LogFields, Logger } from "../../src/base/io/logger.ts";
+import type { Bcrypt } from "../../src/etcd/api/services/auth/password-hasher.ts";
+import { dataDir } from "../../src/etcd/disk/data-dir.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
+import { type MemberConfig, memberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { type MemberNetwork, NO_NETWORK } from "../../src/etcd/member/member-parts.ts";
+import { MemberRemovedError } from "../../src/etcd/member/peer/peer-error.ts";
+import { handOverLeadership } from "../../src/etcd/member/raft/leadership-transfer.ts";
+import type { LaunchPlan } from "../../src/start/launch-plan.ts";
+import { MemberLoop, type MemberRun } from "../../src/start/member-loop.ts";
+import type { RepairEnvironment } from "../../src/start/repair/repair-environment.ts";
+import { type RunningMember, runMember } from "../../src/start/running-member.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { ProcessClock, type ProcessClockOptions } from "./process-clock.ts";

@@ -1,6 +1,7 @@
 /** Operator requests at inconvenient times: leadership transfers, compactions and preparing a downgrade. */
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { CompactionRequest, DowngradeAction } from "../../src/proto/generated/rpc.ts";
+
+import { CompactionRequest, DowngradeAction } from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { type HarmTools, ignore } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

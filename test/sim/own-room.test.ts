@@ -1,7 +1,7 @@
 /** A member whose own files fill its disk: the operator has nothing else to delete. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
+import { readCompactionMarks } from "../../src/etcd/state/mvcc/compaction-marks.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, compact, put } from "./serving-cluster.ts";

@@ -1,18 +1,18 @@
 /** The requests that a simulated member sends to the peer URLs of the other members. */
 
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import type { RecordsRequest } from "../../src/core/corruption/state-proof.ts";
-import type { SummaryRequest } from "../../src/core/corruption/state-summary.ts";
-import { SERVER_VERSION_TEXT } from "../../src/core/version/server-version.ts";
-import { sleep } from "../../src/io/clock.ts";
-import type { PeerServer } from "../../src/net/peer/peer-server.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import type { InitialCluster } from "../../src/server/member/bootstrap/bootstrap.ts";
-import type { Member } from "../../src/server/member/member.ts";
-import type { PeerRequests } from "../../src/server/member/peer-transport.ts";
-import { peerServer } from "../../src/server/services/peer-server.ts";
-import { stateSummary } from "../../src/server/services/state-summaries.ts";
-import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { peerServer } from "../../src/etcd/api/services/peer-server.ts";
+import { stateSummary } from "../../src/etcd/api/services/state-summaries.ts";
+import { BootstrapError } from "../../src/etcd/disk/bootstrap-error.ts";
+import type { InitialCluster } from "../../src/etcd/member/bootstrap/bootstrap.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import type { Member } from "../../src/etcd/member/member.ts";
+import type { PeerServer } from "../../src/etcd/member/peer/peer-server.ts";
+import type { PeerRequests } from "../../src/etcd/member/peer-transport.ts";
+import type { SummaryRequest } from "../../src/etcd/state/corruption/state-summary.ts";
+import { SERVER_VERSION_TEXT } from "../../src/etcd/state/version/server-version.ts";
+import type { RecordsRequest } from "../../src/features/integrity/rules/state-proof.ts";
 import type { SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 
@@ -93,7 +93,7 @@ export class SimulatedRequests implements PeerRequests {
           }));
           const self = members.find((each) => each.peerURLs.join() === this.#node.peerUrls.join());
           // A lagging peer may list an earlier member at this address: one that was already started
-          // (src/net/peer/join-cluster.ts), or one that the others reject. With that ID, the operator would have to
+          // (src/etcd/member/peer/join-cluster.ts), or one that the others reject. With that ID, the operator would have to
           // start again with an empty disk.
           const isRefused = (id: bigint): boolean =>
             others.some(([, each]) => this.#network.nodeAt(each)?.running?.member.state.cluster.isRemoved(id));

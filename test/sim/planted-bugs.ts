@@ -3,19 +3,19 @@
  * prove that the simulation finds it. Each bug states the guarantee that it breaks and the conditions that expose it.
  */
 import { equalBytes, utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { Lessor } from "../../src/core/lease/lessor.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { Raft } from "../../src/core/raft/raft.ts";
-import { respondToReadIndex } from "../../src/core/raft/read-index.ts";
-import { StateType } from "../../src/core/raft/state-type.ts";
-import { LOCAL_APPEND_THREAD, MessageType, NONE } from "../../src/core/raft/types.ts";
-import { WatcherState, type WatchStream } from "../../src/core/watch/watcher.ts";
-import { LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
-import { BoltBackend } from "../../src/storage/bolt/backend.ts";
-import { Wal } from "../../src/storage/wal/wal.ts";
+import { LeaseRevokeRequest } from "../../src/base/proto/generated/rpc.ts";
+import { BoltBackend } from "../../src/etcd/disk/bolt/backend.ts";
+import { Wal } from "../../src/etcd/disk/wal/wal.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { Raft } from "../../src/etcd/raft/raft.ts";
+import { respondToReadIndex } from "../../src/etcd/raft/read-index.ts";
+import { StateType } from "../../src/etcd/raft/state-type.ts";
+import { LOCAL_APPEND_THREAD, MessageType, NONE } from "../../src/etcd/raft/types.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { Lessor } from "../../src/etcd/state/lease/lessor.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { WatcherState, type WatchStream } from "../../src/etcd/state/watch/watcher.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { Fault } from "./faults.ts";
 import {
   askedTwiceForAVote,

@@ -6,8 +6,8 @@
  * Invariant: callbacks run in the order of the shared queue. Those that become due while the process is paused or busy
  * run in order when it resumes.
  */
-import type { Clock, Timer } from "../../src/io/clock.ts";
-import type { CpuWait } from "../../src/io/node/cpu-wait.ts";
+import type { Clock, Timer } from "../../src/base/io/clock.ts";
+import type { CpuWait } from "../../src/base/io/node/cpu-wait.ts";
 import type { SimulatedClock } from "./clock.ts";
 
 export interface ProcessClockOptions {

@@ -9,13 +9,14 @@
  * - Equal state at an equal applied index.
  * - Nothing on disk is ahead of the member's WAL (`durability-checker.ts`).
  */
+
+import { AlarmType } from "../../src/base/proto/generated/rpc.ts";
 import { versionText } from "../../src/base/text/semver.ts";
-import { loadConsistentIndex } from "../../src/core/apply/consistent-index.ts";
-import { StateType } from "../../src/core/raft/state-type.ts";
-import { type Entry, EntryType, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from "../../src/core/raft/types.ts";
-import { AlarmType } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
-import { crc32c } from "../../src/storage/crc32c.ts";
+import { crc32c } from "../../src/etcd/disk/crc32c.ts";
+import { StateType } from "../../src/etcd/raft/state-type.ts";
+import { type Entry, EntryType, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from "../../src/etcd/raft/types.ts";
+import { loadConsistentIndex } from "../../src/etcd/state/apply/consistent-index.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import type { Findings } from "./violation.ts";
 

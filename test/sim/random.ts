@@ -3,7 +3,7 @@
  * seeded by splitmix32. The same seed gives the same draws on every machine.
  */
 import { assert } from "../../src/base/assert.ts";
-import type { Random } from "../../src/io/random.ts";
+import type { Random } from "../../src/base/io/random.ts";
 
 export class SeededRandom implements Random {
   readonly seed: number;

@@ -6,9 +6,9 @@
  * checked without knowing which unacknowledged requests took effect.
  */
 import { itemsOf } from "../../src/base/collections/sequence.ts";
-import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
-import { crc32c } from "../../src/storage/crc32c.ts";
+import { crc32c } from "../../src/etcd/disk/crc32c.ts";
+import type { WatchEvent } from "../../src/etcd/state/mvcc/watch-event.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { Findings } from "./violation.ts";
 
 export interface Change {

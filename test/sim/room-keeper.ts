@@ -2,9 +2,10 @@
  * A simulated operator for a cluster whose databases outgrow their quota. On the alarm it compacts, defragments each
  * member and disarms the alarm, despite any concurrent faults.
  */
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+
+import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";
 

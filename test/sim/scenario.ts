@@ -1,9 +1,9 @@
 /** One simulation run from a seed: it starts a cluster and clients, injects faults, and runs the final checks. */
 
-import { LOOKS_MAX } from "../../src/core/watch/watch-hub.ts";
-import type { AutoCompactionPolicy } from "../../src/server/config/compaction-policy.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+import type { AutoCompactionPolicy } from "../../src/etcd/member/config/compaction-policy.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { LOOKS_MAX } from "../../src/etcd/state/watch/watch-hub.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { CONFIG, SimulatedCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";
 import { FAULTS, type Fault } from "./faults.ts";

@@ -5,9 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { executeRange } from "../../src/core/kv/range.ts";
-import { FileError } from "../../src/io/file-system.ts";
+import { FileError } from "../../src/base/io/file-system.ts";
 import {
   CompactionRequest,
   CompareResult,
@@ -18,9 +16,11 @@ import {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
-import { checkBoltFile } from "../../src/storage/bolt/checker.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { checkBoltFile } from "../../src/etcd/disk/bolt/checker.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { executeRange } from "../../src/etcd/state/kv/range.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { wholeJob } from "../support/whole-job.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";

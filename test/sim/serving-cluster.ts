@@ -2,9 +2,14 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
-import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import {
+  CompactionRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  PutRequest,
+} from "../../src/base/proto/generated/rpc.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { encodeRaftRequest, RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 

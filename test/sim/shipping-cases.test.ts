@@ -1,16 +1,16 @@
 /** Continuous backup in chosen situations. Many are failures that other backup systems have had. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listArchive } from "../../src/backup/archive/catalog.ts";
-import { snapshotKey } from "../../src/backup/archive/envelope.ts";
-import { timesOfRevisions } from "../../src/backup/restore/revision-times.ts";
-import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
-import { expire } from "../../src/backup/writer/retention.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { loadAlarms } from "../../src/core/alarm/alarm-store.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { sleep } from "../../src/io/clock.ts";
-import { AlarmAction, AlarmRequest, AlarmType, PutRequest, TxnRequest } from "../../src/proto/generated/rpc.ts";
+import { sleep } from "../../src/base/io/clock.ts";
+import { AlarmAction, AlarmRequest, AlarmType, PutRequest, TxnRequest } from "../../src/base/proto/generated/rpc.ts";
+import { loadAlarms } from "../../src/etcd/state/alarm/alarm-store.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { listArchive } from "../../src/recovery/backup/archive/catalog.ts";
+import { snapshotKey } from "../../src/recovery/backup/archive/envelope.ts";
+import { timesOfRevisions } from "../../src/recovery/backup/restore/revision-times.ts";
+import { StoreWriter } from "../../src/recovery/backup/writer/archive-writer.ts";
+import { expire } from "../../src/recovery/backup/writer/retention.ts";
 import { until } from "../support/until.ts";
 import { restore, takeBackup } from "./backup.ts";
 import { compact, grant, requestPut } from "./serving-cluster.ts";

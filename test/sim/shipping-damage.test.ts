@@ -1,7 +1,7 @@
 /** A shipper that finds the archived log broken reports no later restorable moment until it has written a new base. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isMergedKey } from "../backup/unmerged-twin.ts";
+import { isMergedKey } from "../recovery/unmerged-twin.ts";
 import { ShippingCluster, unreachable } from "./shipping-cluster.ts";
 
 for (const harm of ["damaged", "lost", "lost merged"])

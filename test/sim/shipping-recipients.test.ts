@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
-import { Archive } from "../../src/backup/archive/archive.ts";
-import { type ArchiveEncrypter, loadEncrypter } from "../../src/backup/archive/encryption.ts";
+import { withTemporaryDirectory } from "../../src/base/io/node/temporary-directory.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
-import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
+import { Archive } from "../../src/recovery/backup/archive/archive.ts";
+import { type ArchiveEncrypter, loadEncrypter } from "../../src/recovery/backup/archive/encryption.ts";
 import { snapshotAt } from "../support/snapshot-at.ts";
 import type { SimulatedNode } from "./node.ts";
 import { ShippingCluster, unreachable } from "./shipping-cluster.ts";

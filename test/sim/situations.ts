@@ -3,9 +3,9 @@
  * connectivity, elections and crashes, so it does not depend on the seed. A correct server passes all of them.
  */
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { NONE } from "../../src/core/raft/types.ts";
-import { PutRequest } from "../../src/proto/generated/rpc.ts";
+import { PutRequest } from "../../src/base/proto/generated/rpc.ts";
+import { NONE } from "../../src/etcd/raft/types.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { KvClient } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";

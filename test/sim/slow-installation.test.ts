@@ -1,7 +1,7 @@
 /** A follower that takes long to open the database of a snapshot, while others go on writing. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { databaseFileName } from "../../src/codec/snap/snapshot-file.ts";
+import { databaseFileName } from "../../src/etcd/disk/snap/format/snapshot-file.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import { clusterOf, put } from "./serving-cluster.ts";
 

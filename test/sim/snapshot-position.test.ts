@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { saveConfState } from "../../src/core/apply/consistent-index.ts";
-import { confStateOf } from "../../src/core/membership/conf-state-json.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import { saveMember } from "../../src/core/membership/membership-store.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import type { ConfState, Message, Snapshot } from "../../src/core/raft/types.ts";
+import type { ConfState, Message, Snapshot } from "../../src/etcd/raft/types.ts";
+import { saveConfState } from "../../src/etcd/state/apply/consistent-index.ts";
+import { confStateOf } from "../../src/etcd/state/membership/conf-state-json.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
+import { saveMember } from "../../src/etcd/state/membership/membership-store.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
 import { decodeV2Membership } from "../support/v2-membership.ts";
 import { checkSame, fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

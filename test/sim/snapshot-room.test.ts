@@ -1,7 +1,7 @@
 /** A follower that needs the leader's database, on a disk with little free space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { segmentFileName } from "../../src/codec/wal/file-name.ts";
+import { segmentFileName } from "../../src/etcd/disk/wal/format/file-name.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -1,10 +1,10 @@
 /** A member with a stalled disk serves clients, but no check or command takes it for a working voter. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMember } from "../../src/core/membership/member.ts";
-import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { AlarmAction, AlarmRequest } from "../../src/proto/generated/rpc.ts";
-import { probeRead } from "../../src/server/services/health-source.ts";
+import { AlarmAction, AlarmRequest } from "../../src/base/proto/generated/rpc.ts";
+import { probeRead } from "../../src/etcd/api/services/health-source.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
+import type { ServerCall } from "../../src/wire/grpc/server-call.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put, requestPut } from "./serving-cluster.ts";

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 // The server imports this lazily, which would take real time that is not simulated.
-import "../../src/server/member/bootstrap/force-new-cluster.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts";
-import type { MemberLog } from "../../src/server/member/raft/member-log.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+import "../../src/etcd/member/bootstrap/force-new-cluster.ts";
+import type { MemberLog } from "../../src/etcd/member/raft/member-log.ts";
+import { type Entry, EntryType, MessageType } from "../../src/etcd/raft/types.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import { checkSame } from "./lagging-follower.ts";

@@ -1,9 +1,9 @@
 /** One of two voters is removed: the other one must be able to lead without it, whatever happens meanwhile. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { removeChange } from "../../src/core/membership/conf-change-context.ts";
-import { MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
-import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
+import { WalWriteError } from "../../src/etcd/disk/wal/wal-problem.ts";
+import { MessageType, NONE, newMessage } from "../../src/etcd/raft/types.ts";
+import { removeChange } from "../../src/etcd/state/membership/conf-change-context.ts";
 import type { DiskFault } from "./disk-operations.ts";
 import { clusterOf, put, requestPut } from "./serving-cluster.ts";
 

@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import { LeaderRequest, LeaderResponse } from "../../src/proto/generated/election.ts";
+import { LeaderRequest, LeaderResponse } from "../../src/base/proto/generated/election.ts";
 import {
   LeaseRevokeRequest,
   MemberListRequest,
   MemberListResponse,
   RangeRequest,
   RangeResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, grant, put, settled } from "./serving-cluster.ts";

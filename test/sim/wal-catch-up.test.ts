@@ -1,10 +1,10 @@
 /** A leader serves lagging members from its WAL, and every member keeps the segments for that (ADR 0066). */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { createMember } from "../../src/core/membership/member.ts";
-import { type Message, MessageType } from "../../src/core/raft/types.ts";
-import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import { Receipts } from "../../src/server/member/raft/receipts.ts";
+import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts";
+import { Receipts } from "../../src/etcd/member/raft/receipts.ts";
+import { type Message, MessageType } from "../../src/etcd/raft/types.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -5,11 +5,11 @@
  */
 
 import { concatBytes, END_OF_KEYS, latin1 } from "../../src/base/bytes.ts";
-import { responseParts } from "../../src/core/watch/response-bytes.ts";
-import { type WatchSignals, type WatchStream, watchSpec } from "../../src/core/watch/watcher.ts";
-import { EventType } from "../../src/proto/generated/kv.ts";
-import { WatchResponse } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/start/running-member.ts";
+import { EventType } from "../../src/base/proto/generated/kv.ts";
+import { WatchResponse } from "../../src/base/proto/generated/rpc.ts";
+import { responseParts } from "../../src/etcd/state/watch/response-bytes.ts";
+import { type WatchSignals, type WatchStream, watchSpec } from "../../src/etcd/state/watch/watcher.ts";
+import type { RunningMember } from "../../src/start/running-member.ts";
 import type { ClientWorld } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";

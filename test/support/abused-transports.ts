@@ -1,8 +1,8 @@
 /** Transports to which a test file sends abusive traffic. After each test, a normal client must still be served. */
 import assert from "node:assert/strict";
 import { after, afterEach } from "node:test";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
 import { type EchoTransport, echoTransport } from "./echo-transport.ts";
 
 export interface AbusedTransports {

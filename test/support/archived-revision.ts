@@ -1,7 +1,7 @@
 /** Waits for a member's continuous backup. */
 import { setTimeout as delay } from "node:timers/promises";
-import { listArchive } from "../../src/backup/archive/catalog.ts";
-import { openArchive } from "../../src/backup/open-archive.ts";
+import { listArchive } from "../../src/recovery/backup/archive/catalog.ts";
+import { openArchive } from "../../src/recovery/backup/open-archive.ts";
 
 /** Resolves when the archive can restore this revision. */
 export async function untilArchived(url: string, revision: number): Promise<void> {

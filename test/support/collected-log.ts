@@ -1,6 +1,6 @@
 /** Captures log output in tests. */
-import type { LogFields, Logger } from "../../src/io/logger.ts";
-import type { LogSink } from "../../src/io/node/log-sink.ts";
+import type { LogFields, Logger } from "../../src/base/io/logger.ts";
+import type { LogSink } from "../../src/base/io/node/log-sink.ts";
 
 /** A log sink that collects JSON log lines without their time and caller, as in the golden files. */
 export class CollectedLog implements LogSink {

@@ -1,8 +1,8 @@
 /** Runs a compaction step by step, for tests that do other work between the steps. */
 import { EMPTY_BYTES, keyAfter } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { type CompactionJob, CompactionStep } from "../../src/core/mvcc/compaction.ts";
-import type { Store } from "../../src/core/mvcc/store.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { type CompactionJob, CompactionStep } from "../../src/etcd/state/mvcc/compaction.ts";
+import type { Store } from "../../src/etcd/state/mvcc/store.ts";
 
 /** The last entry that a compaction has seen. */
 const seen = new WeakMap<CompactionJob, Uint8Array>();

@@ -1,8 +1,8 @@
 /** `etcdctl console` or `etcd dev` as a child process, and calls to a console. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { Refusal } from "../../src/console/problem.ts";
-import type { CallName, Line, ParamsOf, ResultOf } from "../../src/console/protocol.ts";
+import { Refusal } from "../../src/apps/console/problem.ts";
+import type { CallName, Line, ParamsOf, ResultOf } from "../../src/apps/console/protocol.ts";
 import { until } from "./until.ts";
 
 export interface ConsoleProcess {

@@ -1,12 +1,12 @@
 /** A database on an in-memory disk, for tests of disk faults. */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { type BackendReader, Bucket } from "../../src/core/mvcc/backend.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import type { BoltBackend } from "../../src/storage/bolt/backend.ts";
-import type { BackendOptions } from "../../src/storage/bolt/backend-options.ts";
-import { checkBoltFile } from "../../src/storage/bolt/checker.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import type { BoltBackend } from "../../src/etcd/disk/bolt/backend.ts";
+import type { BackendOptions } from "../../src/etcd/disk/bolt/backend-options.ts";
+import { checkBoltFile } from "../../src/etcd/disk/bolt/checker.ts";
+import { type BackendReader, Bucket } from "../../src/etcd/state/mvcc/backend.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 
 export const clock: NodeClock = new NodeClock();

@@ -3,9 +3,9 @@
  */
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
-import type { GrpcMethod, GrpcRouter, ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { GrpcServerReply } from "../../src/net/transport/server/grpc-server-reply.ts";
+import { ENVELOPE_BYTES, writeEnvelope } from "../../src/wire/grpc/format/envelope.ts";
+import type { GrpcMethod, GrpcRouter, ServerCall } from "../../src/wire/grpc/server-call.ts";
+import { GrpcServerReply } from "../../src/wire/server/grpc-server-reply.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const numbers = (message: Uint8Array): number[] => text(message).split(" ").map(Number);

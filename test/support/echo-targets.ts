@@ -1,10 +1,10 @@
 /** For tests of the gRPC client: echo servers on @grpc/grpc-js and on our own transport, and ways to call them. */
 import assert from "node:assert/strict";
 import * as grpc from "@grpc/grpc-js";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { type ChannelOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus } from "../../src/net/transport/client/grpc-client-call.ts";
-import { GrpcError } from "../../src/net/transport/client/grpc-error.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { type ChannelOptions, GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
+import type { CallListener, CallStatus } from "../../src/wire/client/grpc-client-call.ts";
+import { GrpcError } from "../../src/wire/client/grpc-error.ts";
 import { echoTransport } from "./echo-transport.ts";
 
 export interface Target {

@@ -1,10 +1,10 @@
 /** A transport with small gRPC test methods and an HTTP test handler, for tests of its client and server sides. */
-import { type LogFields, type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { type HttpExchange, wholeBody } from "../../src/net/transport/http/http-exchange.ts";
-import { Transport, type TransportOptions } from "../../src/net/transport/server/transport.ts";
-import type { ListenerTls } from "../../src/net/transport/socket/tls-context.ts";
+import { type LogFields, type Logger, SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import type { ServerCall } from "../../src/wire/grpc/server-call.ts";
+import { type HttpExchange, wholeBody } from "../../src/wire/http/http-exchange.ts";
+import { Transport, type TransportOptions } from "../../src/wire/server/transport.ts";
+import type { ListenerTls } from "../../src/wire/socket/tls-context.ts";
 import { echoMethods, type WaitingCalls } from "./echo-methods.ts";
 import { ForgetfulInput } from "./forgetful-input.ts";
 

@@ -1,9 +1,9 @@
 /** Encryption keys as an API server's configuration file has them, and values that are sealed with them. */
 import { createHash } from "node:crypto";
 import type { TestContext } from "node:test";
-import type { Document } from "../../src/kubernetes/document.ts";
-import { keyringOf } from "../../src/kubernetes/encryption-config.ts";
-import { useKeyring } from "../../src/kubernetes/stored-value.ts";
+import type { Document } from "../../src/apps/kubernetes/document.ts";
+import { keyringOf } from "../../src/apps/kubernetes/encryption-config.ts";
+import { useKeyring } from "../../src/apps/kubernetes/stored-value.ts";
 
 export type Seal = (key: string, value: string | Uint8Array) => Uint8Array;
 

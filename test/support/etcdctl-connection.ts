@@ -5,7 +5,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import type { Connection, ConnectionConfig } from "../../src/cli/etcdctl/connection/connection.ts";
-import type { CallListener } from "../../src/net/transport/client/grpc-client-call.ts";
+import type { CallListener } from "../../src/wire/client/grpc-client-call.ts";
 import { FakeCall, HandClock } from "./fake-call.ts";
 
 export const PLAIN_CONNECTION: Omit<ConnectionConfig, "endpoints"> = {

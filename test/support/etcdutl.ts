@@ -1,8 +1,9 @@
 /** Runs etcdutl in this process, on real files and without its log. */
+
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { NodeFileSystem } from "../../src/base/io/node/file-system.ts";
 import { runEtcdutl } from "../../src/cli/etcdutl/run-etcdutl.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 
 const fileSystem = new NodeFileSystem();
 

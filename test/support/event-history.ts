@@ -3,10 +3,10 @@
  * which is scanned from the start.
  */
 import { latin1Bytes } from "../../src/base/bytes.ts";
-import type { EventPosition, EventVisitor } from "../../src/core/mvcc/event-scan.ts";
-import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
-import type { EventSource } from "../../src/core/watch/event-source.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
+import type { EventPosition, EventVisitor } from "../../src/etcd/state/mvcc/event-scan.ts";
+import type { WatchEvent } from "../../src/etcd/state/mvcc/watch-event.ts";
+import type { EventSource } from "../../src/etcd/state/watch/event-source.ts";
 
 export interface Change {
   readonly key: string;

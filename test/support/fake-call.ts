@@ -3,14 +3,14 @@
  * admits every caller.
  */
 import assert from "node:assert/strict";
-import type { CallGate } from "../../src/api/grpc/call-gate.ts";
 import type { EtcdError } from "../../src/base/errors/etcd-error.ts";
 import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
-import { forEachMessage } from "../../src/codec/grpc/envelope.ts";
-import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
-import type { Clock, Timer } from "../../src/io/clock.ts";
-import { RUN_BYTES_MAX, type ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { Charge } from "../../src/net/transport/socket/charge.ts";
+import type { Clock, Timer } from "../../src/base/io/clock.ts";
+import type { CallGate } from "../../src/etcd/api/grpc/call-gate.ts";
+import type { AuthInfo } from "../../src/etcd/state/auth/auth-info.ts";
+import { forEachMessage } from "../../src/wire/grpc/format/envelope.ts";
+import { RUN_BYTES_MAX, type ServerCall } from "../../src/wire/grpc/server-call.ts";
+import { Charge } from "../../src/wire/socket/charge.ts";
 
 export class FakeCall implements ServerCall {
   readonly method = "";

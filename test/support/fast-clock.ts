@@ -1,6 +1,6 @@
 /** Node's clock, `speed` times as fast: for tests that would wait seconds for a timer. */
-import type { Timer } from "../../src/io/clock.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
+import type { Timer } from "../../src/base/io/clock.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
 
 export class FastClock extends NodeClock {
   readonly #speed: number;

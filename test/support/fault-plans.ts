@@ -5,7 +5,7 @@
  * The cluster has users, and a WAL that no longer starts with the first entry. Of the three members, the third was
  * stopped before the last writes (the laggard). The first and second have all writes, and the second is the victim.
  */
-import { decodeMeta } from "../../src/codec/bolt/meta.ts";
+import { decodeMeta } from "../../src/etcd/disk/bolt/format/meta.ts";
 
 /** The files of a data directory, by their paths within it. */
 export type Image = Map<string, Uint8Array>;

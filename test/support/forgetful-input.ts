@@ -3,7 +3,7 @@
  * bytes immediately reads garbage.
  */
 import type { Socket } from "node:net";
-import { InputBuffer } from "../../src/net/transport/socket/socket-input.ts";
+import { InputBuffer } from "../../src/wire/socket/socket-input.ts";
 
 export class ForgetfulInput extends InputBuffer {
   override lend(socket: Socket, onBytes: (length: number, buffer: Uint8Array) => void): void {

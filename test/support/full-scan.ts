@@ -3,14 +3,14 @@
  */
 import assert from "node:assert/strict";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
-import { crc32c } from "../../src/codec/crc32c.ts";
-import { Lessor } from "../../src/core/lease/lessor.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { FoundRevision } from "../../src/core/mvcc/key-entry.ts";
-import { FROM_KEY } from "../../src/core/mvcc/ordered-keys.ts";
-import type { Store } from "../../src/core/mvcc/store.ts";
-import { StoreRestore } from "../../src/core/mvcc/store-restore.ts";
-import { StoredEntry } from "../../src/core/mvcc/stored-entry.ts";
+import { crc32c } from "../../src/base/crc32c.ts";
+import { Lessor } from "../../src/etcd/state/lease/lessor.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { FoundRevision } from "../../src/etcd/state/mvcc/key-entry.ts";
+import { FROM_KEY } from "../../src/etcd/state/mvcc/ordered-keys.ts";
+import type { Store } from "../../src/etcd/state/mvcc/store.ts";
+import { StoreRestore } from "../../src/etcd/state/mvcc/store-restore.ts";
+import { StoredEntry } from "../../src/etcd/state/mvcc/stored-entry.ts";
 import { assertUsageEqualsScan } from "./usage-scan.ts";
 import { wholeJob } from "./whole-job.ts";
 

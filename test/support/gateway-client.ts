@@ -1,5 +1,5 @@
 /** Requests to the JSON gateway of a server in this process. */
-import type { Etcd } from "../../src/server/index.ts";
+import type { Etcd } from "../../src/start/index.ts";
 import { type Answer, http1 } from "./http-client.ts";
 
 /** Encodes text in base64, as the gateway represents bytes. */

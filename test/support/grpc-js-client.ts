@@ -26,8 +26,8 @@ import {
   TxnResponse,
   WatchRequest,
   WatchResponse,
-} from "../../src/proto/generated/rpc.ts";
-import type { MessageCodec } from "../../src/proto/message-codec.ts";
+} from "../../src/base/proto/generated/rpc.ts";
+import type { MessageCodec } from "../../src/base/proto/message-codec.ts";
 
 const encode =
   <M extends object>(codec: MessageCodec<M>) =>

@@ -4,10 +4,10 @@
  */
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
-import { FrameType } from "../../src/codec/http2/frame.ts";
-import type { CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import { ElectionService } from "../../src/proto/generated/election.ts";
-import { AuthService, KVService, LeaseService, WatchService } from "../../src/proto/generated/rpc.ts";
+import { ElectionService } from "../../src/base/proto/generated/election.ts";
+import { AuthService, KVService, LeaseService, WatchService } from "../../src/base/proto/generated/rpc.ts";
+import type { CallOptions, GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
+import { FrameType } from "../../src/wire/http2/format/frame.ts";
 import {
   connectionsWith,
   enveloped,

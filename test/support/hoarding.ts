@@ -4,10 +4,10 @@
  */
 import { connect, type Socket } from "node:net";
 import { utf8 } from "../../src/base/bytes.ts";
-import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
-import { CONNECTION_PREFACE, FrameFlag, FrameType, windowUpdateFrame } from "../../src/codec/http2/frame.ts";
-import { HpackEncoder } from "../../src/codec/http2/hpack-encoder.ts";
-import { SettingId, settingsFrame } from "../../src/codec/http2/settings.ts";
+import { ENVELOPE_BYTES, writeEnvelope } from "../../src/wire/grpc/format/envelope.ts";
+import { CONNECTION_PREFACE, FrameFlag, FrameType, windowUpdateFrame } from "../../src/wire/http2/format/frame.ts";
+import { HpackEncoder } from "../../src/wire/http2/format/hpack-encoder.ts";
+import { SettingId, settingsFrame } from "../../src/wire/http2/format/settings.ts";
 import { frame } from "./raw-http2.ts";
 
 export const MEGABYTE = 1_000_000;

@@ -1,6 +1,6 @@
 /** Values as the API server stores them, for tests that run without one. */
 import { deflateRawSync } from "node:zlib";
-import { crc32c } from "../../src/codec/crc32c.ts";
+import { crc32c } from "../../src/base/crc32c.ts";
 
 type FieldValue = number | bigint | string | Uint8Array;
 

@@ -1,10 +1,10 @@
 /**
- * A naive reference implementation of core/mvcc and core/kv: every version of every key is in a list that is searched
+ * A naive reference implementation of state/mvcc and state/kv: every version of every key is in a list that is searched
  * linearly. It returns decoded messages, which the generated codec encodes. The real store must return the same bytes.
  */
 import { compareBytes, EMPTY_BYTES, latin1 } from "../../src/base/bytes.ts";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import { KeyValue } from "../../src/proto/generated/kv.ts";
+import { KeyValue } from "../../src/base/proto/generated/kv.ts";
 import {
   type Compare,
   CompareResult,
@@ -22,7 +22,7 @@ import {
   SortTarget,
   type TxnRequest,
   TxnResponse,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
 
 export interface ModelChange {
   readonly kv: KeyValue;

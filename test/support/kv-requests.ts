@@ -11,7 +11,7 @@ import {
   type SortOrder,
   type SortTarget,
   TxnRequest,
-} from "../../src/proto/generated/rpc.ts";
+} from "../../src/base/proto/generated/rpc.ts";
 import type { KvModel } from "./kv-model.ts";
 import { Prng } from "./prng.ts";
 

@@ -1,5 +1,5 @@
 /** Converts between bytes and the backend's lazy entries. */
-import type { LazyEntry, SortedEntries } from "../../src/core/mvcc/backend.ts";
+import type { LazyEntry, SortedEntries } from "../../src/etcd/state/mvcc/backend.ts";
 
 export type Pair = readonly [key: Uint8Array, value: Uint8Array];
 

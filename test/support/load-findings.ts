@@ -1,5 +1,5 @@
 /** The `doctor` findings that a busy test machine can cause, whatever the test has set up. */
-import type { Report } from "../../src/doctor/report.ts";
+import type { Report } from "../../src/apps/doctor/report.ts";
 
 const LOAD_CODES: readonly string[] = ["slow-disk", "slow-peer", "short-of-cpu", "member-sick"];
 

@@ -1,8 +1,9 @@
 /** A gRPC proxy in this process, in front of endpoints of the test's choice. */
-import type { Clock } from "../../src/io/clock.ts";
-import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcProxy, type GrpcProxyOptions } from "../../src/proxy/grpc/grpc-proxy.ts";
+
+import { GrpcProxy, type GrpcProxyOptions } from "../../src/apps/proxy/grpc/grpc-proxy.ts";
+import type { Clock } from "../../src/base/io/clock.ts";
+import { type Logger, SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
 
 export function startLocalProxy(
   endpoints: readonly string[],

@@ -1,6 +1,6 @@
 /** Shows that an operation does not wait for a timeout, without measuring how long it takes. */
 import { mock } from "node:test";
-import { NodeClock } from "../../src/io/node/clock.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
 
 const LONG_MS = 2500;
 

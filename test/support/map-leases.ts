@@ -1,5 +1,5 @@
 /** Fake leases for tests of the store. They are kept in maps and sets, and never expire. */
-import type { LeaseHooks } from "../../src/core/mvcc/lease-hooks.ts";
+import type { LeaseHooks } from "../../src/etcd/state/mvcc/lease-hooks.ts";
 
 export class NoLeases implements LeaseHooks {
   has(): boolean {

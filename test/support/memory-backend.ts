@@ -1,5 +1,5 @@
 /**
- * A naive reference implementation of the bbolt backend (`storage/bolt`): the semantics of `core/mvcc/backend.ts` in
+ * A naive reference implementation of the bbolt backend (`etcd/disk/bolt`): the semantics of `etcd/state/mvcc/backend.ts` in
  * maps and sorted arrays. Committed data survives {@link MemoryBackend.crash}, and later batches are lost whole. It
  * commits only when a test calls `commit()`.
  */
@@ -12,7 +12,7 @@ import {
   Bucket,
   type PinnedReader,
   type SortedEntries,
-} from "../../src/core/mvcc/backend.ts";
+} from "../../src/etcd/state/mvcc/backend.ts";
 import { pairOf } from "./lazy-entries.ts";
 
 const PAGE_BYTES = 4096;

@@ -3,7 +3,7 @@
  * construct the state after a power loss. It can also fill up and fail on demand. The simulated cluster has a separate
  * disk, with stalls and bit flips.
  */
-import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
+import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/base/io/file-system.ts";
 import type { Prng } from "./prng.ts";
 
 const SECTOR_BYTES = 512;

@@ -1,5 +1,5 @@
 /** Protobuf that nests more deeply than the encoders can write. */
-import { sizeOfBytesField, writeBytesField } from "../../src/proto/field.ts";
+import { sizeOfBytesField, writeBytesField } from "../../src/base/proto/field.ts";
 
 export function delimited(fieldNumber: number, content: Uint8Array): Uint8Array {
   const field = new Uint8Array(sizeOfBytesField(fieldNumber, content.length));

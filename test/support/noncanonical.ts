@@ -1,9 +1,9 @@
 /** Random writes in valid protobuf encodings that Go's encoders never produce. */
 import { concatBytes, EMPTY_BYTES } from "../../src/base/bytes.ts";
-import { RequestField } from "../../src/core/apply/raft-request.ts";
-import { KVService } from "../../src/proto/generated/rpc.ts";
-import type { FieldInfo, MessageCodec, MethodInfo } from "../../src/proto/message-codec.ts";
-import { Reader } from "../../src/proto/reader.ts";
+import { KVService } from "../../src/base/proto/generated/rpc.ts";
+import type { FieldInfo, MessageCodec, MethodInfo } from "../../src/base/proto/message-codec.ts";
+import { Reader } from "../../src/base/proto/reader.ts";
+import { RequestField } from "../../src/etcd/state/apply/raft-request.ts";
 import { type Dice, mayCrashEtcd, type RandomRequests } from "./kv-requests.ts";
 
 export interface EncodedWrite {

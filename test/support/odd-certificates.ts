@@ -4,11 +4,11 @@
  */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { utf8 } from "../../src/base/bytes.ts";
-import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/codec/der.ts";
-import type { OfferedChain } from "../../src/net/transport/socket/second-opinion.ts";
-import { derName, derTime } from "../../src/tls/certificate-builder.ts";
-import { newEcKey } from "../../src/tls/ec-key.ts";
-import { pemText } from "../../src/tls/pem-blocks.ts";
+import type { OfferedChain } from "../../src/wire/socket/second-opinion.ts";
+import { derName, derTime } from "../../src/wire/tls/certificate-builder.ts";
+import { newEcKey } from "../../src/wire/tls/ec-key.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/wire/tls/format/der.ts";
+import { pemText } from "../../src/wire/tls/pem-blocks.ts";
 
 const DAY_MS = 86_400_000;
 const TRUE = der(DerTag.Boolean, Uint8Array.of(0xff));

@@ -1,7 +1,7 @@
 /**
  * Makes a database file look as if bbolt had written it last, for tests that edit its pages as another program would.
  */
-import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/codec/bolt/meta.ts";
+import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/etcd/disk/bolt/format/meta.ts";
 
 /** Clears the seals of both meta pages, in place. */
 export function withoutChecksums<Image extends Uint8Array>(image: Image): Image {

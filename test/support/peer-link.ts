@@ -1,11 +1,11 @@
 /** Builds member 1's link to peer 2, with the dependencies that a test overrides. */
-import type { Clock } from "../../src/io/clock.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import type { PeerLink } from "../../src/net/peer/peer-link.ts";
-import { PeerCounters } from "../../src/net/peer/peer-metrics.ts";
-import { PeerStatus } from "../../src/net/peer/peer-status.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/net/peer/stall-watch.ts";
-import { UrlPicker } from "../../src/net/peer/url-picker.ts";
+import type { Clock } from "../../src/base/io/clock.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import type { PeerLink } from "../../src/etcd/member/peer/peer-link.ts";
+import { PeerCounters } from "../../src/etcd/member/peer/peer-metrics.ts";
+import { PeerStatus } from "../../src/etcd/member/peer/peer-status.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/etcd/member/peer/stall-watch.ts";
+import { UrlPicker } from "../../src/etcd/member/peer/url-picker.ts";
 
 export function peerLink(clock: Clock, parts: Partial<PeerLink>): PeerLink {
   const { logger = SILENT_LOGGER, counters = new PeerCounters() } = parts;

@@ -1,18 +1,19 @@
 /**
  * One end of the peer protocol for tests: a network with its listener, and a fake member that records what it receives.
  */
-import type { LeaseTime } from "../../src/core/lease/lease-time.ts";
-import type { Member } from "../../src/core/membership/member.ts";
-import { createMember } from "../../src/core/membership/member.ts";
-import type { Message } from "../../src/core/raft/types.ts";
-import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { NodeDialer, type NodeDialerOptions } from "../../src/net/peer/node-dialer.ts";
-import { PeerNetwork } from "../../src/net/peer/peer-network.ts";
-import type { DatabaseCopy, HashKv, PeerServer } from "../../src/net/peer/peer-server.ts";
-import { SNAPSHOT_PATH } from "../../src/net/peer/snapshot-body.ts";
-import { Transport } from "../../src/net/transport/server/transport.ts";
-import type { ListenerTls } from "../../src/net/transport/socket/tls-context.ts";
+
+import { type Logger, SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { NodeDialer, type NodeDialerOptions } from "../../src/etcd/member/peer/node-dialer.ts";
+import { PeerNetwork } from "../../src/etcd/member/peer/peer-network.ts";
+import type { DatabaseCopy, HashKv, PeerServer } from "../../src/etcd/member/peer/peer-server.ts";
+import { SNAPSHOT_PATH } from "../../src/etcd/member/peer/snapshot-body.ts";
+import type { Message } from "../../src/etcd/raft/types.ts";
+import type { LeaseTime } from "../../src/etcd/state/lease/lease-time.ts";
+import type { Member } from "../../src/etcd/state/membership/member.ts";
+import { createMember } from "../../src/etcd/state/membership/member.ts";
+import { Transport } from "../../src/wire/server/transport.ts";
+import type { ListenerTls } from "../../src/wire/socket/tls-context.ts";
 
 export class RememberingServer implements PeerServer {
   readonly received: Message[] = [];

@@ -1,9 +1,9 @@
 /** The calls of the permission matrix: every RPC, with requests inside and outside of what the callers were granted. */
 import { utf8 } from "../../src/base/bytes.ts";
-import * as election from "../../src/proto/generated/election.ts";
-import * as health from "../../src/proto/generated/health.ts";
-import * as lock from "../../src/proto/generated/lock.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
+import * as election from "../../src/base/proto/generated/election.ts";
+import * as health from "../../src/base/proto/generated/health.ts";
+import * as lock from "../../src/base/proto/generated/lock.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
 
 const [KEY, KEY2, FIRST, END, OUTSIDE] = [utf8("k1"), utf8("k2"), utf8("k"), utf8("l"), utf8("z")];
 

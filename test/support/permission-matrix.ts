@@ -14,8 +14,8 @@
  */
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { utf8 } from "../../src/base/bytes.ts";
-import { PermissionType } from "../../src/proto/generated/auth.ts";
-import * as rpc from "../../src/proto/generated/rpc.ts";
+import { PermissionType } from "../../src/base/proto/generated/auth.ts";
+import * as rpc from "../../src/base/proto/generated/rpc.ts";
 import { type Caller, type Case, DISABLE, PASSWORD, permissionCases } from "./permission-cases.ts";
 
 /** RPC and its variant -> caller -> "OK" or "<gRPC code> <message>". */

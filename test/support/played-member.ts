@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
-import type { GrpcMethod } from "../../src/net/transport/grpc/server-call.ts";
-import type { Init, MethodInfo } from "../../src/proto/message-codec.ts";
+import type { Init, MethodInfo } from "../../src/base/proto/message-codec.ts";
+import type { GrpcMethod } from "../../src/wire/grpc/server-call.ts";
 import { echoTransport } from "./echo-transport.ts";
 import { repository } from "./repository.ts";
 

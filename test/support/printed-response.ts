@@ -1,9 +1,14 @@
 /** Responses of the watch hub as text, for its tests. */
 import assert from "node:assert/strict";
 import { latin1 } from "../../src/base/bytes.ts";
-import { responseMessages, responseParts, responseSize, writeResponse } from "../../src/core/watch/response-bytes.ts";
-import type { WatchResponse } from "../../src/core/watch/watch-response.ts";
-import { ResponseHeader, WatchResponse as WatchResponseMessage } from "../../src/proto/generated/rpc.ts";
+import { ResponseHeader, WatchResponse as WatchResponseMessage } from "../../src/base/proto/generated/rpc.ts";
+import {
+  responseMessages,
+  responseParts,
+  responseSize,
+  writeResponse,
+} from "../../src/etcd/state/watch/response-bytes.ts";
+import type { WatchResponse } from "../../src/etcd/state/watch/watch-response.ts";
 
 /** The messages as the generated codec reads them: also shows that the spliced bytes are a WatchResponse. */
 export function printedResponse(response: WatchResponse, fragmentBytesMax: number): string[] {

@@ -3,11 +3,11 @@
  * client in this process. It runs separately because the test runner retains memory for every promise.
  */
 import { utf8 } from "../../src/base/bytes.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import { LeaseKeepAliveRequest, RangeRequest, WatchRequest } from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import { LeaseKeepAliveRequest, RangeRequest, WatchRequest } from "../../src/proto/generated/rpc.ts";
-import { startEtcd } from "../../src/server/index.ts";
+import { startEtcd } from "../../src/start/index.ts";
+import { GrpcChannel } from "../../src/wire/client/grpc-channel.ts";
 import { promotedBytes } from "./garbage.ts";
 
 const CALLERS = 10;

@@ -12,11 +12,11 @@ import {
   windowUpdateFrame,
   writeFrameHeader,
   writeU32,
-} from "../../src/codec/http2/frame.ts";
-import { FrameReader, type FrameSink } from "../../src/codec/http2/frame-reader.ts";
-import { HpackDecoder } from "../../src/codec/http2/hpack-decoder.ts";
-import { HpackEncoder } from "../../src/codec/http2/hpack-encoder.ts";
-import { SETTINGS_ACK, settingsFrame } from "../../src/codec/http2/settings.ts";
+} from "../../src/wire/http2/format/frame.ts";
+import { FrameReader, type FrameSink } from "../../src/wire/http2/format/frame-reader.ts";
+import { HpackDecoder } from "../../src/wire/http2/format/hpack-decoder.ts";
+import { HpackEncoder } from "../../src/wire/http2/format/hpack-encoder.ts";
+import { SETTINGS_ACK, settingsFrame } from "../../src/wire/http2/format/settings.ts";
 import { closedSocket } from "./closed-socket.ts";
 
 /** Builds a RST_STREAM frame (section 6.4). */

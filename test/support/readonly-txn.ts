@@ -1,9 +1,9 @@
 /** Executes a read-only transaction as a member does, but in one synchronous call. */
 
-import type { ResponseHeaderEncoder } from "../../src/core/kv/response-header.ts";
-import { planReadonlyTxn } from "../../src/core/kv/txn.ts";
-import type { Store } from "../../src/core/mvcc/store.ts";
-import type { TxnRequest } from "../../src/proto/generated/rpc.ts";
+import type { TxnRequest } from "../../src/base/proto/generated/rpc.ts";
+import type { ResponseHeaderEncoder } from "../../src/etcd/state/kv/response-header.ts";
+import { planReadonlyTxn } from "../../src/etcd/state/kv/txn.ts";
+import type { Store } from "../../src/etcd/state/mvcc/store.ts";
 
 /** The encoded response. */
 export function answerReadonlyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder): Uint8Array {

@@ -1,11 +1,11 @@
 /** Reads damaged sources, and damages database files, for the tests of salvage. */
 import { readFileSync, writeFileSync } from "node:fs";
+import { ALL_KEYS } from "../../src/apps/inspect/source/key-span.ts";
+import { openSource } from "../../src/apps/inspect/source/open-source.ts";
+import { withClosing } from "../../src/base/io/closing.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
-import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
-import { openSource } from "../../src/inspect/source/open-source.ts";
-import { withClosing } from "../../src/io/closing.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { entryCheck } from "../../src/server/member/entry-check.ts";
+import { entryCheck } from "../../src/etcd/member/entry-check.ts";
 
 export const PAGE = 4096;
 

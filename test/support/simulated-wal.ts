@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import type { FileSystem } from "../../src/io/file-system.ts";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import type { ConfState, Entry } from "../../src/proto/generated/raft.ts";
-import { readEntries } from "../../src/storage/wal/outlined-entries.ts";
-import { Wal } from "../../src/storage/wal/wal.ts";
-import type { WalOptions } from "../../src/storage/wal/wal-options.ts";
-import { readWal, type WalContents, type WalStart, type WholeContents } from "../../src/storage/wal/wal-reader.ts";
+import type { FileSystem } from "../../src/base/io/file-system.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import type { ConfState, Entry } from "../../src/base/proto/generated/raft.ts";
+import { readEntries } from "../../src/etcd/disk/wal/outlined-entries.ts";
+import { Wal } from "../../src/etcd/disk/wal/wal.ts";
+import type { WalOptions } from "../../src/etcd/disk/wal/wal-options.ts";
+import { readWal, type WalContents, type WalStart, type WholeContents } from "../../src/etcd/disk/wal/wal-reader.ts";
 import { SimulatedClock } from "../sim/clock.ts";
 import { SimulatedDisk } from "../sim/disk.ts";
 import { SeededRandom } from "../sim/random.ts";

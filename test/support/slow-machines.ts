@@ -1,16 +1,16 @@
 /**
- * A coarse model of members on slow machines, which drives the real meters and rules of `core/health` and
- * `core/shedding`. It has no Raft: member 1 leads throughout.
+ * A coarse model of members on slow machines, which drives the real meters and rules of `features/health/rules` and
+ * `features/health/rules`. It has no Raft: member 1 leads throughout.
  *
  * A member's event loop is a queue of work. A sample, a report and a finished write each wait for the work before them,
  * and so for the CPU.
  */
-import { type HealthReport, type Link, PLAIN_FACTS } from "../../src/core/health/health-report.ts";
-import { chooseSuccessor, NO_HANDOVERS } from "../../src/core/health/leader-choice.ts";
-import { LinkMeter } from "../../src/core/health/link-meter.ts";
-import { type ClusterHealth, type MemberHealth, sicknessOf } from "../../src/core/health/sickness.ts";
-import { VitalsMeter } from "../../src/core/health/vitals-meter.ts";
-import { ShedRule } from "../../src/core/shedding/shed-rule.ts";
+import { type HealthReport, type Link, PLAIN_FACTS } from "../../src/features/health/rules/health-report.ts";
+import { chooseSuccessor, NO_HANDOVERS } from "../../src/features/health/rules/leader-choice.ts";
+import { LinkMeter } from "../../src/features/health/rules/link-meter.ts";
+import { ShedRule } from "../../src/features/health/rules/shed-rule.ts";
+import { type ClusterHealth, type MemberHealth, sicknessOf } from "../../src/features/health/rules/sickness.ts";
+import { VitalsMeter } from "../../src/features/health/rules/vitals-meter.ts";
 import type { Prng } from "./prng.ts";
 
 export interface Machine {

@@ -1,8 +1,9 @@
 /** Plans a restore and writes its snapshot file, in one call. */
-import type { Archive } from "../../src/backup/archive/archive.ts";
-import { listAndPlan, type RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
-import { type Reached, type SnapshotOptions, writeSnapshot } from "../../src/backup/restore/snapshot-at.ts";
-import type { ToolEnvironment } from "../../src/offline/tool-environment.ts";
+
+import type { ToolEnvironment } from "../../src/etcd/disk/tool-environment.ts";
+import type { Archive } from "../../src/recovery/backup/archive/archive.ts";
+import { listAndPlan, type RestoreTarget } from "../../src/recovery/backup/restore/restore-plan.ts";
+import { type Reached, type SnapshotOptions, writeSnapshot } from "../../src/recovery/backup/restore/snapshot-at.ts";
 
 export async function snapshotAt(
   environment: ToolEnvironment,

@@ -1,12 +1,12 @@
 /** Contract tests for every inspection source: what it reports of a seeded workload must match the list of changes. */
 import assert from "node:assert/strict";
+import { diffKeys } from "../../src/apps/inspect/diff.ts";
+import { deletedKeys, keyHistory } from "../../src/apps/inspect/history.ts";
+import { ALL_KEYS, prefixSpan } from "../../src/apps/inspect/source/key-span.ts";
+import type { Source } from "../../src/apps/inspect/source/source.ts";
+import { spaceUsage } from "../../src/apps/inspect/space-usage.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../src/base/bytes.ts";
 import type { EtcdClient } from "../../src/client/etcd-client.ts";
-import { diffKeys } from "../../src/inspect/diff.ts";
-import { deletedKeys, keyHistory } from "../../src/inspect/history.ts";
-import { ALL_KEYS, prefixSpan } from "../../src/inspect/source/key-span.ts";
-import type { Source } from "../../src/inspect/source/source.ts";
-import { spaceUsage } from "../../src/inspect/space-usage.ts";
 import { Prng } from "./prng.ts";
 
 const KEYS = ["/a/1", "/a/2", "/a/b/1", "/b/\xff", "/b/\x1b", "/c"];

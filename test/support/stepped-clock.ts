@@ -1,5 +1,5 @@
 /** A clock for tests of the order of event-loop iterations. The test advances the time and runs each iteration. */
-import type { Clock } from "../../src/io/clock.ts";
+import type { Clock } from "../../src/base/io/clock.ts";
 
 export interface SteppedClock {
   /** Only `now` and `nextTurn`. */

@@ -1,5 +1,5 @@
 /** A clock with Node's real scheduling and timers, whose time changes only when a test sets `nowMs`. */
-import { NodeClock } from "../../src/io/node/clock.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
 
 export class StoppedClock extends NodeClock {
   nowMs: number;

@@ -1,8 +1,8 @@
 /** Runs store operations to completion on a memory backend. */
 import { EMPTY_BYTES, latin1Bytes } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { CompactionStep } from "../../src/core/mvcc/compaction.ts";
-import type { Store } from "../../src/core/mvcc/store.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { CompactionStep } from "../../src/etcd/state/mvcc/compaction.ts";
+import type { Store } from "../../src/etcd/state/mvcc/store.ts";
 
 export function putKey(store: Store, key: string, value: string): void {
   store.beginWrite();

@@ -1,6 +1,6 @@
 /** A TokenKeeper that keeps tokens in a map and records its calls. */
 import { utf8 } from "../../src/base/bytes.ts";
-import type { TokenKeeper } from "../../src/core/auth/auth-store.ts";
+import type { TokenKeeper } from "../../src/etcd/state/auth/auth-store.ts";
 
 export class MapTokenKeeper implements TokenKeeper {
   readonly tokens: Map<string, string> = new Map();

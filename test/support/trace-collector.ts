@@ -4,10 +4,10 @@
  */
 import { EventEmitter, once } from "node:events";
 import protobuf from "protobufjs";
-import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { NodeClock } from "../../src/io/node/clock.ts";
-import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
-import { Transport } from "../../src/net/transport/server/transport.ts";
+import { SILENT_LOGGER } from "../../src/base/io/logger.ts";
+import { NodeClock } from "../../src/base/io/node/clock.ts";
+import type { ServerCall } from "../../src/wire/grpc/server-call.ts";
+import { Transport } from "../../src/wire/server/transport.ts";
 
 /** The parts of opentelemetry/proto/{trace,common,resource}/v1 and collector/trace/v1 that spans use. */
 const SCHEMA = `syntax = "proto3";

@@ -1,9 +1,9 @@
 /** A member on which a test plays Kubernetes, and undeletes. Keys are relative to /registry/. */
 import { beforeEach } from "node:test";
+import { ClusterSource } from "../../src/apps/inspect/source/cluster-source.ts";
+import { planUndelete, type UndeleteOptions, type UndeletePlan } from "../../src/apps/inspect/undelete/plan.ts";
+import { decodeStored } from "../../src/apps/kubernetes/stored-value.ts";
 import type { EtcdClient } from "../../src/client/etcd-client.ts";
-import { ClusterSource } from "../../src/inspect/source/cluster-source.ts";
-import { planUndelete, type UndeleteOptions, type UndeletePlan } from "../../src/inspect/undelete/plan.ts";
-import { decodeStored } from "../../src/kubernetes/stored-value.ts";
 import { jsonValue, TERMINATING } from "./kubernetes-values.ts";
 import { servedClient } from "./served-client.ts";
 

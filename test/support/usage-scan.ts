@@ -1,10 +1,10 @@
 /** A naive reference for `ResourceUsage`: computes the same counts from a scan of the `key` bucket. */
 import assert from "node:assert/strict";
 import { EMPTY_BYTES } from "../../src/base/bytes.ts";
-import { Bucket } from "../../src/core/mvcc/backend.ts";
-import { KeyValueReader } from "../../src/core/mvcc/key-value.ts";
-import { isTombstoneKey } from "../../src/core/mvcc/revision-key.ts";
-import type { Store } from "../../src/core/mvcc/store.ts";
+import { Bucket } from "../../src/etcd/state/mvcc/backend.ts";
+import { KeyValueReader } from "../../src/etcd/state/mvcc/key-value.ts";
+import { isTombstoneKey } from "../../src/etcd/state/mvcc/revision-key.ts";
+import type { Store } from "../../src/etcd/state/mvcc/store.ts";
 
 /** Call it between compactions. Prefixes that the store does not track are expected in its `other`. */
 export function assertUsageEqualsScan({ backend, usage }: Store): void {

@@ -13,8 +13,8 @@ import {
   parseIdHex,
   raftAttributesFromJson,
   sortedIds,
-} from "../../src/core/membership/member.ts";
-import type { V2Membership } from "../../src/core/membership/v2-snapshot.ts";
+} from "../../src/etcd/state/membership/member.ts";
+import type { V2Membership } from "../../src/etcd/state/membership/v2-snapshot.ts";
 
 /** Undefined when the data is malformed. Keys outside `/0` are ignored. */
 export function decodeV2Membership(data: Uint8Array): V2Membership | undefined {

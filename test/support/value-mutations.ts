@@ -1,8 +1,8 @@
 /** The mutation test of the Kubernetes decoder, for any set of valid values. */
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { valueText } from "../../src/inspect/value-text.ts";
-import { decodeValue, toJson } from "../../src/kubernetes/index.ts";
+import { valueText } from "../../src/apps/inspect/value-text.ts";
+import { decodeValue, toJson } from "../../src/apps/kubernetes/index.ts";
 import type { Prng } from "./prng.ts";
 
 function mutated(random: Prng, value: Uint8Array): Uint8Array {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
-import type { Catalog } from "../../src/backup/archive/catalog.ts";
+import type { Catalog } from "../../src/recovery/backup/archive/catalog.ts";
 import type { ProcessMember } from "../real/process-cluster.ts";
 import { untilArchived } from "../support/archived-revision.ts";
 import { type Data, readData } from "./expected-data.ts";

@@ -10,7 +10,7 @@ import { uninitializedBuffer } from "../platform.ts";
 
 /**
  * Space for the isWrapped byte, a protobuf tag and the longest length prefix. It must be smaller than an HTTP/2 frame
- * header. `isReassembled` (codec/grpc) relies on that to tell this memory from a view of a socket buffer, where a frame
+ * header. `isReassembled` (wire/grpc) relies on that to tell this memory from a view of a socket buffer, where a frame
  * header precedes the message.
  */
 const HEADROOM_BYTES = 8;

@@ -1,7 +1,8 @@
 /** The flags shared by all commands that read a backup archive. */
-import type { Archive } from "../../backup/archive/archive.ts";
+
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { Archive } from "../../recovery/backup/archive/archive.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
 
 /** What `parseMoment()` accepts, for the help of a flag. */
@@ -24,7 +25,7 @@ export const ARCHIVE_FLAGS: readonly FlagSpec[] = [
 ];
 
 export async function withArchive<T>(url: string, flags: FlagSet, use: (archive: Archive) => Promise<T>): Promise<T> {
-  const { openArchive } = await import("../../backup/open-archive.ts");
+  const { openArchive } = await import("../../recovery/backup/open-archive.ts");
   const archive = await openArchive(url, { identityFiles: flags.list("identity") });
   try {
     return await use(archive);

@@ -1,5 +1,5 @@
 /** Command specs of `etcdutl backup` and `etcdctl backup`. */
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";

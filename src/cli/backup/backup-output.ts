@@ -1,15 +1,15 @@
 /**
- * Output and progress of the backup commands. `backup/archive/catalog.ts` defines backup histories, bases and segments.
+ * Output and progress of the backup commands. `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 
-import type { Lineage } from "../../backup/lineage/lineage.ts";
-import { SEVERAL_LINEAGES } from "../../backup/restore/history-choice.ts";
-import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { Clock } from "../../base/io/clock.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalLines } from "../../base/text/terminal-text.ts";
-import type { Clock } from "../../io/clock.ts";
+import { absoluteArchiveUrl } from "../../etcd/member/config/archive-url.ts";
+import type { Lineage } from "../../recovery/backup/lineage/lineage.ts";
+import { SEVERAL_LINEAGES } from "../../recovery/backup/restore/history-choice.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { Progress } from "../etcdctl/terminal/progress.ts";

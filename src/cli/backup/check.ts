@@ -2,10 +2,11 @@
  * `etcdutl backup check`: tests whether a backup store (a directory, bucket or container) has the permissions and
  * behaviour that backups need.
  */
-import { checkStore } from "../../backup/check/store-check.ts";
+
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { checkStore } from "../../recovery/backup/check/store-check.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { givenArchiveFlag } from "./archive-flags.ts";
 import { resultFormat } from "./backup-output.ts";

@@ -1,13 +1,14 @@
 /** `etcdutl backup choose`: records in the archive which backup history holds the newest state. */
-import { listArchive } from "../../backup/archive/catalog.ts";
-import { choiceNote } from "../../backup/lineage/new-notes.ts";
-import { newNoteName } from "../../backup/lineage/note.ts";
-import { pointText } from "../../backup/moment.ts";
-import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
-import { headsOf, planRestore, selectHistories } from "../../backup/restore/restore-plan.ts";
-import { StoreWriter } from "../../backup/writer/archive-writer.ts";
-import { NodeRandom } from "../../io/node/random.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
+
+import { NodeRandom } from "../../base/io/node/random.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { listArchive } from "../../recovery/backup/archive/catalog.ts";
+import { choiceNote } from "../../recovery/backup/lineage/new-notes.ts";
+import { newNoteName } from "../../recovery/backup/lineage/note.ts";
+import { pointText } from "../../recovery/backup/moment.ts";
+import { HistoryChoiceError } from "../../recovery/backup/restore/history-choice.ts";
+import { headsOf, planRestore, selectHistories } from "../../recovery/backup/restore/restore-plan.ts";
+import { StoreWriter } from "../../recovery/backup/writer/archive-writer.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";

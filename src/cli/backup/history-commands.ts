@@ -3,11 +3,11 @@
  * error.
  */
 
-import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
-import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { bareEndpoint } from "../../base/text/url-list.ts";
+import { absoluteArchiveUrl } from "../../etcd/member/config/archive-url.ts";
+import { HistoryChoiceError } from "../../recovery/backup/restore/history-choice.ts";
 import { absolutePath, absoluteValue } from "../absolute-paths.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { Flag } from "../cobra/flag-set.ts";

@@ -1,16 +1,17 @@
 /** `etcdutl backup list`: shows an archive's backup histories, with their restorable periods, gaps and sizes. */
-import { listNamed } from "../../backup/archive/catalog.ts";
-import type { Period } from "../../backup/archive/coverage.ts";
-import { comparePositions } from "../../backup/archive/object-names.ts";
-import { type TimedHistory, withOutages } from "../../backup/archive/outages.ts";
-import type { Lineage } from "../../backup/lineage/lineage.ts";
-import { pointText } from "../../backup/moment.ts";
-import { originTexts } from "../../backup/restore/history-choice.ts";
-import { selectHistories } from "../../backup/restore/restore-plan.ts";
-import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
+
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { parseArchiveUrl } from "../../etcd/member/config/archive-url.ts";
+import { listNamed } from "../../recovery/backup/archive/catalog.ts";
+import type { Period } from "../../recovery/backup/archive/coverage.ts";
+import { comparePositions } from "../../recovery/backup/archive/object-names.ts";
+import { type TimedHistory, withOutages } from "../../recovery/backup/archive/outages.ts";
+import type { Lineage } from "../../recovery/backup/lineage/lineage.ts";
+import { pointText } from "../../recovery/backup/moment.ts";
+import { originTexts } from "../../recovery/backup/restore/history-choice.ts";
+import { selectHistories } from "../../recovery/backup/restore/restore-plan.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";

@@ -3,17 +3,17 @@
  * it only prints what it would remove.
  */
 
-import { listArchive } from "../../backup/archive/catalog.ts";
-import { pointText } from "../../backup/moment.ts";
-import { carryOutPruning, preparePruning } from "../../backup/prune/prune.ts";
-import { HistoryChoiceError, SEVERAL_LINEAGES } from "../../backup/restore/history-choice.ts";
-import { headsOf } from "../../backup/restore/restore-plan.ts";
-import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { absoluteArchiveUrl } from "../../etcd/member/config/archive-url.ts";
+import { listArchive } from "../../recovery/backup/archive/catalog.ts";
+import { pointText } from "../../recovery/backup/moment.ts";
+import { carryOutPruning, preparePruning } from "../../recovery/backup/prune/prune.ts";
+import { HistoryChoiceError, SEVERAL_LINEAGES } from "../../recovery/backup/restore/history-choice.ts";
+import { headsOf } from "../../recovery/backup/restore/restore-plan.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";

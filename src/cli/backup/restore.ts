@@ -3,27 +3,36 @@
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
-import type { Archive } from "../../backup/archive/archive.ts";
-import { sha256 } from "../../backup/archive/envelope.ts";
-import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
-import { archiveBump, backupSource } from "../../backup/restore/backup-source.ts";
-import { bumpForFile } from "../../backup/restore/new-revision.ts";
-import { isLocalArchive, newestFlags } from "../../backup/restore/newest-state.ts";
-import { oneStepLines, otherCommands, revisionSentence, type SourceText } from "../../backup/restore/one-step-text.ts";
-import { planPrintedCommand, withCopyHint } from "../../backup/restore/own-archive.ts";
-import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
-import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
-import { type Reached, writeSnapshot } from "../../backup/restore/snapshot-at.ts";
-import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { withTemporaryDirectory } from "../../base/io/node/temporary-directory.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { OTHER_FORMS_NOTE } from "../../base/text/settings-form.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
-import { DEFAULT_PEER_URL, RESTART_CONTROLLERS, warnOfDefaultPeerUrl } from "../../offline/snapshot/restore-advice.ts";
-import { requireVacant } from "../../offline/snapshot/restore-staging.ts";
-import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
+import type { CommandContext, ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
+import { absoluteArchiveUrl } from "../../etcd/member/config/archive-url.ts";
+import type { Archive } from "../../recovery/backup/archive/archive.ts";
+import { sha256 } from "../../recovery/backup/archive/envelope.ts";
+import { momentText, parseMoment, pointText } from "../../recovery/backup/moment.ts";
+import { archiveBump, backupSource } from "../../recovery/backup/restore/backup-source.ts";
+import { bumpForFile } from "../../recovery/backup/restore/new-revision.ts";
+import { isLocalArchive, newestFlags } from "../../recovery/backup/restore/newest-state.ts";
+import {
+  oneStepLines,
+  otherCommands,
+  revisionSentence,
+  type SourceText,
+} from "../../recovery/backup/restore/one-step-text.ts";
+import { planPrintedCommand, withCopyHint } from "../../recovery/backup/restore/own-archive.ts";
+import { restoreMember, withWarningsOnly } from "../../recovery/backup/restore/restore-member.ts";
+import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../recovery/backup/restore/restore-plan.ts";
+import { type Reached, writeSnapshot } from "../../recovery/backup/restore/snapshot-at.ts";
+import {
+  DEFAULT_PEER_URL,
+  RESTART_CONTROLLERS,
+  warnOfDefaultPeerUrl,
+} from "../../recovery/offline/snapshot/restore-advice.ts";
+import { requireVacant } from "../../recovery/offline/snapshot/restore-staging.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";

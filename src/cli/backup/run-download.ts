@@ -1,23 +1,19 @@
 /** The snapshot download of `backup run`. */
 
-import type { FetchedSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { sleep } from "../../base/io/clock.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
 import { type Currency, SnapshotCurrency } from "../../client/admin/member-currency.ts";
 import { parseEndpoint } from "../../client/connection/endpoint.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
-import { sleep } from "../../io/clock.ts";
-import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { responseBody, StreamEnded } from "../../net/transport/client/response-body.ts";
-import {
-  ATTEMPT_PAUSE_MS,
-  downloadSnapshot,
-  type SnapshotSource,
-} from "../../net/transport/client/snapshot-download.ts";
-import { firstAttemptLimits } from "../../net/transport/client/snapshot-limits.ts";
-import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
-import { writeChunks } from "../../offline/replay/snapshot-checksum.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import type { FetchedSnapshot } from "../../recovery/backup/writer/snapshot-upload.ts";
+import { writeChunks } from "../../recovery/offline/replay/snapshot-checksum.ts";
+import { GrpcError } from "../../wire/client/grpc-error.ts";
+import { responseBody, StreamEnded } from "../../wire/client/response-body.ts";
+import { ATTEMPT_PAUSE_MS, downloadSnapshot, type SnapshotSource } from "../../wire/client/snapshot-download.ts";
+import { firstAttemptLimits } from "../../wire/client/snapshot-limits.ts";
+import type { SnapshotRoute } from "../../wire/client/snapshot-route.ts";
 
 /** A download that receives nothing for this long fails, so that later scheduled backups still run. */
 const STALL_MS = 120_000;

@@ -1,11 +1,12 @@
 /** `etcdutl backup verify`: checks every object of a backup archive. */
-import type { Archive } from "../../backup/archive/archive.ts";
-import { listNamed } from "../../backup/archive/catalog.ts";
-import { selectHistories } from "../../backup/restore/restore-plan.ts";
-import { type VerifyOptions, verifyHistory } from "../../backup/restore/verify.ts";
+
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
-import type { CommandContext, ToolEnvironment } from "../../offline/tool-environment.ts";
+import { withTemporaryDirectory } from "../../base/io/node/temporary-directory.ts";
+import type { CommandContext, ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
+import type { Archive } from "../../recovery/backup/archive/archive.ts";
+import { listNamed } from "../../recovery/backup/archive/catalog.ts";
+import { selectHistories } from "../../recovery/backup/restore/restore-plan.ts";
+import { type VerifyOptions, verifyHistory } from "../../recovery/backup/restore/verify.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { conflictLines, firstLines, resultFormat, withProgress } from "./backup-output.ts";

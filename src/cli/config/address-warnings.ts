@@ -4,9 +4,9 @@
  */
 import { isIp } from "../../base/go/go-address.ts";
 import { type GoUrl, isSecure, parseGoUrl } from "../../base/go/go-url.ts";
-import { parseUrlsMap } from "../../core/membership/member-urls.ts";
-import { shortestSpelling, withoutMapping } from "../../net/transport/socket/bind-host.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
+import type { ServerConfig } from "../../etcd/member/config/config.ts";
+import { parseUrlsMap } from "../../etcd/state/membership/member-urls.ts";
+import { shortestSpelling, withoutMapping } from "../../wire/socket/bind-host.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
 /** A TCP address, with the option that it comes from. */

@@ -5,14 +5,14 @@
 
 import type { X509Certificate } from "node:crypto";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
-import { alternativeNames, matchesHost, printedNames } from "../../net/transport/socket/certificate-names.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
+import type { ServerConfig } from "../../etcd/member/config/config.ts";
+import { alternativeNames, matchesHost, printedNames } from "../../wire/socket/certificate-names.ts";
 import {
   readCertificates,
   SHARED_AUTHORITY_FIX,
   SHARED_AUTHORITY_RISK,
   sharedAuthority,
-} from "../../tls/shared-authority.ts";
+} from "../../wire/tls/shared-authority.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
 export interface CertificateSources {

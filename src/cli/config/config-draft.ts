@@ -6,9 +6,9 @@
 import { goDurationText } from "../../base/go/go-duration.ts";
 import type { GoUrl } from "../../base/go/go-url.ts";
 import { parseLongDuration } from "../../base/text/quantities.ts";
-import type { DiscoveryConfig, ServerConfig, TlsConfig, TracingConfig } from "../../server/config/config.ts";
-import { NO_TLS } from "../../server/config/default-config.ts";
-import { OPTIONS, settingsFrom } from "../../server/config/options/option-table.ts";
+import type { DiscoveryConfig, ServerConfig, TlsConfig, TracingConfig } from "../../etcd/member/config/config.ts";
+import { NO_TLS } from "../../etcd/member/config/default-config.ts";
+import { OPTIONS, settingsFrom } from "../../etcd/member/config/options/option-table.ts";
 import type { FeatureGates } from "../flags/feature-gates.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
 import { splitUrls } from "../flags/natural-values.ts";

@@ -3,8 +3,8 @@
  * case, as in etcd.
  */
 import { closestNames } from "../../base/text/closest-names.ts";
-import type { OptionKind } from "../../server/config/options/option.ts";
-import { OPTIONS, type TableOption } from "../../server/config/options/option-table.ts";
+import type { OptionKind } from "../../etcd/member/config/options/option.ts";
+import { OPTIONS, type TableOption } from "../../etcd/member/config/options/option-table.ts";
 import { successorOf } from "../flags/renamed-flags.ts";
 
 function fileOnly(name: string, kind: OptionKind, field: string): TableOption {

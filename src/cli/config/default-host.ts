@@ -6,7 +6,7 @@
  */
 import { networkInterfaces } from "node:os";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { systemText } from "../../io/node/system-text.ts";
+import { systemText } from "../../base/io/node/system-text.ts";
 
 export type DefaultHost =
   { readonly ok: true; readonly host: string } | { readonly ok: false; readonly reason: string };

@@ -4,8 +4,8 @@
  */
 import { nsToMs } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import type { OptionKind } from "../../server/config/options/option.ts";
-import type { TableOption } from "../../server/config/options/option-table.ts";
+import type { OptionKind } from "../../etcd/member/config/options/option.ts";
+import type { TableOption } from "../../etcd/member/config/options/option-table.ts";
 import { expectedValue } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { isSection, optionAt, unknownKeyReason } from "./config-file-keys.ts";

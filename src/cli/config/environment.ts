@@ -1,7 +1,7 @@
 /** Flags from ETCD_* variables. Source of behaviour: etcd pkg/flags.SetFlagsFromEnv. */
 import { goQuote } from "../../base/go/go-quote.ts";
-import type { Logger } from "../../io/logger.ts";
-import { redactValue } from "../../server/config/options/secrets.ts";
+import type { Logger } from "../../base/io/logger.ts";
+import { redactValue } from "../../etcd/member/config/options/secrets.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
 import { strayCharacters } from "./stray-characters.ts";

@@ -1,19 +1,19 @@
 /** For `--check-config`: loads the files that the settings refer to, as startup would, and collects the errors. */
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { isSecure } from "../../base/go/go-url.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
-import { NodeClock } from "../../io/node/clock.ts";
-import { readErrorText } from "../../io/node/file-error.ts";
-import { NodeRandom } from "../../io/node/random.ts";
-import { readJoinPassword } from "../../server/cluster/join/grpc-cluster-admin.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
-import { OPTIONS, settingOf } from "../../server/config/options/option-table.ts";
-import { readRootPassword } from "../../server/services/auth/required-auth.ts";
-import { tokenOptionsRefusal } from "../../server/services/auth/token-check.ts";
-import { type ClientTlsFlags, clientTls } from "../../tls/client-tls.ts";
-import { revokedSerials } from "../../tls/revocation-list.ts";
-import { listenerTls } from "../../tls/server-tls.ts";
-import { tlsSettings } from "../../tls/tls-settings.ts";
+import { SILENT_LOGGER } from "../../base/io/logger.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
+import { readErrorText } from "../../base/io/node/file-error.ts";
+import { NodeRandom } from "../../base/io/node/random.ts";
+import { readRootPassword } from "../../etcd/api/services/auth/required-auth.ts";
+import { tokenOptionsRefusal } from "../../etcd/api/services/auth/token-check.ts";
+import type { ServerConfig } from "../../etcd/member/config/config.ts";
+import { OPTIONS, settingOf } from "../../etcd/member/config/options/option-table.ts";
+import { readJoinPassword } from "../../start/join/grpc-cluster-admin.ts";
+import { type ClientTlsFlags, clientTls } from "../../wire/tls/client-tls.ts";
+import { revokedSerials } from "../../wire/tls/revocation-list.ts";
+import { listenerTls } from "../../wire/tls/server-tls.ts";
+import { tlsSettings } from "../../wire/tls/tls-settings.ts";
 
 type ReadFile = (path: string) => Uint8Array;
 

@@ -6,8 +6,8 @@
  */
 import { inspect } from "node:util";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
-import { settingOf, type TableOption } from "../../server/config/options/option-table.ts";
-import { checksCallers, clientUrlsOf } from "../../tls/unused-protection.ts";
+import { settingOf, type TableOption } from "../../etcd/member/config/options/option-table.ts";
+import { checksCallers, clientUrlsOf } from "../../wire/tls/unused-protection.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import type { IgnoredSetting } from "./ignored-settings.ts";
 import { isOff } from "./setting-warnings.ts";

@@ -1,6 +1,6 @@
 /** Works out which options the settings that the server does not read were meant to set. */
 import { closestNames, editDistance } from "../../base/text/closest-names.ts";
-import type { TableOption } from "../../server/config/options/option-table.ts";
+import type { TableOption } from "../../etcd/member/config/options/option-table.ts";
 import { FILE_OPTIONS, keyOf } from "./config-file-keys.ts";
 import { isOff, type SettingWarning } from "./setting-warnings.ts";
 

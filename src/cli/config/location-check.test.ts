@@ -5,8 +5,8 @@ import { type TestContext, test } from "node:test";
 import type { FlagCase } from "../../../test/cli/flag-cases.ts";
 import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { runServerCommand } from "../../../test/support/server-command.ts";
-import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { startEtcd } from "../../server/index.ts";
+import { NodeFileSystem } from "../../base/io/node/file-system.ts";
+import { startEtcd } from "../../start/index.ts";
 import { locationRefusal } from "./location-check.ts";
 
 const file = (text: string, ...args: string[]): FlagCase => ({ args: ["--config-file=FILE", ...args], file: text });

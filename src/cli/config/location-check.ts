@@ -2,12 +2,12 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { ignoreFileError } from "../../base/io/discard.ts";
+import type { FileSystem } from "../../base/io/file-system.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { ignoreFileError } from "../../io/discard.ts";
-import type { FileSystem } from "../../io/file-system.ts";
-import { redactUrls } from "../../server/config/options/secrets.ts";
-import { holdsData } from "../../storage/survey/nearby-data.ts";
-import { walExists } from "../../storage/wal/wal-reader.ts";
+import { walExists } from "../../etcd/disk/wal/wal-reader.ts";
+import { redactUrls } from "../../etcd/member/config/options/secrets.ts";
+import { holdsData } from "../../recovery/survey/nearby-data.ts";
 import type { MissedLocation } from "./missed-locations.ts";
 
 /** Returns the reason to refuse the start, or undefined. */

@@ -6,8 +6,8 @@
  */
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
-import { dataDir } from "../../storage/data-dir.ts";
+import { dataDir } from "../../etcd/disk/data-dir.ts";
+import { parseArchiveUrl } from "../../etcd/member/config/archive-url.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import type { IgnoredSetting } from "./ignored-settings.ts";
 import { type LocationOption, meantLocation } from "./location-names.ts";

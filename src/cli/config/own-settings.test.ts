@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority, type TestCertificateOptions } from "../../../test/support/certificate-authority.ts";
 import { runServerCommand } from "../../../test/support/server-command.ts";
-import { ListenError } from "../../server/cluster/listeners.ts";
+import { ListenError } from "../../start/listeners/listeners.ts";
 import { listenAdvice } from "../failure/system-advice.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "own-settings-"));

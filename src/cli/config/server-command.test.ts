@@ -8,9 +8,9 @@ import type { FlagCase } from "../../../test/cli/flag-cases.ts";
 import { CertificateAuthority } from "../../../test/support/certificate-authority.ts";
 import { scratchFolder } from "../../../test/support/scratch-folder.ts";
 import { runServerCommand as run } from "../../../test/support/server-command.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
-import { OPTIONS } from "../../server/config/options/option-table.ts";
-import { givenSettings } from "../../server/config/start-options.ts";
+import type { ServerConfig } from "../../etcd/member/config/config.ts";
+import { OPTIONS } from "../../etcd/member/config/options/option-table.ts";
+import { givenSettings } from "../../etcd/member/config/start-options.ts";
 import { welcomeText } from "../welcome.ts";
 
 const file = (text: string, ...args: string[]): FlagCase => ({ args: ["--config-file=FILE", ...args], file: text });

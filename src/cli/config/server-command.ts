@@ -10,13 +10,13 @@
 import { resolve } from "node:path";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
+import { codeOf, readErrorText } from "../../base/io/node/file-error.ts";
 import { CONFIG_FILE_NOTE } from "../../base/text/settings-form.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { codeOf, readErrorText } from "../../io/node/file-error.ts";
-import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
-import type { LoggingConfig, ServerConfig } from "../../server/config/config.ts";
-import { OPTIONS } from "../../server/config/options/option-table.ts";
-import { inlineKeyOption, redactArguments, redactUrls } from "../../server/config/options/secrets.ts";
+import type { LoggingConfig, ServerConfig } from "../../etcd/member/config/config.ts";
+import { OPTIONS } from "../../etcd/member/config/options/option-table.ts";
+import { inlineKeyOption, redactArguments, redactUrls } from "../../etcd/member/config/options/secrets.ts";
+import { CONNECTION_TIMEOUT_MS } from "../../etcd/member/peer/stall-watch.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";

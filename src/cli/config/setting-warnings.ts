@@ -4,8 +4,13 @@
  */
 import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
-import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
-import { clientUrlsOf } from "../../tls/unused-protection.ts";
+import {
+  embeddedDefault,
+  OPTIONS,
+  settingOf,
+  type TableOption,
+} from "../../etcd/member/config/options/option-table.ts";
+import { clientUrlsOf } from "../../wire/tls/unused-protection.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
 import { successorOf } from "../flags/renamed-flags.ts";

@@ -2,11 +2,11 @@
 import { join } from "node:path";
 import { goDurationText, goDurationTextMs } from "../../base/go/go-duration.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
-import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts";
-import type { LogFields } from "../../io/logger.ts";
-import { compactionPolicy } from "../../server/config/compaction-policy.ts";
-import { electionTicks, type ServerConfig } from "../../server/config/config.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../server/config/member-config.ts";
+import type { LogFields } from "../../base/io/logger.ts";
+import { compactionPolicy } from "../../etcd/member/config/compaction-policy.ts";
+import { electionTicks, type ServerConfig } from "../../etcd/member/config/config.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../etcd/member/config/member-config.ts";
+import { parseUrlsMap, urlsMapText } from "../../etcd/state/membership/member-urls.ts";
 
 /**
  * `memberInitialized` is true if the member already has data, in which case the initial cluster is ignored and not

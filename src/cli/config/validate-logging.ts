@@ -1,7 +1,7 @@
 /** Validates the logging settings, with etcd's error messages. Source of behaviour: etcd embed.Config setupLogging. */
 import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
-import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../server/config/config.ts";
+import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../etcd/member/config/config.ts";
 import type { LogDraft } from "./config-draft.ts";
 import { isMap } from "./document-decoder.ts";
 import type { SettingWarning } from "./setting-warnings.ts";

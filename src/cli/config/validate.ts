@@ -7,7 +7,7 @@ import { isIp, splitHostPort } from "../../base/go/go-address.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
-import type { LogFields } from "../../io/logger.ts";
+import type { LogFields } from "../../base/io/logger.ts";
 import {
   type AutoCompactionConfig,
   type LoggingConfig,
@@ -15,8 +15,8 @@ import {
   TLS_VERSIONS,
   type TlsVersion,
   validateTiming,
-} from "../../server/config/config.ts";
-import { validateOwnSettings } from "../../server/config/options/option-table.ts";
+} from "../../etcd/member/config/config.ts";
+import { validateOwnSettings } from "../../etcd/member/config/options/option-table.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
 export interface Warning {

@@ -1,9 +1,9 @@
 /** Parses YAML as Go's sigs.k8s.io/yaml does, with its error messages. */
 
 import type { Document, ScalarTag, YAMLParseError } from "yaml";
+import { decodeSavedText } from "../../base/io/node/saved-text.ts";
+import { packageRequire } from "../../base/io/package-files.ts";
 import { lineFeeds } from "../../base/text/line-feeds.ts";
-import { decodeSavedText } from "../../io/node/saved-text.ts";
-import { packageRequire } from "../../io/package-files.ts";
 
 interface RefusedYaml {
   readonly ok: false;

@@ -9,11 +9,11 @@ import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } f
 import { createServer } from "node:net";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import type { MemberAction, MemberControl } from "../../apps/console/backend.ts";
+import { Refusal } from "../../apps/console/problem.ts";
+import type { MemberProcess } from "../../apps/console/protocol.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import type { MemberAction, MemberControl } from "../../console/backend.ts";
-import { Refusal } from "../../console/problem.ts";
-import type { MemberProcess } from "../../console/protocol.ts";
-import { isSingleExecutable } from "../../io/package-files.ts";
+import { isSingleExecutable } from "../../base/io/package-files.ts";
 
 interface DevMember extends MemberProcess {
   readonly clientUrl: string;

@@ -1,12 +1,12 @@
 /** `etcd dev`: runs a temporary local cluster and the web console until interrupted. */
 import { setTimeout as delay } from "node:timers/promises";
+import { type ConsoleOptions, startConsole } from "../../apps/console/start-console.ts";
+import { fetchPage } from "../../apps/doctor/socket-probes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { withClosing } from "../../base/io/closing.ts";
+import { SILENT_LOGGER } from "../../base/io/logger.ts";
+import { withTemporaryDirectory } from "../../base/io/node/temporary-directory.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
-import { type ConsoleOptions, startConsole } from "../../console/start-console.ts";
-import { fetchPage } from "../../doctor/socket-probes.ts";
-import { withClosing } from "../../io/closing.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
-import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { consoleSettings, flagInRange, interruption } from "../console-flags.ts";
 import { processContext } from "../etcdutl/process-context.ts";

@@ -5,8 +5,8 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { RELEASE_LINE } from "../../base/release.ts";
-import { type CommandContext, requireFile, storageFailure } from "../../offline/tool-environment.ts";
-import { databasePath } from "../../storage/data-dir.ts";
+import { databasePath } from "../../etcd/disk/data-dir.ts";
+import { type CommandContext, requireFile, storageFailure } from "../../etcd/disk/tool-environment.ts";
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -72,10 +72,10 @@ function defragCommand({ environment }: CommandContext): CommandSpec {
       };
       await requireFile(environment.fileSystem, databasePath(dataDir)).catch(fail);
       const { withDatabase } = await import("./member-database.ts");
-      const { keepingClaim } = await import("../../storage/member-record.ts");
+      const { keepingClaim } = await import("../../recovery/markers/member-record.ts");
       const location = { fileSystem: environment.fileSystem, dirs: { root: dataDir } };
-      const { keepingOwner } = await import("../../offline/ownership.ts");
-      const { RECORD_PATH } = await import("../../core/start/markers.ts");
+      const { keepingOwner } = await import("../../recovery/offline/ownership.ts");
+      const { RECORD_PATH } = await import("../../recovery/rules/markers.ts");
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), (backend) =>
         keepingOwner(environment, `${dataDir}/${RECORD_PATH}`, () =>
           keepingClaim(location, () => backend.defragment()),
@@ -170,7 +170,7 @@ function versionCommand({ stdout }: CommandContext): CommandSpec {
     use: "version",
     short: "Prints the version of etcdutl",
     async run() {
-      const { SERVER_VERSION_TEXT, SERVER_MINOR_VERSION } = await import("../../core/version/server-version.ts");
+      const { SERVER_VERSION_TEXT, SERVER_MINOR_VERSION } = await import("../../etcd/state/version/server-version.ts");
       const { major, minor } = SERVER_MINOR_VERSION;
       stdout(`etcdutl version: ${SERVER_VERSION_TEXT}\nAPI version: ${major}.${minor}\n${RELEASE_LINE}`);
     },

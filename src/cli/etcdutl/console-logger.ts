@@ -2,7 +2,7 @@
  * etcdutl's logger. It writes level info and above to stderr, in zap's console format with timestamps in whole seconds
  * (etcdutl's GetLogger).
  */
-import type { LogFields, Logger } from "../../io/logger.ts";
+import type { LogFields, Logger } from "../../base/io/logger.ts";
 import { fieldsText } from "../log/zap-line.ts";
 
 export class ConsoleLogger implements Logger {

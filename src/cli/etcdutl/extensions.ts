@@ -2,7 +2,7 @@
  * The commands and flags that etcd's etcdutl lacks. Short specs are declared here, and longer ones in their own files.
  */
 
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import { etcdutlBackup } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";

@@ -1,13 +1,13 @@
 /** Opens the database of a stopped member for writing. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { withClosing } from "../../io/closing.ts";
-import { keepingOwner } from "../../offline/ownership.ts";
-import { startObstacles } from "../../offline/start-obstacles.ts";
-import { type ToolEnvironment, withLockWait, withOpenErrors } from "../../offline/tool-environment.ts";
-import { BoltBackend } from "../../storage/bolt/backend.ts";
-import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
-import { databasePath } from "../../storage/data-dir.ts";
+import { withClosing } from "../../base/io/closing.ts";
+import { BoltBackend } from "../../etcd/disk/bolt/backend.ts";
+import { wasNeverCreated } from "../../etcd/disk/bolt/database-path.ts";
+import { databasePath } from "../../etcd/disk/data-dir.ts";
+import { type ToolEnvironment, withLockWait, withOpenErrors } from "../../etcd/disk/tool-environment.ts";
+import { keepingOwner } from "../../recovery/offline/ownership.ts";
+import { startObstacles } from "../../recovery/offline/start-obstacles.ts";
 
 const CACHE_BYTES = 64 << 20;
 

@@ -2,10 +2,11 @@
  * The flags of a one-step restore (`--member`), which replaces one member's data in place with the data of a snapshot,
  * a backup or a recovery. `snapshot restore`, `backup restore` and `recover` share them.
  */
-import { parseHistoryId } from "../../backup/archive/object-names.ts";
-import type { BackupPlace } from "../../backup/restore/restore-options.ts";
+
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { parseHistoryId } from "../../recovery/backup/archive/object-names.ts";
+import type { BackupPlace } from "../../recovery/backup/restore/restore-options.ts";
 import type { FlagSet, FlagSpec } from "../cobra/flag-set.ts";
 
 export const MEMBER_FLAGS: readonly FlagSpec[] = [

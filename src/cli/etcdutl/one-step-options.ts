@@ -1,12 +1,12 @@
 /** Converts the flags of a restore to its options: with --member, or with etcd's flags. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
-import type { NamedByFlags, NamedBySource, NewestCheck } from "../../backup/restore/restore-options.ts";
-import { newToken, parseSeats } from "../../backup/restore/restored-cluster.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
+import type { NamedByFlags, NamedBySource, NewestCheck } from "../../recovery/backup/restore/restore-options.ts";
+import { newToken, parseSeats } from "../../recovery/backup/restore/restored-cluster.ts";
 import { csvField, repeatedCommand } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";

@@ -1,10 +1,10 @@
 /** Creates the real file system, clock, logger and output streams for commands that work on files. */
 
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { NodeClock } from "../../io/node/clock.ts";
-import { NodeFileSystem } from "../../io/node/file-system.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
-import { MACHINE_RESOLVER } from "../../server/cluster/discovery/name-resolver.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
+import { NodeFileSystem } from "../../base/io/node/file-system.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { MACHINE_RESOLVER } from "../../start/discovery/name-resolver.ts";
 import { restartWithLargerHeap } from "../larger-heap.ts";
 import { writeError, writeOut } from "../print/output.ts";
 import { ConsoleLogger } from "./console-logger.ts";

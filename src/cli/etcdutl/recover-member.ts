@@ -4,23 +4,23 @@
  * saved as a snapshot, from which they restore the same cluster.
  */
 import { resolve } from "node:path";
-import { newestFlags } from "../../backup/restore/newest-state.ts";
-import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
-import { oneStepLines } from "../../backup/restore/one-step-text.ts";
-import { restoreMember, withWarningsOnly } from "../../backup/restore/restore-member.ts";
-import type { BackupPlace, NamedBySource } from "../../backup/restore/restore-options.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { withClosing } from "../../base/io/closing.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { terminalLines } from "../../base/text/terminal-text.ts";
-import { withClosing } from "../../io/closing.ts";
-import { handOver, ownerOf } from "../../offline/ownership.ts";
-import { appendChecksum } from "../../offline/replay/snapshot-checksum.ts";
-import { copySnapshot, openSnapshot } from "../../offline/snapshot/snapshot-copy.ts";
-import type { ToolEnvironment } from "../../offline/tool-environment.ts";
-import { recoverySource } from "../../recover/new-member.ts";
-import type { RecoveryPlan } from "../../recover/recovery-plan.ts";
-import { entryCheck } from "../../server/member/entry-check.ts";
+import type { ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
+import { entryCheck } from "../../etcd/member/entry-check.ts";
+import { newestFlags } from "../../recovery/backup/restore/newest-state.ts";
+import { finishMove, interruptedMove, withOldDataLocked } from "../../recovery/backup/restore/old-data.ts";
+import { oneStepLines } from "../../recovery/backup/restore/one-step-text.ts";
+import { restoreMember, withWarningsOnly } from "../../recovery/backup/restore/restore-member.ts";
+import type { BackupPlace, NamedBySource } from "../../recovery/backup/restore/restore-options.ts";
+import { handOver, ownerOf } from "../../recovery/offline/ownership.ts";
+import { appendChecksum } from "../../recovery/offline/replay/snapshot-checksum.ts";
+import { copySnapshot, openSnapshot } from "../../recovery/offline/snapshot/snapshot-copy.ts";
+import { recoverySource } from "../../recovery/recover/new-member.ts";
+import type { RecoveryPlan } from "../../recovery/recover/recovery-plan.ts";
 
 /**
  * Throws ToolError if the member's own data directory is one of the sources and an interrupted restore has already

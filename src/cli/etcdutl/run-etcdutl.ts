@@ -2,7 +2,7 @@
  * Runs one etcdutl command and returns its exit status. Used by the program, and by tests that run etcdutl in-process.
  */
 
-import type { CommandContext } from "../../offline/tool-environment.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
 import { withExtensions } from "../cobra/extension.ts";
 import { reportExit, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";

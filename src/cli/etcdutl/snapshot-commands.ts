@@ -5,8 +5,8 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { DEFAULT_PEER_URL } from "../../offline/snapshot/restore-advice.ts";
-import { type CommandContext, requireFile } from "../../offline/tool-environment.ts";
+import { type CommandContext, requireFile } from "../../etcd/disk/tool-environment.ts";
+import { DEFAULT_PEER_URL } from "../../recovery/offline/snapshot/restore-advice.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -36,7 +36,7 @@ function readingStdin(
     async run(invocation) {
       const { args, flags } = invocation;
       if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
-      const { withPipedSnapshot } = await import("../../offline/snapshot/piped-snapshot.ts");
+      const { withPipedSnapshot } = await import("../../recovery/offline/snapshot/piped-snapshot.ts");
       // Disable the restart with a larger heap (larger-heap.ts): the restarted process could not read stdin again.
       const { ensureHeapForKeys: _restart, ...environment } = commandContext.environment;
       const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
@@ -68,7 +68,7 @@ The items in the lists are hash, revision, total keys, total size.
       if (args.length !== 1) throw new ToolError("snapshot status requires exactly one argument", ExitCode.BadArgs);
       await requireFile(environment.fileSystem, args[0]!);
       const form = outputForm(flags.text("write-out"));
-      const { snapshotStatus } = await import("../../offline/snapshot/snapshot-status.ts");
+      const { snapshotStatus } = await import("../../recovery/offline/snapshot/snapshot-status.ts");
       const skipHashCheck = flags.bool("skip-hash-check");
       // DIVERGES: etcdutl ignores --timeout here. etcdctl has no such flag.
       const lockTimeoutMs = flags.lookup("timeout")?.changed ? flags.durationMs("timeout") : 0;

@@ -6,6 +6,7 @@
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { joinPath } from "../../base/io/join-path.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import {
   minorVersionText,
@@ -15,18 +16,17 @@ import {
   versionsEqual,
   versionText,
 } from "../../base/text/semver.ts";
-import { loadClusterVersion } from "../../core/membership/membership-store.ts";
-import { Bucket } from "../../core/mvcc/backend.ts";
-import { isServerTooOld } from "../../core/version/downgrade.ts";
-import { entriesMinimumVersion } from "../../core/version/entry-version.ts";
-import { V3_5, V3_6 } from "../../core/version/server-version.ts";
-import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../core/version/storage-version.ts";
-import { joinPath } from "../../io/join-path.ts";
-import type { ToolEnvironment } from "../../offline/tool-environment.ts";
-import type { BoltBackend } from "../../storage/bolt/backend.ts";
-import { entryBatches } from "../../storage/wal/outlined-entries.ts";
-import { problemText } from "../../storage/wal/wal-problem.ts";
-import { outlineWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
+import type { BoltBackend } from "../../etcd/disk/bolt/backend.ts";
+import type { ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
+import { entryBatches } from "../../etcd/disk/wal/outlined-entries.ts";
+import { problemText } from "../../etcd/disk/wal/wal-problem.ts";
+import { outlineWal, validSnapshotEntries } from "../../etcd/disk/wal/wal-reader.ts";
+import { loadClusterVersion } from "../../etcd/state/membership/membership-store.ts";
+import { Bucket } from "../../etcd/state/mvcc/backend.ts";
+import { isServerTooOld } from "../../etcd/state/version/downgrade.ts";
+import { entriesMinimumVersion } from "../../etcd/state/version/entry-version.ts";
+import { V3_5, V3_6 } from "../../etcd/state/version/server-version.ts";
+import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../etcd/state/version/storage-version.ts";
 import { ExitCode } from "../cobra/program.ts";
 
 /** Parses a target version `X.Y`. Throws ToolError. */

@@ -1,9 +1,9 @@
 /** Converts the failure of a command that works on files to a message and an exit code. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
-import type { Logger } from "../../io/logger.ts";
-import { storageFailure } from "../../offline/tool-environment.ts";
-import { BoltDamagedError } from "../../storage/bolt/errors.ts";
+import type { Logger } from "../../base/io/logger.ts";
+import { BoltDamagedError } from "../../etcd/disk/bolt/errors.ts";
+import { storageFailure } from "../../etcd/disk/tool-environment.ts";
 import { CommandExit, ExitCode } from "../cobra/program.ts";
 
 /**

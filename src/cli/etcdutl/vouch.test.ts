@@ -4,9 +4,9 @@ import { cpSync } from "node:fs";
 import { test } from "node:test";
 import { etcdutl } from "../../../test/support/etcdutl.ts";
 import { scratchFolder } from "../../../test/support/scratch-folder.ts";
-import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { startEtcd } from "../../server/index.ts";
-import { isVouched, requestVouch } from "../../storage/vouch.ts";
+import { NodeFileSystem } from "../../base/io/node/file-system.ts";
+import { isVouched, requestVouch } from "../../recovery/markers/vouch.ts";
+import { startEtcd } from "../../start/index.ts";
 
 test("vouch fails unless a member has asked for it in that very directory", async (t) => {
   const folder = scratchFolder(t);

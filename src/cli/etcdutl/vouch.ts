@@ -2,11 +2,11 @@
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import { joinPath } from "../../io/join-path.ts";
-import { keepOwnerOf } from "../../io/node/service-owner.ts";
-import type { CommandContext } from "../../offline/tool-environment.ts";
-import { databasePath } from "../../storage/data-dir.ts";
-import { isVouchRequested, vouch } from "../../storage/vouch.ts";
+import { joinPath } from "../../base/io/join-path.ts";
+import { keepOwnerOf } from "../../base/io/node/service-owner.ts";
+import { databasePath } from "../../etcd/disk/data-dir.ts";
+import type { CommandContext } from "../../etcd/disk/tool-environment.ts";
+import { isVouchRequested, vouch } from "../../recovery/markers/vouch.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { requireTextOutput } from "./result-output.ts";
 

@@ -1,8 +1,8 @@
 /** Loads bundles, libraries and native add-ons from the assets of the single executable. Writes nothing to disk. */
 import { writeFileSync } from "node:fs";
 import { getRawAsset } from "node:sea";
-import { loadBundle } from "../../io/node/compiled-code.ts";
-import type { EmbeddedFiles } from "../../io/package-files.ts";
+import { loadBundle } from "../../base/io/node/compiled-code.ts";
+import type { EmbeddedFiles } from "../../base/io/package-files.ts";
 
 /**
  * The base URL of embedded files. No file can exist below /dev/null, so a lookup that misses the assets cannot load

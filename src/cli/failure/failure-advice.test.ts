@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FileError } from "../../io/file-system.ts";
-import { NoInodesError } from "../../io/node/file-error.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../server/config/default-config.ts";
+import { FileError } from "../../base/io/file-system.ts";
+import { NoInodesError } from "../../base/io/node/file-error.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../etcd/member/config/default-config.ts";
 import { failureAdvice } from "./failure-advice.ts";
 
 test("a file system limit is not reported as a disk failure, a full disk or a missing permission", () => {

@@ -2,11 +2,11 @@
 
 import { readdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { codeOf } from "../../base/io/node/file-error.ts";
+import { systemPath } from "../../base/io/node/system-path.ts";
 import { changing, inlineCommand, reading } from "../../base/text/printed-command.ts";
-import { codeOf } from "../../io/node/file-error.ts";
-import { systemPath } from "../../io/node/system-path.ts";
-import type { ListenError } from "../../server/cluster/listeners.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
+import type { ServerConfig } from "../../etcd/member/config/config.ts";
+import type { ListenError } from "../../start/listeners/listeners.ts";
 import { listenOverlaps } from "../config/address-warnings.ts";
 
 export interface Advice {

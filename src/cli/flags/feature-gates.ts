@@ -5,7 +5,7 @@
  */
 
 import { goQuote } from "../../base/go/go-quote.ts";
-import type { FeatureName } from "../../server/config/config.ts";
+import type { FeatureName } from "../../etcd/member/config/config.ts";
 import { parseGoBool } from "./go-number.ts";
 
 type Stage = "ALPHA" | "BETA";

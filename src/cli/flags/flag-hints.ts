@@ -1,6 +1,6 @@
 /** Hints that are printed after etcd's error for a wrong flag, value or subcommand. */
 import { closestNames } from "../../base/text/closest-names.ts";
-import type { Option } from "../../server/config/options/option.ts";
+import type { Option } from "../../etcd/member/config/options/option.ts";
 import { parseGoBool } from "./go-number.ts";
 import { renamedFlags } from "./renamed-flags.ts";
 import { SERVER_FLAGS } from "./server-flags.ts";

@@ -10,7 +10,7 @@ import { nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, parseUrlList } from "../../base/go/go-url.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
-import type { Option } from "../../server/config/options/option.ts";
+import type { Option } from "../../etcd/member/config/options/option.ts";
 import { FeatureGates } from "./feature-gates.ts";
 import { parseGoBool, parseGoInteger } from "./go-number.ts";
 import { inUnit, parseOrigins, splitUrls } from "./natural-values.ts";

@@ -1,5 +1,5 @@
 /** The server's help and version output, in etcd's layout: the usage on stderr, then the flags in groups on stdout. */
-import type { TableOption } from "../../server/config/options/option-table.ts";
+import type { TableOption } from "../../etcd/member/config/options/option-table.ts";
 import { KNOWN_FEATURES } from "./feature-gates.ts";
 
 /** The usage text, printed on stderr for --help and after every flag error. */

@@ -4,7 +4,7 @@ import { nsToMs } from "../../base/go/go-duration.ts";
 import { parseUrlList, urlTexts } from "../../base/go/go-url.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import type { Option } from "../../server/config/options/option.ts";
+import type { Option } from "../../etcd/member/config/options/option.ts";
 
 /** Splits a comma-separated URL list. A list without items is returned as typed, so that it is rejected as in etcd. */
 export function splitUrls(text: string): string[] {

@@ -3,7 +3,7 @@
  * rejects the old names on the command line. In a configuration file it ignores them, which can silently disable a
  * check that the operator asked for.
  */
-import type { FeatureName } from "../../server/config/config.ts";
+import type { FeatureName } from "../../etcd/member/config/config.ts";
 import { SERVER_FLAGS } from "./server-flags.ts";
 
 const PREFIX = "experimental-";

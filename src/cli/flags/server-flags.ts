@@ -2,8 +2,8 @@
  * The flags of `etcd`: those from the table of server options (option-table.ts), plus flags that are not settings, such
  * as --version and obsolete flags that are ignored.
  */
-import type { Option } from "../../server/config/options/option.ts";
-import { OPTIONS } from "../../server/config/options/option-table.ts";
+import type { Option } from "../../etcd/member/config/options/option.ts";
+import { OPTIONS } from "../../etcd/member/config/options/option-table.ts";
 
 function unlisted(name: string, kind: Option["kind"]): Option {
   return { name, kind, default: "", help: "" };

@@ -6,7 +6,7 @@
  * Console: time, level, logger, caller, message and the fields as JSON, separated by tabs.
  * Source: zap zapcore, etcd client/pkg/logutil.
  */
-import type { LogFields, LogValue } from "../../io/logger.ts";
+import type { LogFields, LogValue } from "../../base/io/logger.ts";
 
 export interface LineHead {
   readonly level: string;

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { fileSink, type LogSink } from "../../io/node/log-sink.ts";
-import { RotatingSink } from "../../io/node/rotating-sink.ts";
+import { fileSink, type LogSink } from "../../base/io/node/log-sink.ts";
+import { RotatingSink } from "../../base/io/node/rotating-sink.ts";
 import { createLogger, openLogger, type ServerLogger } from "./zap-logger.ts";
 
 class Collected implements LogSink {

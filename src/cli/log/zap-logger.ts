@@ -8,11 +8,11 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseGoUrl } from "../../base/go/go-url.ts";
-import type { LogFields, Logger } from "../../io/logger.ts";
-import { fileErrorText } from "../../io/node/file-error.ts";
-import { DescriptorSink, fileSink, type LogSink } from "../../io/node/log-sink.ts";
-import { RotatingSink } from "../../io/node/rotating-sink.ts";
-import type { LoggingConfig, LogLevel } from "../../server/config/config.ts";
+import type { LogFields, Logger } from "../../base/io/logger.ts";
+import { fileErrorText } from "../../base/io/node/file-error.ts";
+import { DescriptorSink, fileSink, type LogSink } from "../../base/io/node/log-sink.ts";
+import { RotatingSink } from "../../base/io/node/rotating-sink.ts";
+import type { LoggingConfig, LogLevel } from "../../etcd/member/config/config.ts";
 import { consoleLine, fieldsText, jsonLine } from "./zap-line.ts";
 
 const LEVEL_RANK: Readonly<Record<LogLevel, number>> = {

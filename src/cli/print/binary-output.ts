@@ -6,7 +6,7 @@ import { createReadStream, writev } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
-import { fileErrorText } from "../../io/node/file-error.ts";
+import { fileErrorText } from "../../base/io/node/file-error.ts";
 
 export const TERMINAL_OUTPUT_ERROR = "a snapshot is not written to a terminal: redirect stdout, or give a file name";
 

@@ -11,7 +11,7 @@ test("-w fields prints RaftTerm once, and a huge quota with all its digits, and 
   // Run in a child process, because printers write to descriptor 1.
   const source = `
     import { createPrinter } from ${moduleAt("create-printer")};
-    import { StatusResponse } from ${moduleAt("../../proto/generated/rpc")};
+    import { StatusResponse } from ${moduleAt("../../base/proto/generated/rpc")};
     const statuses = [${quotas.join()}].map((dbSizeQuota) => StatusResponse.create({ header: {}, dbSizeQuota }));
     (await createPrinter("fields", false)).endpointStatus(statuses.map((status) => ({ endpoint: "e", status })));
   `;

@@ -2,11 +2,11 @@
 
 import { idHex } from "../../base/bytes.ts";
 import { goQuote, goQuoteBytes } from "../../base/go/go-quote.ts";
-import { PermissionTypeInfo } from "../../proto/generated/auth.ts";
-import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
-import type * as rpc from "../../proto/generated/rpc.ts";
-import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
-import { exactInt64 } from "../../proto/writer.ts";
+import { PermissionTypeInfo } from "../../base/proto/generated/auth.ts";
+import { EventType, type KeyValue } from "../../base/proto/generated/kv.ts";
+import type * as rpc from "../../base/proto/generated/rpc.ts";
+import { AlarmTypeInfo } from "../../base/proto/generated/rpc.ts";
+import { exactInt64 } from "../../base/proto/writer.ts";
 import { leaseHex } from "./go-text.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import { type Write, writeChunkedText } from "./output.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { StatusResponse } from "../../base/proto/generated/rpc.ts";
 import { stringifyBigJson } from "../../base/text/big-json.ts";
-import { StatusResponse } from "../../proto/generated/rpc.ts";
 import { goStruct } from "./json-printer.ts";
 
 test("a huge quota is printed with all its digits, and as an int64", () => {

@@ -4,12 +4,12 @@
  */
 
 import { idHex } from "../../base/bytes.ts";
+import { base64 } from "../../base/proto/base64.ts";
+import { Event } from "../../base/proto/generated/kv.ts";
+import * as rpc from "../../base/proto/generated/rpc.ts";
+import type { FieldInfo, MessageCodec } from "../../base/proto/message-codec.ts";
+import { exactInt64 } from "../../base/proto/writer.ts";
 import { bigJsonChunks, type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
-import { base64 } from "../../proto/base64.ts";
-import { Event } from "../../proto/generated/kv.ts";
-import * as rpc from "../../proto/generated/rpc.ts";
-import type { FieldInfo, MessageCodec } from "../../proto/message-codec.ts";
-import { exactInt64 } from "../../proto/writer.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import { type Write, writeChunkedText } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";

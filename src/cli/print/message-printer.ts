@@ -4,8 +4,8 @@
  * Source of behaviour: etcdctl/ctlv3/command/printer.go.
  */
 
-import * as rpc from "../../proto/generated/rpc.ts";
-import type { MessageCodec } from "../../proto/message-codec.ts";
+import * as rpc from "../../base/proto/generated/rpc.ts";
+import type { MessageCodec } from "../../base/proto/message-codec.ts";
 import { CommandExit, ExitCode } from "../cobra/program.ts";
 import type { Write } from "./output.ts";
 import type { Printer } from "./printer.ts";

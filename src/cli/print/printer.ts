@@ -2,7 +2,7 @@
  * The interface through which commands print results. It has one method per kind of result, and one implementation per
  * output format.
  */
-import type * as rpc from "../../proto/generated/rpc.ts";
+import type * as rpc from "../../base/proto/generated/rpc.ts";
 import type { Write } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
 

@@ -3,8 +3,8 @@
  * clientv3's lease structs embed the header and no other part of the message.
  */
 
-import * as rpc from "../../proto/generated/rpc.ts";
-import type { MessageCodec } from "../../proto/message-codec.ts";
+import * as rpc from "../../base/proto/generated/rpc.ts";
+import type { MessageCodec } from "../../base/proto/message-codec.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import type { Write } from "./output.ts";
 import type { WatchResult } from "./results.ts";

@@ -1,7 +1,7 @@
 /** Result types that printers handle besides the protobuf messages. */
 
-import type { Event } from "../../proto/generated/kv.ts";
-import type { HashKVResponse, ResponseHeader, StatusResponse } from "../../proto/generated/rpc.ts";
+import type { Event } from "../../base/proto/generated/kv.ts";
+import type { HashKVResponse, ResponseHeader, StatusResponse } from "../../base/proto/generated/rpc.ts";
 
 export interface EndpointHealth {
   readonly endpoint: string;

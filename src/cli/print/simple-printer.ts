@@ -4,11 +4,11 @@
  */
 
 import { equalBytes, idHex, prefixRangeEnd } from "../../base/bytes.ts";
+import { type Permission, PermissionType } from "../../base/proto/generated/auth.ts";
+import { EventType, type KeyValue } from "../../base/proto/generated/kv.ts";
+import type * as rpc from "../../base/proto/generated/rpc.ts";
+import { AlarmTypeInfo } from "../../base/proto/generated/rpc.ts";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
-import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
-import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
-import type * as rpc from "../../proto/generated/rpc.ts";
-import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { hexEscapes, leaseHex } from "./go-text.ts";
 import { type Write, writeError } from "./output.ts";
 import type { Printer } from "./printer.ts";

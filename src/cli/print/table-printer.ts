@@ -1,5 +1,5 @@
 /** `-w table`: prints member and endpoint lists as tables. Other results are not supported. */
-import type * as rpc from "../../proto/generated/rpc.ts";
+import type * as rpc from "../../base/proto/generated/rpc.ts";
 import { MessagePrinter } from "./message-printer.ts";
 import type { Write } from "./output.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "./results.ts";

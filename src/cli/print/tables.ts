@@ -1,8 +1,8 @@
 /** Headers and rows of the results that are tables. Source of behaviour: etcdctl/ctlv3/command/printer.go. */
 
 import { idHex } from "../../base/bytes.ts";
+import type { MemberListResponse } from "../../base/proto/generated/rpc.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import type { MemberListResponse } from "../../proto/generated/rpc.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from "./results.ts";
 
 export interface Table {

@@ -4,13 +4,13 @@
  * Source of behaviour: etcd server/etcdmain/gateway.go.
  */
 
+import { EndpointPicker, type SrvRecord } from "../../apps/proxy/gateway/endpoint-picker.ts";
+import { listenTarget, TcpGateway } from "../../apps/proxy/gateway/tcp-gateway.ts";
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { parseGoUrl } from "../../base/go/go-url.ts";
-import { listenErrorText } from "../../net/transport/socket/bind-host.ts";
-import { EndpointPicker, type SrvRecord } from "../../proxy/gateway/endpoint-picker.ts";
-import { listenTarget, TcpGateway } from "../../proxy/gateway/tcp-gateway.ts";
-import { redactUrls } from "../../server/config/options/secrets.ts";
+import { redactUrls } from "../../etcd/member/config/options/secrets.ts";
+import { listenErrorText } from "../../wire/socket/bind-host.ts";
 import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";

@@ -7,17 +7,17 @@ import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { hostUrl } from "../../base/go/go-url.ts";
-import { commonName } from "../../codec/subject-name.ts";
-import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
-import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
-import type { TlsConfig } from "../../server/config/config.ts";
-import { NO_TLS } from "../../server/config/default-config.ts";
-import { chooseCiphers } from "../../tls/cipher-suites.ts";
-import { readPemFile } from "../../tls/pem-file.ts";
-import { selfSignedCertificate } from "../../tls/self-signed.ts";
-import { dialTls, listenerTls } from "../../tls/server-tls.ts";
-import { type TlsPlatform, type TlsSettings, TlsSettingsError, tlsText } from "../../tls/tls-settings.ts";
-import { readTlsFile } from "../../tls/watched-files.ts";
+import type { TlsConfig } from "../../etcd/member/config/config.ts";
+import { NO_TLS } from "../../etcd/member/config/default-config.ts";
+import { endpointAddress } from "../../wire/client/endpoint-address.ts";
+import type { ListenerTls } from "../../wire/socket/tls-context.ts";
+import { chooseCiphers } from "../../wire/tls/cipher-suites.ts";
+import { commonName } from "../../wire/tls/format/subject-name.ts";
+import { readPemFile } from "../../wire/tls/pem-file.ts";
+import { selfSignedCertificate } from "../../wire/tls/self-signed.ts";
+import { dialTls, listenerTls } from "../../wire/tls/server-tls.ts";
+import { type TlsPlatform, type TlsSettings, TlsSettingsError, tlsText } from "../../wire/tls/tls-settings.ts";
+import { readTlsFile } from "../../wire/tls/watched-files.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 export interface OwnTls {

@@ -1,10 +1,10 @@
 /** The process dependencies of `gateway` and `grpc-proxy`: clock, logger, output and DNS. Tests supply their own. */
 
+import type { Clock } from "../../base/io/clock.ts";
+import type { Random } from "../../base/io/random.ts";
 import type { ResolveSrv } from "../../client/connection/srv-clients.ts";
-import type { Clock } from "../../io/clock.ts";
-import type { Random } from "../../io/random.ts";
-import { hostAddresses, srvRecords } from "../../net/transport/socket/host-lookup.ts";
-import type { LogLevel } from "../../server/config/config.ts";
+import type { LogLevel } from "../../etcd/member/config/config.ts";
+import { hostAddresses, srvRecords } from "../../wire/socket/host-lookup.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { notifySystemd } from "../systemd.ts";
 

@@ -1,7 +1,8 @@
 /** Finds the members that `gateway` and `grpc-proxy` forward to: by --discovery-srv, or else by --endpoints. */
+
+import type { Logger } from "../../base/io/logger.ts";
 import { bareEndpoint, splitUrlList } from "../../base/text/url-list.ts";
 import { discoveredClients, type SrvClients } from "../../client/connection/srv-clients.ts";
-import type { Logger } from "../../io/logger.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import type { ProxyContext } from "./proxy-context.ts";
 

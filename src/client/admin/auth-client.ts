@@ -1,8 +1,8 @@
 /** Users, roles and their permissions (clientv3 Auth). */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { PermissionType, type Permission as WirePermission } from "../../proto/generated/auth.ts";
-import { AuthService, type AuthStatusResponse } from "../../proto/generated/rpc.ts";
-import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import { PermissionType, type Permission as WirePermission } from "../../base/proto/generated/auth.ts";
+import { AuthService, type AuthStatusResponse } from "../../base/proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../../base/proto/message-codec.ts";
 import { checkedText, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";

@@ -7,11 +7,11 @@ import {
   type MemberPromoteResponse,
   type MemberRemoveResponse,
   type MemberUpdateResponse,
-} from "../../proto/generated/rpc.ts";
+} from "../../base/proto/generated/rpc.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 
-export type { Member } from "../../proto/generated/rpc.ts";
+export type { Member } from "../../base/proto/generated/rpc.ts";
 
 /** The members of the cluster: `client.cluster`. */
 export class ClusterClient {

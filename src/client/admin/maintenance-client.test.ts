@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { NodeClock } from "../../io/node/clock.ts";
-import { SnapshotResponse, StatusResponse } from "../../proto/generated/rpc.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
+import { SnapshotResponse, StatusResponse } from "../../base/proto/generated/rpc.ts";
 import { EtcdClient } from "../etcd-client.ts";
 
 function enveloped(message: Uint8Array): Buffer {

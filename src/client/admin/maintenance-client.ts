@@ -5,9 +5,6 @@
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import { ChecksumMismatch, verifiedChunks } from "../../net/transport/client/snapshot-download.ts";
-import { onlyAttemptLimits } from "../../net/transport/client/snapshot-limits.ts";
 import {
   FOLLOW_PROMOTE,
   FOLLOW_RESET,
@@ -15,8 +12,8 @@ import {
   type FollowStatus,
   type Promotion,
   type PromotionRefusal,
-} from "../../proto/follow-methods.ts";
-import { HealthService, ServingStatus } from "../../proto/generated/health.ts";
+} from "../../base/proto/follow-methods.ts";
+import { HealthService, ServingStatus } from "../../base/proto/generated/health.ts";
 import {
   AlarmAction,
   type AlarmMember,
@@ -29,8 +26,11 @@ import {
   MaintenanceService,
   type MoveLeaderResponse,
   type StatusResponse,
-} from "../../proto/generated/rpc.ts";
-import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
+} from "../../base/proto/generated/rpc.ts";
+import { RESOURCE_METRICS } from "../../base/proto/resource-metrics-method.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import { ChecksumMismatch, verifiedChunks } from "../../wire/client/snapshot-download.ts";
+import { onlyAttemptLimits } from "../../wire/client/snapshot-limits.ts";
 import { checkedId, lookUpOption } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
@@ -44,8 +44,8 @@ import {
   SnapshotCurrency,
 } from "./member-currency.ts";
 
-export type { AlarmMember, HashKVResponse, StatusResponse } from "../../proto/generated/rpc.ts";
-export { AlarmType } from "../../proto/generated/rpc.ts";
+export type { AlarmMember, HashKVResponse, StatusResponse } from "../../base/proto/generated/rpc.ts";
+export { AlarmType } from "../../base/proto/generated/rpc.ts";
 
 const SIZE_TIMEOUT_MS = 1000;
 

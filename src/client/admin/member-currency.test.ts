@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeMeta } from "../../codec/bolt/meta.ts";
-import { startEtcd } from "../../server/index.ts";
+import { decodeMeta } from "../../etcd/disk/bolt/format/meta.ts";
+import { startEtcd } from "../../start/index.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { SnapshotCurrency } from "./member-currency.ts";
 

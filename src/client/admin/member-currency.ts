@@ -7,12 +7,12 @@
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { type Clock, sleep } from "../../base/io/clock.ts";
+import { FOLLOW_STATUS, type FollowStatus } from "../../base/proto/follow-methods.ts";
+import { KVService, MaintenanceService } from "../../base/proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../../base/proto/message-codec.ts";
 import { uint64At } from "../../base/uint64.ts";
-import { StreamedValue } from "../../codec/bolt/streamed-value.ts";
-import { type Clock, sleep } from "../../io/clock.ts";
-import { FOLLOW_STATUS, type FollowStatus } from "../../proto/follow-methods.ts";
-import { KVService, MaintenanceService } from "../../proto/generated/rpc.ts";
-import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import { StreamedValue } from "../../etcd/disk/bolt/format/streamed-value.ts";
 
 /** The default timeout of etcdctl's commands. It outlasts an election. */
 export const CURRENCY_TIMEOUT_MS = 5000;

@@ -6,7 +6,7 @@ import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { until } from "../../../test/support/until.ts";
-import { NodeClock } from "../../io/node/clock.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Queue } from "./queue.ts";
 

@@ -5,7 +5,7 @@ import { setTimeout as delay, setImmediate as turn } from "node:timers/promises"
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { until } from "../../../test/support/until.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
-import { startEtcd } from "../../server/index.ts";
+import { startEtcd } from "../../start/index.ts";
 import { EtcdError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Transaction } from "../kv/transaction.ts";

@@ -1,7 +1,7 @@
 /** Tests reads, writes and retries of software transactions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startEtcd } from "../../server/index.ts";
+import { startEtcd } from "../../start/index.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import { abortedError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";

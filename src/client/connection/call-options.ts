@@ -1,5 +1,5 @@
 /** Per-call settings: the user's options, and the retry policy and connection that the client's method chooses. */
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
 
 /** Options that every call takes. */
 export interface CallOptions {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../../test/support/free-port.ts";
-import { NodeClock } from "../../io/node/clock.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
 import type { EtcdError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 

@@ -2,8 +2,8 @@
  * State shared by all calls of a client: the connection pool, the auth token, retry limits, and the streams and timers
  * to notify when the client closes.
  */
-import { type Clock, type Timer, yieldTurn } from "../../io/clock.ts";
-import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import { type Clock, type Timer, yieldTurn } from "../../base/io/clock.ts";
+import type { Init, MethodInfo } from "../../base/proto/message-codec.ts";
 import { closedError, EtcdError } from "../errors.ts";
 import type { CallOptions, CallPolicy, Pin } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";

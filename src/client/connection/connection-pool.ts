@@ -7,9 +7,9 @@
 import type { ConnectionOptions } from "node:tls";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Clock, Timer } from "../../io/clock.ts";
-import { type ChannelOptions, GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import { type ProxyChoice, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
+import type { Clock, Timer } from "../../base/io/clock.ts";
+import { type ChannelOptions, GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import { type ProxyChoice, proxyOf } from "../../wire/client/proxy-from-environment.ts";
 import { closedError, EtcdError } from "../errors.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { withPlainPem } from "./tls-options.ts";

@@ -5,15 +5,15 @@ import { type TestContext, test } from "node:test";
 import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { FastClock } from "../../../test/support/fast-clock.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { setCallbacks } from "../../base/set-callbacks.ts";
-import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   AuthService,
   LeaseKeepAliveResponse,
   LeaseService,
   WatchResponse,
   WatchService,
-} from "../../proto/generated/rpc.ts";
+} from "../../base/proto/generated/rpc.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
+import type { GrpcMethod, ServerCall } from "../../wire/grpc/server-call.ts";
 import { EtcdClient, type EtcdClientOptions } from "../etcd-client.ts";
 
 /** A field that is longer than its message. */

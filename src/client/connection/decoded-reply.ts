@@ -1,6 +1,6 @@
 /** Decodes a server's response, and turns a malformed one into an EtcdError. */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { malformedReply } from "../../net/transport/client/grpc-client-call.ts";
+import { malformedReply } from "../../wire/client/grpc-client-call.ts";
 import { EtcdError } from "../errors.ts";
 
 /** Returns the decoded message, or an error with code Internal, as other gRPC clients do. */

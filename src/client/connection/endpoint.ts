@@ -4,7 +4,7 @@
  */
 import { withBracketHint } from "../../base/go/url-brackets.ts";
 import { bareEndpoint } from "../../base/text/url-list.ts";
-import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
+import { endpointAddress } from "../../wire/client/endpoint-address.ts";
 
 /** A parsed endpoint. */
 export interface Endpoint {

@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { until } from "../../../test/support/until.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { NodeClock } from "../../io/node/clock.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
 import { Queue } from "../concurrency/queue.ts";
 import { EtcdError, timeoutError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";

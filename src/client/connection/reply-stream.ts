@@ -5,10 +5,10 @@
 
 import { ownBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Timer } from "../../io/clock.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
-import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import type { Timer } from "../../base/io/clock.ts";
+import type { Init, MethodInfo } from "../../base/proto/message-codec.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
 import { abortedError, asEtcdError, closedError, EtcdError, errorOfStatus } from "../errors.ts";
 import { forgetAborted, whenAborted } from "../listeners.ts";
 import type { CallOptions, Pin } from "./call-options.ts";

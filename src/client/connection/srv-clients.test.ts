@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer } from "node:tls";
 import { CertificateAuthority, type TestCertificate } from "../../../test/support/certificate-authority.ts";
-import { SILENT_LOGGER } from "../../io/logger.ts";
-import { NodeClock } from "../../io/node/clock.ts";
+import { SILENT_LOGGER } from "../../base/io/logger.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
 import { discoveredClients, type ResolveSrv } from "./srv-clients.ts";
 
 const authority = new CertificateAuthority("authority");

@@ -8,11 +8,11 @@ import { getServers } from "node:dns/promises";
 import { connect } from "node:tls";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { joinHostPort, splitHostPort, tlsServerName } from "../../base/go/go-address.ts";
-import type { Clock } from "../../io/clock.ts";
-import type { Logger } from "../../io/logger.ts";
-import { lookupFaultText, srvRecords, withHostLookup } from "../../net/transport/socket/host-lookup.ts";
-import { type DialTls, useSecondOpinion } from "../../net/transport/socket/second-opinion.ts";
-import { clientTls } from "../../tls/client-tls.ts";
+import type { Clock } from "../../base/io/clock.ts";
+import type { Logger } from "../../base/io/logger.ts";
+import { lookupFaultText, srvRecords, withHostLookup } from "../../wire/socket/host-lookup.ts";
+import { type DialTls, useSecondOpinion } from "../../wire/socket/second-opinion.ts";
+import { clientTls } from "../../wire/tls/client-tls.ts";
 
 /** One endpoint from an SRV record. Explicitly configured endpoints have priority 0 and weight 0. */
 export interface SrvRecord {

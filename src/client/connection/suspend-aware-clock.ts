@@ -3,7 +3,7 @@
  * monotonic clock stops. So whatever the wall clock gains over the monotonic clock is added. Setting the wall clock
  * forward looks like a suspend, which errs on the safe side. Setting it back has no effect.
  */
-import type { Clock } from "../../io/clock.ts";
+import type { Clock } from "../../base/io/clock.ts";
 
 /**
  * Smaller gains are ignored: the wall clock has whole milliseconds, and the two clocks are not read at the same

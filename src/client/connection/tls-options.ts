@@ -3,7 +3,7 @@
  * in files.
  */
 import type { ConnectionOptions } from "node:tls";
-import { isEncryptedKey, pemOf, unsupportedFormat } from "../../tls/pem-file.ts";
+import { isEncryptedKey, pemOf, unsupportedFormat } from "../../wire/tls/pem-file.ts";
 
 const PEM_OPTIONS = ["ca", "cert", "key", "crl"] as const;
 

@@ -19,11 +19,7 @@ import { until } from "../../../test/support/until.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { setCallbacks } from "../../base/set-callbacks.ts";
-import { NodeClock } from "../../io/node/clock.ts";
-import { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
+import { NodeClock } from "../../base/io/node/clock.ts";
 import {
   AuthenticateResponse,
   AuthService,
@@ -35,9 +31,13 @@ import {
   SnapshotResponse,
   WatchResponse,
   WatchService,
-} from "../../proto/generated/rpc.ts";
-import { type Etcd, startEtcd } from "../../server/index.ts";
-import { SimpleTokens } from "../../server/services/auth/simple-tokens.ts";
+} from "../../base/proto/generated/rpc.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
+import { SimpleTokens } from "../../etcd/api/services/auth/simple-tokens.ts";
+import { type Etcd, startEtcd } from "../../start/index.ts";
+import { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import { GrpcError } from "../../wire/client/grpc-error.ts";
+import type { GrpcMethod, ServerCall } from "../../wire/grpc/server-call.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Caller } from "./caller.ts";
 import { ConnectionPool, type OnChannel, type PoolOptions } from "./connection-pool.ts";

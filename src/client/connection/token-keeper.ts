@@ -7,9 +7,9 @@
  */
 
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../proto/generated/rpc.ts";
+import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../base/proto/generated/rpc.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import { GrpcError } from "../../wire/client/grpc-error.ts";
 import { checkedText } from "../argument-checks.ts";
 import { asEtcdError, EtcdError, errorOfStatus } from "../errors.ts";
 import type { ConnectionPool } from "./connection-pool.ts";

@@ -5,8 +5,8 @@ import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
-import { AuthenticateResponse, AuthService, KVService, LeaseService } from "../../proto/generated/rpc.ts";
+import { AuthenticateResponse, AuthService, KVService, LeaseService } from "../../base/proto/generated/rpc.ts";
+import type { GrpcMethod, ServerCall } from "../../wire/grpc/server-call.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { op } from "../kv/operation.ts";
 

@@ -13,10 +13,10 @@
 
 import { ownBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Clock, Timer } from "../../io/clock.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
-import type { MethodInfo } from "../../proto/message-codec.ts";
+import type { Clock, Timer } from "../../base/io/clock.ts";
+import type { MethodInfo } from "../../base/proto/message-codec.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import { abortedError, closedError, EtcdError, errorOfStatus, timeoutError } from "../errors.ts";
 import { forgetAborted, whenAborted } from "../listeners.ts";

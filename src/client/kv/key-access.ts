@@ -1,5 +1,5 @@
 /** The basic key operations that map to the server's RPCs, optionally under a namespace prefix. */
-import { KVService } from "../../proto/generated/rpc.ts";
+import { KVService } from "../../base/proto/generated/rpc.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import type { Lease } from "../lease/lease.ts";

@@ -1,7 +1,7 @@
 /** Keys and values as the client returns them: bytes, decoded to text on demand. */
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import type { KeyValue as WireKeyValue } from "../../proto/generated/kv.ts";
-import type { ResponseHeader } from "../../proto/generated/rpc.ts";
+import type { KeyValue as WireKeyValue } from "../../base/proto/generated/kv.ts";
+import type { ResponseHeader } from "../../base/proto/generated/rpc.ts";
 
 /** A key or value. Strings are sent as UTF-8. */
 export type Bytes = string | Uint8Array;

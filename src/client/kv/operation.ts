@@ -15,8 +15,8 @@ import {
   type ResponseOp,
   SortOrder,
   SortTarget,
-} from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+} from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
 import { lookUpOption } from "../argument-checks.ts";
 import { copiedSelector, type KeyPrefix, type KeySelector } from "./key-range.ts";
 import { type Bytes, copied, type Header, headerOf, KeyValue, toBytes } from "./key-value.ts";

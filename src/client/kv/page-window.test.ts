@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { endOfRange, latin1, latin1Bytes } from "../../base/bytes.ts";
-import { KeyValue } from "../../proto/generated/kv.ts";
+import { KeyValue } from "../../base/proto/generated/kv.ts";
 import { PageWindow } from "./page-window.ts";
 
 /** Scans sorted keys. Each counts as `weight` keys, so that a few keys simulate a long scan. */

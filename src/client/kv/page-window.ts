@@ -5,7 +5,7 @@
  * empty regions. A bad estimate costs only time.
  */
 import { compareBytes, END_OF_KEYS, endOfRange, keyAfter } from "../../base/bytes.ts";
-import type { RangeResponse } from "../../proto/generated/rpc.ts";
+import type { RangeResponse } from "../../base/proto/generated/rpc.ts";
 
 /** Ranges with fewer keys are not narrowed, because counting them is cheaper than the extra requests. */
 const LONG_SCAN_KEYS = 10_000;

@@ -4,10 +4,10 @@
  */
 import { keyAfter } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { RangeResponse } from "../../proto/generated/rpc.ts";
-import { KVService, type RangeRequest } from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+import type { RangeResponse } from "../../base/proto/generated/rpc.ts";
+import { KVService, type RangeRequest } from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";

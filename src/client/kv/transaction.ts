@@ -14,8 +14,8 @@ import {
   type ResponseOp,
   type TxnRequest,
   type TxnResponse,
-} from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+} from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
 import { copiedSelector, type KeyPrefix, type KeySelector } from "./key-range.ts";

@@ -1,5 +1,5 @@
 /** Lease operations by ID, for programs that do not hold the {@link Lease} object (clientv3 Lease). */
-import { LeaseService } from "../../proto/generated/rpc.ts";
+import { LeaseService } from "../../base/proto/generated/rpc.ts";
 import { checkedId, checkedNumber } from "../argument-checks.ts";
 import type { CallOptions } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";

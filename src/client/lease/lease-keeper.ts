@@ -15,10 +15,10 @@
  * schedules no renewals, and etcdctl gives a lease up by its own clock.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Timer } from "../../io/clock.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../proto/generated/rpc.ts";
+import type { Timer } from "../../base/io/clock.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../base/proto/generated/rpc.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
 import { checkedNumber } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";

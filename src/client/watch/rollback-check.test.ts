@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { HandClock } from "../../../test/support/fake-call.ts";
-import { RangeResponse } from "../../proto/generated/rpc.ts";
+import { RangeResponse } from "../../base/proto/generated/rpc.ts";
 import { RollbackCheck } from "./rollback-check.ts";
 
 function setUp() {

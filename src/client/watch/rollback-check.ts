@@ -7,9 +7,9 @@
  * DIVERGES: etcd's clients wait silently.
  */
 import { concatBytes } from "../../base/bytes.ts";
-import type { Clock, Timer } from "../../io/clock.ts";
-import type { RangeRequest, RangeResponse } from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+import type { Clock, Timer } from "../../base/io/clock.ts";
+import type { RangeRequest, RangeResponse } from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
 
 const RETRY_MS = 500;
 /** The timeout of one read. A member without a quorum does not respond, and the next read may reach another. */

@@ -14,7 +14,7 @@
  * alone. If its response has the requested ID, the rest are sent at once. Otherwise they are sent one at a time, as in
  * clientv3.
  */
-import type { WatchResponse } from "../../proto/generated/rpc.ts";
+import type { WatchResponse } from "../../base/proto/generated/rpc.ts";
 
 /** Writes requests to the current stream. */
 export interface WatchRequestSender<Watch> {

@@ -5,17 +5,17 @@
 
 import { ownBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Timer } from "../../io/clock.ts";
-import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
+import type { Timer } from "../../base/io/clock.ts";
 import {
   KVService,
   type WatchRequest,
   WatchRequest as WatchRequestCodec,
   WatchResponse,
   WatchService,
-} from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+} from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
+import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
 import type { Caller } from "../connection/caller.ts";
 import { channelAfterLogin } from "../connection/reply-stream.ts";
 import { isStaleToken, reopenAfterLogin } from "../connection/token-keeper.ts";

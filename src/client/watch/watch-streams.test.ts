@@ -6,15 +6,15 @@ import { echoTransport } from "../../../test/support/echo-transport.ts";
 import { until } from "../../../test/support/until.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
-import { setCallbacks } from "../../base/set-callbacks.ts";
-import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   AuthenticateResponse,
   AuthService,
   WatchRequest,
   WatchResponse,
   WatchService,
-} from "../../proto/generated/rpc.ts";
+} from "../../base/proto/generated/rpc.ts";
+import { setCallbacks } from "../../base/set-callbacks.ts";
+import type { GrpcMethod, ServerCall } from "../../wire/grpc/server-call.ts";
 import { EtcdClient } from "../etcd-client.ts";
 
 const REFUSAL = { watchId: -1, created: true, canceled: true, cancelReason: etcdError("InvalidAuthToken").message };

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { CutProxy } from "../../../test/support/cut-proxy.ts";
 import { until } from "../../../test/support/until.ts";
-import { type Etcd, startEtcd } from "../../server/index.ts";
+import { type Etcd, startEtcd } from "../../start/index.ts";
 import { WatchCompactedError } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { op } from "../kv/operation.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { utf8 } from "../../base/bytes.ts";
-import { WatchResponse } from "../../proto/generated/rpc.ts";
+import { WatchResponse } from "../../base/proto/generated/rpc.ts";
 import { closedError } from "../errors.ts";
 import { KeyPrefix } from "../kv/key-range.ts";
 import type { WatchOptions } from "./watch-types.ts";

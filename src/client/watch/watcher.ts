@@ -5,10 +5,10 @@
  * Invariant: every event below `nextRevision` has been delivered or queued, and no event at or above it has.
  */
 import { EventEmitter } from "node:events";
-import { queueMicrotask } from "../../io/clock.ts";
-import { type Event, EventType } from "../../proto/generated/kv.ts";
-import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../proto/generated/rpc.ts";
-import type { Init } from "../../proto/message-codec.ts";
+import { queueMicrotask } from "../../base/io/clock.ts";
+import { type Event, EventType } from "../../base/proto/generated/kv.ts";
+import { FilterType, type WatchCreateRequest, type WatchResponse } from "../../base/proto/generated/rpc.ts";
+import type { Init } from "../../base/proto/message-codec.ts";
 import { lookUpOption } from "../argument-checks.ts";
 import { isStaleToken } from "../connection/token-keeper.ts";
 import { abortedError, asEtcdError, type EtcdError, errorOfText, WatchCompactedError } from "../errors.ts";

@@ -4,7 +4,7 @@
  * end both at the deadline.
  */
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import type { MessageCodec } from "../../../src/proto/message-codec.ts";
+import type { MessageCodec } from "../../../src/base/proto/message-codec.ts";
 
 /**
  * The prefix of grpc-js's error message for a call that found no connection (its load balancers' pickers in

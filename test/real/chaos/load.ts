@@ -17,7 +17,7 @@ import {
   RequestOp,
   TxnRequest,
   TxnResponse,
-} from "../../../src/proto/generated/rpc.ts";
+} from "../../../src/base/proto/generated/rpc.ts";
 import type { Prng } from "../../support/prng.ts";
 import type { ProcessMember } from "../process-cluster.ts";
 import { type CallResult, DeadlineCaller, type Method } from "./deadline-call.ts";

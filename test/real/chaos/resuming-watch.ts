@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../src/proto/generated/rpc.ts";
+import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../src/base/proto/generated/rpc.ts";
 import { GrpcJsClient } from "../../support/grpc-js-client.ts";
 
 export interface Told {

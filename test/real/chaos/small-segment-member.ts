@@ -3,14 +3,14 @@
  * seconds. It takes etcd's flags.
  */
 import { readFileSync } from "node:fs";
+import { NodeClock } from "../../../src/base/io/node/clock.ts";
+import { NodeFileSystem } from "../../../src/base/io/node/file-system.ts";
+import { NodeRandom } from "../../../src/base/io/node/random.ts";
 import { readDefaultHost } from "../../../src/cli/config/default-host.ts";
 import { serverCommand } from "../../../src/cli/config/server-command.ts";
 import { openLogger } from "../../../src/cli/log/zap-logger.ts";
 import { programVersions } from "../../../src/cli/program-versions.ts";
-import { NodeClock } from "../../../src/io/node/clock.ts";
-import { NodeFileSystem } from "../../../src/io/node/file-system.ts";
-import { NodeRandom } from "../../../src/io/node/random.ts";
-import { startEtcdServer } from "../../../src/server/start/etcd-server.ts";
+import { startEtcdServer } from "../../../src/start/etcd-server.ts";
 
 const command = serverCommand({
   args: ["etcd", ...process.argv.slice(2)],

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { PutRequest, PutResponse, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
+import { PutRequest, PutResponse, RangeRequest, RangeResponse } from "../../../src/base/proto/generated/rpc.ts";
 import { type CallFailure, DeadlineCaller, type Method } from "./deadline-call.ts";
 
 const PUT: Method<PutRequest, PutResponse> = {

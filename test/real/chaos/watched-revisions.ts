@@ -1,7 +1,7 @@
 /** All changes of the load's keys by revision, from a watch that starts at the first revision. */
 import { utf8Text } from "../../../src/base/bytes.ts";
-import { EventType } from "../../../src/proto/generated/kv.ts";
-import { WatchCreateRequest, WatchRequest } from "../../../src/proto/generated/rpc.ts";
+import { EventType } from "../../../src/base/proto/generated/kv.ts";
+import { WatchCreateRequest, WatchRequest } from "../../../src/base/proto/generated/rpc.ts";
 import { GrpcJsClient } from "../../support/grpc-js-client.ts";
 import type { ProcessMember } from "../process-cluster.ts";
 import type { Change, Revisions } from "./history.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ACCESS_KEY, SECRET_KEY } from "../../backup/test-credentials.ts";
+import { ACCESS_KEY, SECRET_KEY } from "../../recovery/test-credentials.ts";
 import { CertificateAuthority } from "../../support/certificate-authority.ts";
 import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";

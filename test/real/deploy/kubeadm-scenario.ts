@@ -5,7 +5,7 @@ import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { SERVER_VERSION_TEXT } from "../../../src/core/version/server-version.ts";
+import { SERVER_VERSION_TEXT } from "../../../src/etcd/state/version/server-version.ts";
 import type { MemberAddress } from "../member-network.ts";
 import { eventually, reference } from "../reference.ts";
 import { writeFiles } from "./container.ts";

@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readContents } from "../../../src/apps/doctor/resource-contents.ts";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
-import { readContents } from "../../../src/doctor/resource-contents.ts";
 import { OUR_ETCD, type RunResult, repository, run, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane, missingKubernetes } from "./control-plane.ts";
 

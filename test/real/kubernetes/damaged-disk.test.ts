@@ -13,11 +13,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { listArchive } from "../../../src/backup/archive/catalog.ts";
-import { openArchive } from "../../../src/backup/open-archive.ts";
+import { NodeFileSystem } from "../../../src/base/io/node/file-system.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
-import { NodeFileSystem } from "../../../src/io/node/file-system.ts";
-import { claimDirectory } from "../../../src/storage/member-record.ts";
+import { listArchive } from "../../../src/recovery/backup/archive/catalog.ts";
+import { openArchive } from "../../../src/recovery/backup/open-archive.ts";
+import { claimDirectory } from "../../../src/recovery/markers/member-record.ts";
 import { poller } from "../../support/until.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../process-cluster.ts";
 import { absent, missing } from "../reference.ts";

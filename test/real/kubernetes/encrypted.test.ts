@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { listAt } from "../../../src/apps/kubernetes/document.ts";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
-import { listAt } from "../../../src/kubernetes/document.ts";
 import { encryptionConfig } from "../../support/encryption.ts";
 import { OUR_ETCD, repository, run, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane, testEachKubernetes } from "./control-plane.ts";

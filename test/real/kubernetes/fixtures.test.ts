@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pinnedReleases } from "../../../scripts/kubernetes/releases.ts";
 import { kubernetesTables } from "../../../scripts/kubernetes/tables.ts";
-import { decodeValue, toJson } from "../../../src/kubernetes/index.ts";
+import { decodeValue, toJson } from "../../../src/apps/kubernetes/index.ts";
 import { Prng } from "../../support/prng.ts";
 import { checkMutations } from "../../support/value-mutations.ts";
 import { goModuleDirectory } from "../programs.ts";
@@ -60,7 +60,7 @@ test(`mutated fixtures decode or get a note (SEED=${seed})`, { skip }, () => {
 test("the tables are what the pinned modules generate", { skip }, () => {
   const tables = kubernetesTables(pinnedReleases());
   assert.ok(
-    tables === readFileSync(join(repository, "src/kubernetes/generated/tables.ts"), "utf8"),
+    tables === readFileSync(join(repository, "src/apps/kubernetes/generated/tables.ts"), "utf8"),
     "run `npm run generate:kubernetes`",
   );
 });

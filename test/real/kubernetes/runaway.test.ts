@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parseMetrics } from "../../../src/apps/doctor/metrics.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
-import { parseMetrics } from "../../../src/doctor/metrics.ts";
 import { poller } from "../../support/until.ts";
 import { archived, backup } from "../archived.ts";
 import { ProcessCluster } from "../process-cluster.ts";

@@ -1,11 +1,11 @@
 /** Steps that compare the selection of Kubernetes objects with kubectl's, for a test that has a control plane. */
 import assert from "node:assert/strict";
+import { resolveSelection, scanScope } from "../../../src/apps/inspect/selection/resolve.ts";
+import type { ObjectFilter } from "../../../src/apps/inspect/selection/selection.ts";
+import { ClusterSource } from "../../../src/apps/inspect/source/cluster-source.ts";
+import { BUILT_IN_TYPES, typesNamed } from "../../../src/apps/kubernetes/resource-types.ts";
 import { rawText } from "../../../src/base/text/raw-text.ts";
 import type { EtcdClient } from "../../../src/client/etcd-client.ts";
-import { resolveSelection, scanScope } from "../../../src/inspect/selection/resolve.ts";
-import type { ObjectFilter } from "../../../src/inspect/selection/selection.ts";
-import { ClusterSource } from "../../../src/inspect/source/cluster-source.ts";
-import { BUILT_IN_TYPES, typesNamed } from "../../../src/kubernetes/resource-types.ts";
 import type { ControlPlane } from "./control-plane.ts";
 
 interface Setup {

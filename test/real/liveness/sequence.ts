@@ -4,7 +4,7 @@
  *
  * A round is some upkeep, a fault, work on the stopped members' directories, and the start of at least a majority.
  */
-import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
+import { quorumOf } from "../../../src/etcd/state/membership/reconfig-check.ts";
 import { Prng } from "../../support/prng.ts";
 import { type History, mayAskToVouch } from "./vouching.ts";
 

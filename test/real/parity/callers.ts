@@ -3,8 +3,8 @@
  * token per member. root always has all permissions; alice and bob gain and lose roles through the random calls.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
-import type { MethodInfo } from "../../../src/proto/message-codec.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../../src/base/proto/message-codec.ts";
 import type { Prng } from "../../support/prng.ts";
 import { enveloped, type Headers } from "./grpc-wire.ts";
 import type { Maker, Twin, Twins } from "./twins.ts";

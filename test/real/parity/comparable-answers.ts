@@ -2,7 +2,7 @@
  * Which parts of a response are compared, and which are masked: random tokens, clocks, file sizes, and Raft numbers
  * that etcd does not guarantee.
  */
-import type { JsonObject, MethodInfo } from "../../../src/proto/message-codec.ts";
+import type { JsonObject, MethodInfo } from "../../../src/base/proto/message-codec.ts";
 import type { Answer } from "../../support/http-client.ts";
 import type { GrpcAnswer } from "./grpc-wire.ts";
 import { dropListedLeases, withoutListedLeases } from "./listed-leases.ts";

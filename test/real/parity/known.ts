@@ -5,8 +5,8 @@ import {
   type AlarmRequest,
   type CompactionRequest,
   RangeResponse,
-} from "../../../src/proto/generated/rpc.ts";
-import type { MethodInfo } from "../../../src/proto/message-codec.ts";
+} from "../../../src/base/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../../src/base/proto/message-codec.ts";
 
 export class Known {
   revision = 1;

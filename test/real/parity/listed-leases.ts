@@ -1,8 +1,8 @@
 /**
  * etcd 3.7.5 leaves the lease out of a keys-only range, and etcd-ts returns it as 3.6 does. So comparisons with 3.7.5
- * drop the lease of every listed key that has no value. `src/core/kv/keys-only.test.ts` checks those leases.
+ * drop the lease of every listed key that has no value. `src/etcd/state/kv/keys-only.test.ts` checks those leases.
  */
-import type { MethodInfo } from "../../../src/proto/message-codec.ts";
+import type { MethodInfo } from "../../../src/base/proto/message-codec.ts";
 
 /** Changes a decoded message or its JSON. Returns whether it had such a lease. */
 export function dropListedLeases(message: unknown): boolean {

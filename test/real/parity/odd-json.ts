@@ -1,5 +1,5 @@
 /** Request bodies for the gateway: a message's JSON in many valid spellings, and in some invalid ones. */
-import type { JsonValue } from "../../../src/proto/message-codec.ts";
+import type { JsonValue } from "../../../src/base/proto/message-codec.ts";
 import type { Prng } from "../../support/prng.ts";
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, c: string) => c.toUpperCase());

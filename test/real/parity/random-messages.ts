@@ -4,7 +4,7 @@
  * negative, far beyond 2^53, or outside an enumeration.
  */
 import { EMPTY_BYTES, utf8 } from "../../../src/base/bytes.ts";
-import type { FieldInfo, MessageCodec } from "../../../src/proto/message-codec.ts";
+import type { FieldInfo, MessageCodec } from "../../../src/base/proto/message-codec.ts";
 import type { Prng } from "../../support/prng.ts";
 import type { Known } from "./known.ts";
 

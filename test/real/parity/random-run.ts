@@ -1,9 +1,9 @@
 /** Sends random calls to both members of a pair, one at a time. Both must give the same response. */
 
 import { setTimeout as delay } from "node:timers/promises";
-import { GATEWAY_ROUTES } from "../../../src/api/http/gateway-routes.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
-import type { MethodInfo } from "../../../src/proto/message-codec.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../../src/base/proto/message-codec.ts";
+import { GATEWAY_ROUTES } from "../../../src/etcd/api/http/gateway-routes.ts";
 import { mayCrashEtcd } from "../../support/kv-requests.ts";
 import { Prng } from "../../support/prng.ts";
 import { Callers } from "./callers.ts";
@@ -87,7 +87,7 @@ function isLeftOut(method: MethodInfo, request: object): boolean {
       return (request as rpc.CompactionRequest).revision <= 0;
     case "LeaseGrant":
       return (request as rpc.LeaseGrantRequest).id === 0n;
-    // etcd-ts sends chunks in key order, whatever the sort target: src/core/kv/range-stream.ts.
+    // etcd-ts sends chunks in key order, whatever the sort target: src/etcd/state/kv/range-stream.ts.
     case "RangeStream":
       return (request as rpc.RangeRequest).sortTarget !== rpc.SortTarget.KEY;
     // Root's password never changes, because root's calls set up the other callers.

@@ -3,8 +3,8 @@
  * end.
  */
 import { isDeepStrictEqual } from "node:util";
-import { KVService } from "../../../src/proto/generated/rpc.ts";
-import type { Fields, MethodInfo } from "../../../src/proto/message-codec.ts";
+import { KVService } from "../../../src/base/proto/generated/rpc.ts";
+import type { Fields, MethodInfo } from "../../../src/base/proto/message-codec.ts";
 import { until } from "../../support/until.ts";
 import { comparableGrpc } from "./comparable-answers.ts";
 import { enveloped, type GrpcAnswer, type Headers } from "./grpc-wire.ts";

@@ -3,8 +3,8 @@
  * events concatenated, because timing decides how many revisions share a message.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { EventType } from "../../../src/proto/generated/kv.ts";
-import { WatchRequest, WatchResponse } from "../../../src/proto/generated/rpc.ts";
+import { EventType } from "../../../src/base/proto/generated/kv.ts";
+import { WatchRequest, WatchResponse } from "../../../src/base/proto/generated/rpc.ts";
 import type { GrpcAnswer, GrpcStream, Headers } from "./grpc-wire.ts";
 import type { Twin, Twins } from "./twins.ts";
 import { unequalParts } from "./unequal-parts.ts";

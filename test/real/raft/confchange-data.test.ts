@@ -1,9 +1,9 @@
 /** The data-driven tests of configuration changes: simple, enter-joint and leave-joint on one tracker. */
-import { enterJoint, leaveJoint, simple } from "../../../src/core/raft/confchange/changer.ts";
-import { parseConfChanges } from "../../../src/core/raft/index.ts";
-import { ProgressMap } from "../../../src/core/raft/tracker/progress.ts";
-import { TrackerConfig } from "../../../src/core/raft/tracker/tracker-config.ts";
-import { booleanValue, type Directive, valuesOf } from "../../raft/data-driven.ts";
+import { enterJoint, leaveJoint, simple } from "../../../src/etcd/raft/confchange/changer.ts";
+import { parseConfChanges } from "../../../src/etcd/raft/index.ts";
+import { ProgressMap } from "../../../src/etcd/raft/tracker/progress.ts";
+import { TrackerConfig } from "../../../src/etcd/raft/tracker/tracker-config.ts";
+import { booleanValue, type Directive, valuesOf } from "../../etcd/raft/data-driven.ts";
 import { runDataFiles } from "./data-files.ts";
 
 runDataFiles("confchange", () => {

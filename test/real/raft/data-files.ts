@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Directive, parseDirectives } from "../../raft/data-driven.ts";
+import { type Directive, parseDirectives } from "../../etcd/raft/data-driven.ts";
 import { goModuleDirectory } from "../programs.ts";
 import { absent } from "../reference.ts";
 

@@ -1,5 +1,5 @@
 /** The interaction tests of etcd-io/raft: whole groups of nodes, compared down to the log lines. */
-import { InteractionEnv } from "../../raft/interaction-env.ts";
+import { InteractionEnv } from "../../etcd/raft/interaction-env.ts";
 import { runDataFiles } from "./data-files.ts";
 
 runDataFiles(".", () => {

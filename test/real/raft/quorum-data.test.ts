@@ -3,10 +3,10 @@
  * computed in ways that must agree; a disagreement shows up in the output.
  */
 import assert from "node:assert/strict";
-import { JointConfig } from "../../../src/core/raft/quorum/joint.ts";
-import { type AckedIndexer, MajorityConfig } from "../../../src/core/raft/quorum/majority.ts";
-import { VoteResult } from "../../../src/core/raft/quorum/vote-result.ts";
-import { type Directive, valuesOf, wholeNumber } from "../../raft/data-driven.ts";
+import { JointConfig } from "../../../src/etcd/raft/quorum/joint.ts";
+import { type AckedIndexer, MajorityConfig } from "../../../src/etcd/raft/quorum/majority.ts";
+import { VoteResult } from "../../../src/etcd/raft/quorum/vote-result.ts";
+import { type Directive, valuesOf, wholeNumber } from "../../etcd/raft/data-driven.ts";
 import { runDataFiles } from "./data-files.ts";
 
 /** Assigns the values to the voters in order of first mention; "_" means no response. */

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { CompactionRequest, PutRequest, TxnRequest } from "../../../src/proto/generated/rpc.ts";
-import { writeSmallFile } from "../../../src/storage/small-file.ts";
+import { CompactionRequest, PutRequest, TxnRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { writeSmallFile } from "../../../src/etcd/disk/small-file.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import { FollowWorld } from "./follow-world.ts";
 
 const putRequest = (key: string, value = "v"): Uint8Array => PutRequest.encode({ key: utf8(key), value: utf8(value) });

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listArchive } from "../../../src/backup/archive/catalog.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { verifySnapshot } from "../../../src/offline/snapshot/snapshot-copy.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { listArchive } from "../../../src/recovery/backup/archive/catalog.ts";
+import { verifySnapshot } from "../../../src/recovery/offline/snapshot/snapshot-copy.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 import { ENABLE_USERS, hashOf } from "./source-load.ts";

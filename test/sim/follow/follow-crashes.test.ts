@@ -1,8 +1,8 @@
 /** A power failure of the follower within each step that replaces its files. SIM_EVERY=1 tries every disk operation. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
+import { CompactionRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 
 const STRIDE = process.env.SIM_EVERY === "1" ? 1 : 11;

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { Bucket } from "../../../src/core/mvcc/backend.ts";
-import { KeyValue } from "../../../src/proto/generated/kv.ts";
-import { CompactionRequest, DeleteRangeRequest, KVService } from "../../../src/proto/generated/rpc.ts";
-import { OfflineBolt } from "../../../src/storage/bolt/offline.ts";
+import { KeyValue } from "../../../src/base/proto/generated/kv.ts";
+import { CompactionRequest, DeleteRangeRequest, KVService } from "../../../src/base/proto/generated/rpc.ts";
+import { OfflineBolt } from "../../../src/etcd/disk/bolt/offline.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { Bucket } from "../../../src/etcd/state/mvcc/backend.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 
 async function putOften(world: FollowWorld, key: string, count: number): Promise<void> {

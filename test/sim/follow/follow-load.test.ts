@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { CompactionRequest, PutRequest } from "../../../src/proto/generated/rpc.ts";
+import { CompactionRequest, PutRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import { DISK_OPERATIONS } from "../disk-operations.ts";
 import { FollowWorld } from "./follow-world.ts";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { LeaseGrantRequest, PutRequest } from "../../../src/proto/generated/rpc.ts";
+import { LeaseGrantRequest, PutRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import type { SimulatedNode } from "../node.ts";
 import { FollowWorld, keysText, PROXY_URL } from "./follow-world.ts";
 import type { ProxyOptions } from "./simulated-proxy.ts";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { PermissionType } from "../../../src/proto/generated/auth.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
-import { writeSmallFile } from "../../../src/storage/small-file.ts";
+import { PermissionType } from "../../../src/base/proto/generated/auth.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
+import { writeSmallFile } from "../../../src/etcd/disk/small-file.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { FollowWorld, ROOT_PASSWORD } from "./follow-world.ts";
 import { ENABLE_USERS, hashOf, type Request } from "./source-load.ts";

@@ -5,14 +5,14 @@
  */
 import { concatBytes } from "../../../src/base/bytes.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
-import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../src/codec/grpc/envelope.ts";
-import type { Timer } from "../../../src/io/clock.ts";
-import type { CallOptions } from "../../../src/net/transport/client/grpc-channel.ts";
-import type { CallListener } from "../../../src/net/transport/client/grpc-client-call.ts";
-import { GrpcError } from "../../../src/net/transport/client/grpc-error.ts";
-import { FOLLOW_STATUS } from "../../../src/proto/follow-methods.ts";
-import { MaintenanceService, StatusResponse } from "../../../src/proto/generated/rpc.ts";
-import type { SourceLink } from "../../../src/server/cluster/follow/source-link.ts";
+import type { Timer } from "../../../src/base/io/clock.ts";
+import { FOLLOW_STATUS } from "../../../src/base/proto/follow-methods.ts";
+import { MaintenanceService, StatusResponse } from "../../../src/base/proto/generated/rpc.ts";
+import type { SourceLink } from "../../../src/features/standby/source-link.ts";
+import type { CallOptions } from "../../../src/wire/client/grpc-channel.ts";
+import type { CallListener } from "../../../src/wire/client/grpc-client-call.ts";
+import { GrpcError } from "../../../src/wire/client/grpc-error.ts";
+import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../src/wire/grpc/format/envelope.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import type { SimulatedClock } from "../clock.ts";
 import type { SimulatedNode } from "../node.ts";

@@ -4,10 +4,10 @@
  * it reaches next.
  */
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
-import type { CallOptions } from "../../../src/net/transport/client/grpc-channel.ts";
-import type { CallListener } from "../../../src/net/transport/client/grpc-client-call.ts";
-import { WatchResponse, WatchService } from "../../../src/proto/generated/rpc.ts";
-import type { SourceLink } from "../../../src/server/cluster/follow/source-link.ts";
+import { WatchResponse, WatchService } from "../../../src/base/proto/generated/rpc.ts";
+import type { SourceLink } from "../../../src/features/standby/source-link.ts";
+import type { CallOptions } from "../../../src/wire/client/grpc-channel.ts";
+import type { CallListener } from "../../../src/wire/client/grpc-client-call.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { ProcessClock } from "../process-clock.ts";
 import { enveloped, type LinkWorld, SimulatedLink, unaryOver } from "./simulated-link.ts";

@@ -1,8 +1,8 @@
 /** Random requests for a standby's source: every kind that creates a revision, and every change that a watch misses. */
 import { equalBytes, utf8 } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { base64 } from "../../../src/proto/base64.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
+import { base64 } from "../../../src/base/proto/base64.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import type { SeededRandom } from "../random.ts";
 import { type FollowWorld, ROOT_PASSWORD } from "./follow-world.ts";
 

@@ -1,5 +1,5 @@
 /** Measures the load that the simulated source receives. */
-import * as rpc from "../../../src/proto/generated/rpc.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
 
 export interface ServedCall {
   /** Such as `Snapshot`. */

@@ -1,14 +1,14 @@
 /** What the archive of a standby says about its outages and its source's version. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listArchive } from "../../../src/backup/archive/catalog.ts";
-import { withOutages } from "../../../src/backup/archive/outages.ts";
-import { openBase, replayLog } from "../../../src/backup/restore/log-replay.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { loadStorageVersion } from "../../../src/core/version/storage-version.ts";
-import { ReplayedDatabase } from "../../../src/offline/replay/replayed-database.ts";
-import { DowngradeInfoSetRequest } from "../../../src/proto/generated/membership.ts";
-import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
+import { DowngradeInfoSetRequest } from "../../../src/base/proto/generated/membership.ts";
+import { CompactionRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { ReplayedDatabase } from "../../../src/etcd/member/bootstrap/replayed-database.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { loadStorageVersion } from "../../../src/etcd/state/version/storage-version.ts";
+import { listArchive } from "../../../src/recovery/backup/archive/catalog.ts";
+import { withOutages } from "../../../src/recovery/backup/archive/outages.ts";
+import { openBase, replayLog } from "../../../src/recovery/backup/restore/log-replay.ts";
 import { FollowWorld } from "./follow-world.ts";
 
 /**

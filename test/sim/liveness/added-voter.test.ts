@@ -1,7 +1,7 @@
 /** A voter that was added by hand, and is started with --initial-cluster-state=auto. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMember } from "../../../src/core/membership/member.ts";
+import { createMember } from "../../../src/etcd/state/membership/member.ts";
 import { supervise } from "../scenario.ts";
 import { SupervisedCluster } from "./supervised-cluster.ts";
 

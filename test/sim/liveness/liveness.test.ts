@@ -1,8 +1,8 @@
 /** A sample of the liveness mode. `npm run sim -- --liveness --once --seed N --members M` replays a failure. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sleep } from "../../../src/io/clock.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+import { sleep } from "../../../src/base/io/clock.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { runLiveness } from "./liveness.ts";
 
 const SEEDS = Number(process.env.SIM_SEEDS ?? 4);

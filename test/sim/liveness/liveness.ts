@@ -3,9 +3,10 @@
  * acknowledged write, leaves all other faults in place, and requires that this majority serves. The safety checkers run
  * throughout.
  */
-import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import { quorumOf } from "../../../src/etcd/state/membership/reconfig-check.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { FAULTS, type Fault } from "../faults.ts";
 import { checkHistory } from "../final-checks.ts";
 import { KvClient } from "../kv-client.ts";

@@ -1,7 +1,7 @@
 /** A simulated operator, who maintains members between and during the faults. No step loses an acknowledged write. */
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import { FileError } from "../../../src/io/file-system.ts";
-import { siteOf } from "../../../src/server/start/start-mode.ts";
+import { FileError } from "../../../src/base/io/file-system.ts";
+import { siteOf } from "../../../src/start/start-mode.ts";
 import type { Image } from "../../support/fault-plans.ts";
 import { ignore } from "../harm-tools.ts";
 import type { SimulatedNode } from "../node.ts";

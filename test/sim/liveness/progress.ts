@@ -1,6 +1,12 @@
 /** Asks members, as a client does, whether they take a write and serve every acknowledged one. */
 import { concatBytes, latin1, utf8 } from "../../../src/base/bytes.ts";
-import { KVService, PutRequest, PutResponse, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
+import {
+  KVService,
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+} from "../../../src/base/proto/generated/rpc.ts";
 import type { SimulatedNode } from "../node.ts";
 import { beginCall } from "../served-calls.ts";
 import type { SupervisedCluster } from "./supervised-cluster.ts";

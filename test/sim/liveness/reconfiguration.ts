@@ -2,9 +2,10 @@
  * Membership changes as a careful operator makes them: one at a time, and each repeated until it has taken effect. So
  * the simulation always knows which members form a majority.
  */
-import { createMember, type Member } from "../../../src/core/membership/member.ts";
-import { sleep } from "../../../src/io/clock.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+
+import { sleep } from "../../../src/base/io/clock.ts";
+import { createMember, type Member } from "../../../src/etcd/state/membership/member.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { ignore } from "../harm-tools.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { SeededRandom } from "../random.ts";

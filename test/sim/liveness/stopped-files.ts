@@ -1,9 +1,9 @@
 /** What operators, their tools and other programs do to the data directory of a stopped member. */
 import { utf8 } from "../../../src/base/bytes.ts";
 import { ToolError } from "../../../src/base/errors/tool-error.ts";
+import type { Clock } from "../../../src/base/io/clock.ts";
 import { withDatabase } from "../../../src/cli/etcdutl/member-database.ts";
-import type { Clock } from "../../../src/io/clock.ts";
-import { withChecksum } from "../../../src/storage/checked-text.ts";
+import { withChecksum } from "../../../src/recovery/markers/checked-text.ts";
 import { isDiskError } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";

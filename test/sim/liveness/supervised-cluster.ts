@@ -3,13 +3,13 @@
  * records what has really happened to each member, which the members themselves can only infer.
  */
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
-import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
-import { LostEntriesError } from "../../../src/core/raft/lost-entries-error.ts";
-import { sleep } from "../../../src/io/clock.ts";
-import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
-import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
-import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
+import { sleep } from "../../../src/base/io/clock.ts";
+import { BootstrapError } from "../../../src/etcd/disk/bootstrap-error.ts";
+import { MemberRemovedError } from "../../../src/etcd/member/peer/peer-error.ts";
+import { LostEntriesError } from "../../../src/etcd/raft/lost-entries-error.ts";
+import { quorumOf } from "../../../src/etcd/state/membership/reconfig-check.ts";
+import { RecordedRemovalError } from "../../../src/start/refusal.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { type ClusterOptions, isDiskError } from "../cluster.ts";
 import type { SimulatedNode } from "../node.ts";
 import { RepairCluster } from "../repair/repair-cluster.ts";

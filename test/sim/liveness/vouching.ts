@@ -2,7 +2,7 @@
  * The situations in which no evidence can show that a member has all that it acknowledged. Only in these may the
  * majority wait for the operator's `etcdutl vouch`, and only on a member that has printed that command.
  */
-import { vouch } from "../../../src/storage/vouch.ts";
+import { vouch } from "../../../src/recovery/markers/vouch.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { SupervisedCluster } from "./supervised-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** Members that start on copies of their directories, taken file by file while they ran. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { UnusableFilesError } from "../../../src/server/start/refusal.ts";
+import { UnusableFilesError } from "../../../src/start/refusal.ts";
 import type { Image } from "../../support/fault-plans.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
-import { RawNode } from "../../../src/core/raft/raw-node.ts";
-import { CorruptionChecker } from "../../../src/server/services/corruption-checker.ts";
-import { WalDamagedError } from "../../../src/storage/wal/wal-problem.ts";
+import { CorruptionChecker } from "../../../src/etcd/api/services/corruption-checker.ts";
+import { WalDamagedError } from "../../../src/etcd/disk/wal/wal-problem.ts";
+import { RawNode } from "../../../src/etcd/raft/raw-node.ts";
 import { damageText, dropChecksums, LIES, lieAboutWrites } from "../bit-rot.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";

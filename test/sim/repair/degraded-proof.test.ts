@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DamageError } from "../../../src/base/errors/damage-error.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
-import { removeMarker, writeMarker } from "../../../src/storage/marker-file.ts";
+import { CompactionRequest } from "../../../src/base/proto/generated/rpc.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { removeMarker, writeMarker } from "../../../src/recovery/markers/marker-file.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { DIRS, segmentsOf } from "./healing-cluster.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

@@ -5,14 +5,14 @@
 
 import { AssertionError } from "../../../src/base/assert.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
+import * as rpc from "../../../src/base/proto/generated/rpc.ts";
 import { parentOf } from "../../../src/base/text/parent-path.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { LostEntriesError, StaleLeaderLogError } from "../../../src/core/raft/lost-entries-error.ts";
-import { RECORD_PATH } from "../../../src/core/start/markers.ts";
-import * as rpc from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
-import { claimDirectory } from "../../../src/storage/member-record.ts";
+import { makeDurableDirectory } from "../../../src/etcd/disk/data-dir.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import { LostEntriesError, StaleLeaderLogError } from "../../../src/etcd/raft/lost-entries-error.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { claimDirectory } from "../../../src/recovery/markers/member-record.ts";
+import { RECORD_PATH } from "../../../src/recovery/rules/markers.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import {
   expectationOf,

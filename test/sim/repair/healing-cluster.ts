@@ -2,10 +2,10 @@
 import { utf8 } from "../../../src/base/bytes.ts";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
-import { KVService, PutRequest, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import { type DataDir, dataDir } from "../../../src/storage/data-dir.ts";
+import { KVService, PutRequest, RangeRequest, RangeResponse } from "../../../src/base/proto/generated/rpc.ts";
+import { type DataDir, dataDir } from "../../../src/etcd/disk/data-dir.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import type { ClusterOptions } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";

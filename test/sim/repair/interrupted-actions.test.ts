@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import type { JoinEnvironment } from "../../../src/server/cluster/join/join-environment.ts";
-import type { RepairArchive } from "../../../src/server/cluster/repair/repair-environment.ts";
-import { adoptClusterId } from "../../../src/server/start/restored-start.ts";
-import { dataDir } from "../../../src/storage/data-dir.ts";
-import { surveyDataDir } from "../../../src/storage/survey/survey.ts";
+import { dataDir } from "../../../src/etcd/disk/data-dir.ts";
+import { surveyDataDir } from "../../../src/recovery/survey/survey.ts";
+import type { JoinEnvironment } from "../../../src/start/join/join-environment.ts";
+import type { RepairArchive } from "../../../src/start/repair/repair-environment.ts";
+import { adoptClusterId } from "../../../src/start/restored-start.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { SeededRandom } from "../random.ts";

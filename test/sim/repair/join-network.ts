@@ -1,13 +1,13 @@
 /** The client and peer ports that a joining member uses, over the simulated network. */
 
-import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
-import { tokenClaim } from "../../../src/core/membership/cluster-recognition.ts";
-import { createMember, memberId } from "../../../src/core/membership/member.ts";
-import type { Owner } from "../../../src/core/start/facts.ts";
-import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/server/cluster/join/join-environment.ts";
-import type { DatabaseSource, PeerDatabase } from "../../../src/server/cluster/repair/repair-environment.ts";
-import { openDatabaseCopy } from "../../../src/server/member/snapshot/database-copy.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+import { openDatabaseCopy } from "../../../src/etcd/member/snapshot/database-copy.ts";
+import { createMember, memberId } from "../../../src/etcd/state/membership/member.ts";
+import type { Owner } from "../../../src/recovery/rules/facts.ts";
+import type { ClusterAdmin, EmptyMember, JoinPeers } from "../../../src/start/join/join-environment.ts";
+import type { PeerState } from "../../../src/start/join/rules/bootstrap-step.ts";
+import { tokenClaim } from "../../../src/start/join/rules/cluster-recognition.ts";
+import type { DatabaseSource, PeerDatabase } from "../../../src/start/repair/repair-environment.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import type { SimulatedCluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { ProcessClock } from "../process-clock.ts";

@@ -1,9 +1,9 @@
 /** A start holds little of a long WAL, whether its database has applied the entries or not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMember } from "../../../src/core/membership/member.ts";
-import { MemoryStorage } from "../../../src/core/raft/memory-storage.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import { MemoryStorage } from "../../../src/etcd/raft/memory-storage.ts";
+import { createMember } from "../../../src/etcd/state/membership/member.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, grant, put } from "../serving-cluster.ts";

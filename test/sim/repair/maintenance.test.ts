@@ -1,12 +1,12 @@
 /** Automatic maintenance with its real timings. SIM_SEED and SIM_SEEDS choose the runs under faults. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RevisionAges } from "../../../src/core/space/revision-ages.ts";
-import { AlarmAction, AlarmType } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
-import { QuotaAlarm } from "../../../src/server/jobs/space/quota-alarm.ts";
-import type { MaintenanceAction } from "../../../src/server/member/metrics/maintenance-metrics.ts";
+import { AlarmAction, AlarmType } from "../../../src/base/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import type { MaintenanceAction } from "../../../src/etcd/member/metrics/maintenance-metrics.ts";
+import { RevisionAges } from "../../../src/etcd/state/usage/revision-ages.ts";
+import { QuotaAlarm } from "../../../src/features/quota/quota-alarm.ts";
 import { damageText, dropChecksums } from "../bit-rot.ts";
 import { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";

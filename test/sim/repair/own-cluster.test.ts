@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
-import { createMember, type Member } from "../../../src/core/membership/member.ts";
-import { AlarmAction, AlarmType } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
-import { readMarker } from "../../../src/storage/marker-file.ts";
+import { AlarmAction, AlarmType } from "../../../src/base/proto/generated/rpc.ts";
+import { BootstrapError } from "../../../src/etcd/disk/bootstrap-error.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import { createMember, type Member } from "../../../src/etcd/state/membership/member.ts";
+import { readMarker } from "../../../src/recovery/markers/marker-file.ts";
+import type { PeerState } from "../../../src/start/join/rules/bootstrap-step.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

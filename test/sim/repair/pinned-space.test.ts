@@ -1,8 +1,8 @@
 /** The pages that a snapshot of the database keeps from reuse neither reach the quota nor fill the disk. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AlarmType } from "../../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
+import { AlarmType } from "../../../src/base/proto/generated/rpc.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, requestPut } from "../serving-cluster.ts";

@@ -3,7 +3,6 @@
  * same data, by reading that data rather than by any hash.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import {
   AuthRoleAddRequest,
   AuthUserAddRequest,
@@ -12,12 +11,13 @@ import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   PutRequest,
-} from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
-import { refuseOnDamage } from "../../../src/server/member/damage/damaged-calls.ts";
-import type { MemberNetwork } from "../../../src/server/member/member-parts.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+} from "../../../src/base/proto/generated/rpc.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import type { MemberNetwork } from "../../../src/etcd/member/member-parts.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { refuseOnDamage } from "../../../src/features/integrity/damaged-calls.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

@@ -3,14 +3,15 @@
  * Raft's invariants it checks that there is one cluster, that no ID outlives its disk, that no member with data is
  * removed, that a majority of the voters has data, and that acknowledged writes stay.
  */
-import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
-import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
-import type { JoinEnvironment } from "../../../src/server/cluster/join/join-environment.ts";
-import type { RepairEnvironment } from "../../../src/server/cluster/repair/repair-environment.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
-import type { MemberNetwork } from "../../../src/server/member/member-parts.ts";
-import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
-import type { RunningMember } from "../../../src/server/start/running-member.ts";
+
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import type { MemberNetwork } from "../../../src/etcd/member/member-parts.ts";
+import { MemberRemovedError } from "../../../src/etcd/member/peer/peer-error.ts";
+import { quorumOf } from "../../../src/etcd/state/membership/reconfig-check.ts";
+import type { JoinEnvironment } from "../../../src/start/join/join-environment.ts";
+import { RecordedRemovalError } from "../../../src/start/refusal.ts";
+import type { RepairEnvironment } from "../../../src/start/repair/repair-environment.ts";
+import type { RunningMember } from "../../../src/start/running-member.ts";
 import { type ClusterOptions, CONFIG, SimulatedCluster } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import { memberNetwork } from "../member-network.ts";

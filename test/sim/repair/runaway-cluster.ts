@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
-import type { UnaryMethod } from "../../../src/net/transport/grpc/server-call.ts";
 import {
   CompactionRequest,
   CompareTarget,
   DeleteRangeRequest,
   TxnRequest,
   TxnResponse,
-} from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
-import type { MemberConfig } from "../../../src/server/config/member-config.ts";
-import type { MemberState } from "../../../src/server/member/member-state.ts";
-import { BoltFile } from "../../../src/storage/bolt/bolt-file.ts";
+} from "../../../src/base/proto/generated/rpc.ts";
+import { BoltFile } from "../../../src/etcd/disk/bolt/bolt-file.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
+import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
+import type { MemberState } from "../../../src/etcd/member/member-state.ts";
+import type { UnaryMethod } from "../../../src/wire/grpc/server-call.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { assertUsageEqualsScan } from "../../support/usage-scan.ts";
 import type { SimulatedNode } from "../node.ts";

@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuotaGuard } from "../../../src/core/space/quota-guard.ts";
-import { AlarmType } from "../../../src/proto/generated/rpc.ts";
-import { AutoDefragmentation } from "../../../src/server/jobs/space/auto-defragmentation.ts";
+import { AlarmType } from "../../../src/base/proto/generated/rpc.ts";
+import { AutoDefragmentation } from "../../../src/features/quota/auto-defragmentation.ts";
+import { QuotaGuard } from "../../../src/features/quota/rules/quota-guard.ts";
 import { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { SimulatedRequests } from "../peer-requests.ts";

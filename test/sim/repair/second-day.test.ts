@@ -1,7 +1,7 @@
 /** --join-incarnation and --auth-root-password-file under crashes and partitions. SIM_SEEDS sets the number of runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireAuth } from "../../../src/server/services/auth/required-auth.ts";
+import { requireAuth } from "../../../src/etcd/api/services/auth/required-auth.ts";
 import { supervise } from "../scenario.ts";
 import { RepairCluster } from "./repair-cluster.ts";
 

@@ -1,10 +1,10 @@
 /** Setting data aside loses nothing at any crash, and keeps a bounded number of copies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finishSettingAside, setDataAside } from "../../../src/server/cluster/join/set-aside.ts";
-import { dataDir, makeDurableDirectory } from "../../../src/storage/data-dir.ts";
-import { readMarker } from "../../../src/storage/marker-file.ts";
-import { readSmallFile, writeSmallFile } from "../../../src/storage/small-file.ts";
+import { dataDir, makeDurableDirectory } from "../../../src/etcd/disk/data-dir.ts";
+import { readSmallFile, writeSmallFile } from "../../../src/etcd/disk/small-file.ts";
+import { readMarker } from "../../../src/recovery/markers/marker-file.ts";
+import { finishSettingAside, setDataAside } from "../../../src/start/join/set-aside.ts";
 import { SimulatedClock } from "../clock.ts";
 import { SimulatedDisk } from "../disk.ts";
 import { SeededRandom } from "../random.ts";

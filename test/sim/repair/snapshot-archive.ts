@@ -1,7 +1,8 @@
 /** A backup archive with one state, for members that restore it at their start. */
-import type { JoinArchive } from "../../../src/server/cluster/join/join-environment.ts";
-import { installRestored } from "../../../src/server/cluster/join/own-restore.ts";
-import { dataDir } from "../../../src/storage/data-dir.ts";
+
+import { dataDir } from "../../../src/etcd/disk/data-dir.ts";
+import type { JoinArchive } from "../../../src/start/join/join-environment.ts";
+import { installRestored } from "../../../src/start/join/own-restore.ts";
 import { restore } from "../backup.ts";
 import type { SimulatedCluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node.ts";

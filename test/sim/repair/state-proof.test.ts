@@ -1,18 +1,18 @@
 /** No two members serve different data after restores from different snapshots, or a database put in place by hand. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import {
   AlarmAction,
   AlarmRequest,
   AlarmType,
   KVService,
   MaintenanceService,
-} from "../../../src/proto/generated/rpc.ts";
-import { openDatabaseCopy } from "../../../src/server/member/snapshot/database-copy.ts";
-import { healthSource } from "../../../src/server/services/health-source.ts";
-import { StateProof } from "../../../src/server/services/state-proof.ts";
-import { removeMarker } from "../../../src/storage/marker-file.ts";
+} from "../../../src/base/proto/generated/rpc.ts";
+import { healthSource } from "../../../src/etcd/api/services/health-source.ts";
+import { openDatabaseCopy } from "../../../src/etcd/member/snapshot/database-copy.ts";
+import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
+import { StateProof } from "../../../src/features/integrity/state-proof.ts";
+import { removeMarker } from "../../../src/recovery/markers/marker-file.ts";
 import type { SimulatedNode } from "../node.ts";
 import { unaryCall } from "../served-calls.ts";
 import { DIRS, overwrite } from "./healing-cluster.ts";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import type { RepairArchive } from "../../../src/server/cluster/repair/repair-environment.ts";
-import type { MemberNetwork } from "../../../src/server/member/member-parts.ts";
-import type { UnusableFilesError } from "../../../src/server/start/refusal.ts";
-import { claimDirectory } from "../../../src/storage/member-record.ts";
+import type { MemberNetwork } from "../../../src/etcd/member/member-parts.ts";
+import { claimDirectory } from "../../../src/recovery/markers/member-record.ts";
+import type { UnusableFilesError } from "../../../src/start/refusal.ts";
+import type { RepairArchive } from "../../../src/start/repair/repair-environment.ts";
 import type { Image } from "../../support/fault-plans.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

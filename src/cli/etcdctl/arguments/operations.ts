@@ -4,15 +4,15 @@
  */
 
 import { prefixRangeEnd } from "../../../base/bytes.ts";
-import { rawBytes } from "../../../base/text/raw-text.ts";
 import {
   type DeleteRangeRequest,
   type PutRequest,
   type RangeRequest,
   SortOrder,
   SortTarget,
-} from "../../../proto/generated/rpc.ts";
-import type { Init } from "../../../proto/message-codec.ts";
+} from "../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../base/proto/message-codec.ts";
+import { rawBytes } from "../../../base/text/raw-text.ts";
 import type { FlagSet } from "../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { badArgs } from "../connection/session.ts";

@@ -5,7 +5,7 @@
  */
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import type { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import type { GrpcError } from "../../../wire/client/grpc-error.ts";
 
 export class ClientError extends Error {
   override readonly name = "ClientError";

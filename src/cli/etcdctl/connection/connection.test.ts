@@ -11,12 +11,12 @@ import { PLAIN_CONNECTION } from "../../../../test/support/etcdctl-connection.ts
 import { until } from "../../../../test/support/until.ts";
 import { ETCD_ERRORS, type EtcdErrorName, etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import type { Timer } from "../../../io/clock.ts";
-import { NodeClock } from "../../../io/node/clock.ts";
-import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
-import type { GrpcMethod, ServerCall } from "../../../net/transport/grpc/server-call.ts";
-import { AuthenticateResponse, AuthService, KVService } from "../../../proto/generated/rpc.ts";
-import type { MethodInfo } from "../../../proto/message-codec.ts";
+import type { Timer } from "../../../base/io/clock.ts";
+import { NodeClock } from "../../../base/io/node/clock.ts";
+import { AuthenticateResponse, AuthService, KVService } from "../../../base/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../../base/proto/message-codec.ts";
+import type { GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import type { GrpcMethod, ServerCall } from "../../../wire/grpc/server-call.ts";
 import { Connection, type ConnectionConfig } from "./connection.ts";
 
 /** A server that rejects the first call of each method. */

@@ -1,5 +1,5 @@
 /** The deadline of an etcdctl call, which covers all its attempts. */
-import type { Clock } from "../../../io/clock.ts";
+import type { Clock } from "../../../base/io/clock.ts";
 
 /** A time on the monotonic clock, or undefined for no deadline. */
 export type Deadline = number | undefined;

@@ -3,7 +3,7 @@
  * the cluster was restored meanwhile, it would never respond on that stream.
  */
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
 
 /**
  * The status of a stream that was canceled to use a new token. Its listener reopens it, as after a broken connection.

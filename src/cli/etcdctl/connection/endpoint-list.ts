@@ -3,15 +3,15 @@
  * etcdctl/ctlv3/command/ep_command.go.
  */
 import { idHex } from "../../../base/bytes.ts";
-import { terminalText } from "../../../base/text/terminal-text.ts";
-import { PROXY_MEMBER_ID } from "../../../core/membership/member.ts";
-import { endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
 import {
   ClusterService,
   type Member,
   type MemberListResponse,
   type ResponseHeader,
-} from "../../../proto/generated/rpc.ts";
+} from "../../../base/proto/generated/rpc.ts";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import { PROXY_MEMBER_ID } from "../../../etcd/state/membership/member.ts";
+import { endpointAddress } from "../../../wire/client/endpoint-address.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { writeError } from "../../print/output.ts";

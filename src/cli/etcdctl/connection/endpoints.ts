@@ -4,13 +4,13 @@
  */
 import type { ConnectionOptions } from "node:tls";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import type { Clock } from "../../../io/clock.ts";
-import { Pauses } from "../../../io/pauses.ts";
-import { type EndpointAddress, endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
-import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
-import type { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { type ProxyChoice, proxyOf } from "../../../net/transport/client/proxy-from-environment.ts";
-import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
+import type { Clock } from "../../../base/io/clock.ts";
+import { Pauses } from "../../../base/io/pauses.ts";
+import { type EndpointAddress, endpointAddress } from "../../../wire/client/endpoint-address.ts";
+import { GrpcChannel } from "../../../wire/client/grpc-channel.ts";
+import type { GrpcError } from "../../../wire/client/grpc-error.ts";
+import { type ProxyChoice, proxyOf } from "../../../wire/client/proxy-from-environment.ts";
+import { clientIntervalMs } from "../../../wire/http2/keepalive.ts";
 import { ClientError, deadlineExceeded } from "./client-error.ts";
 import { type Deadline, hasPassed } from "./deadline.ts";
 

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { repository } from "../../../../test/support/repository.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
-import { unproposedRefusal } from "../../../core/kv/response-estimate.ts";
+import { unproposedRefusal } from "../../../etcd/state/kv/response-estimate.ts";
 import { errorHint } from "./failure-hint.ts";
 
 const LIMITS = { sendBytesMax: 2 << 20, receiveBytesMax: 1000 };
@@ -30,7 +30,7 @@ test("each error of etcd's table has a hint or is in the runbook", () => {
 
 test("each error whose text is defined outside the table has a hint or is in the runbook", () => {
   const files = readdirSync(`${repository}/src`, { recursive: true, encoding: "utf8" }).filter(
-    (path) => /^(api|core|server|proxy|net.transport.(server|grpc))\b/.test(path) && /(?<!\.test)\.ts$/.test(path),
+    (path) => /^(etcd|features|start|apps.proxy|wire.(server|grpc))\b/.test(path) && /(?<!\.test)\.ts$/.test(path),
   );
   const texts = files.flatMap((path) => {
     const source = readFileSync(`${repository}/src/${path}`, "utf8");

@@ -6,11 +6,7 @@
 import { inlineCommand, reading } from "../../../base/text/printed-command.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import { bareEndpoint } from "../../../base/text/url-list.ts";
-import {
-  type ConnectionFailure,
-  connectionAdvice,
-  peerPortNote,
-} from "../../../net/transport/client/connection-advice.ts";
+import { type ConnectionFailure, connectionAdvice, peerPortNote } from "../../../wire/client/connection-advice.ts";
 import { type ClientLimits, limitHint } from "./limit-hints.ts";
 import { refusalHint } from "./refusal-hints.ts";
 

@@ -8,11 +8,11 @@ import { PLAIN_CONNECTION, PlayedConnection } from "../../../../test/support/etc
 import { FastClock } from "../../../../test/support/fast-clock.ts";
 import { until } from "../../../../test/support/until.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
+import { NodeClock } from "../../../base/io/node/clock.ts";
+import { LeaseKeepAliveResponse, LeaseService } from "../../../base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../../client/etcd-client.ts";
-import { NodeClock } from "../../../io/node/clock.ts";
-import type { GrpcMethod } from "../../../net/transport/grpc/server-call.ts";
-import { LeaseKeepAliveResponse, LeaseService } from "../../../proto/generated/rpc.ts";
-import { startEtcd } from "../../../server/index.ts";
+import { startEtcd } from "../../../start/index.ts";
+import type { GrpcMethod } from "../../../wire/grpc/server-call.ts";
 import { Connection } from "./connection.ts";
 import { TOKEN_REPLACED } from "./doubted-stream.ts";
 import { keepLease } from "./lease-keeper.ts";

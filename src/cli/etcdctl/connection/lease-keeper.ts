@@ -5,11 +5,11 @@
  * This is separate from the client's lease-keeper.ts because, like Go's client, it gives the lease up when a whole TTL
  * passes without a response, whereas the client keeps renewing until the server reports that the lease is gone.
  */
-import type { Timer } from "../../../io/clock.ts";
-import { sleep } from "../../../io/clock.ts";
-import type { GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
-import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../proto/generated/rpc.ts";
+import type { Timer } from "../../../base/io/clock.ts";
+import { sleep } from "../../../base/io/clock.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../base/proto/generated/rpc.ts";
+import type { GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import { GrpcError } from "../../../wire/client/grpc-error.ts";
 import { ClientError, clientError } from "./client-error.ts";
 import type { Connection } from "./connection.ts";
 import { TOKEN_REPLACED } from "./doubted-stream.ts";

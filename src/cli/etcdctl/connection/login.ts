@@ -4,8 +4,8 @@
  */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { type Clock, sleep } from "../../../io/clock.ts";
-import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import { type Clock, sleep } from "../../../base/io/clock.ts";
+import type { GrpcChannel } from "../../../wire/client/grpc-channel.ts";
 import { type ClientError, isKind } from "./client-error.ts";
 import type { Deadline } from "./deadline.ts";
 

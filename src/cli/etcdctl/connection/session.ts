@@ -4,10 +4,10 @@
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
+import { NodeClock } from "../../../base/io/node/clock.ts";
 import { bareEndpoint, splitUrlList } from "../../../base/text/url-list.ts";
-import { NodeClock } from "../../../io/node/clock.ts";
-import { withPortProbe, withProxy } from "../../../net/transport/client/failure-evidence.ts";
-import { proxyFromEnvironment } from "../../../net/transport/client/proxy-from-environment.ts";
+import { withPortProbe, withProxy } from "../../../wire/client/failure-evidence.ts";
+import { proxyFromEnvironment } from "../../../wire/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { environmentVariable } from "../../exact-process.ts";
@@ -314,7 +314,7 @@ async function authFromFlags(invocation: Invocation): Promise<AuthFlags> {
   if (token !== "") return { ...login("", ""), token };
   const path = environmentVariable(ROOT_PASSWORD_FILE);
   if (path && flags.text("password") === "" && (!flags.changed("user") || flags.text("user") === "root")) {
-    const { readPasswordFile } = await import("../../../io/node/password-file.ts");
+    const { readPasswordFile } = await import("../../../base/io/node/password-file.ts");
     const password = readPasswordFile(path, (reason) => badArgs(`${ROOT_PASSWORD_FILE}: ${reason}`));
     return login("root", password);
   }

@@ -9,9 +9,9 @@ import { after, test } from "node:test";
 import { connect, createServer } from "node:tls";
 import { CertificateAuthority, type TestCertificate } from "../../../../test/support/certificate-authority.ts";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
-import { commonName } from "../../../codec/subject-name.ts";
-import { NodeClock } from "../../../io/node/clock.ts";
-import { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import { NodeClock } from "../../../base/io/node/clock.ts";
+import { GrpcChannel } from "../../../wire/client/grpc-channel.ts";
+import { commonName } from "../../../wire/tls/format/subject-name.ts";
 import { tlsFromFlags, tlsWithoutFlags } from "./tls-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-files-"));

@@ -1,7 +1,7 @@
 /** Builds etcdctl's TLS options from --cert, --key and --cacert. */
-import type { DialTls } from "../../../net/transport/socket/second-opinion.ts";
-import { type ClientTlsFlags, clientTls } from "../../../tls/client-tls.ts";
-import { TlsSettingsError } from "../../../tls/tls-settings.ts";
+import type { DialTls } from "../../../wire/socket/second-opinion.ts";
+import { type ClientTlsFlags, clientTls } from "../../../wire/tls/client-tls.ts";
+import { TlsSettingsError } from "../../../wire/tls/tls-settings.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 
 export interface SecureFlags extends ClientTlsFlags {

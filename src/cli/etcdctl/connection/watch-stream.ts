@@ -9,10 +9,7 @@
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
-import { sleep } from "../../../io/clock.ts";
-import type { CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
-import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { sleep } from "../../../base/io/clock.ts";
 import {
   KVService,
   type ResponseHeader,
@@ -20,8 +17,11 @@ import {
   WatchRequest,
   WatchResponse,
   WatchService,
-} from "../../../proto/generated/rpc.ts";
-import type { Init } from "../../../proto/message-codec.ts";
+} from "../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../base/proto/message-codec.ts";
+import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
+import type { CallStatus, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import { GrpcError } from "../../../wire/client/grpc-error.ts";
 import type { WatchResult } from "../../print/results.ts";
 import { ClientError, clientError, isTransient } from "./client-error.ts";
 import type { Connection } from "./connection.ts";

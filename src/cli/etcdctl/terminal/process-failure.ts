@@ -1,7 +1,7 @@
 /** Runs a child process, and describes its failure with the messages of Go's os/exec. */
 import { spawn } from "node:child_process";
 import { goQuote } from "../../../base/go/go-quote.ts";
-import { fileErrorText } from "../../../io/node/file-error.ts";
+import { fileErrorText } from "../../../base/io/node/file-error.ts";
 import { killProcessTree, type Marks } from "./process-tree.ts";
 
 /** Go's names for the signals that terminate a process. */

@@ -1,6 +1,6 @@
 /** A progress line on stderr for long operations. Nothing is printed if stderr is not a terminal. */
 import { isatty } from "node:tty";
-import type { Clock } from "../../../io/clock.ts";
+import type { Clock } from "../../../base/io/clock.ts";
 import { writeError } from "../../print/output.ts";
 
 const PERIOD_MS = 200;

@@ -1,9 +1,9 @@
 /** Reads standard input: all at once, line by line, or as a password without echo. */
 
 import { readSync } from "node:fs";
+import { passwordLine } from "../../../base/io/node/password-line.ts";
+import { decodeSavedText, markedEncoding, SavedTextDecoder } from "../../../base/io/node/saved-text.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
-import { passwordLine } from "../../../io/node/password-line.ts";
-import { decodeSavedText, markedEncoding, SavedTextDecoder } from "../../../io/node/saved-text.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 

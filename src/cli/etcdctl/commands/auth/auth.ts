@@ -1,5 +1,5 @@
 /** `etcdctl auth enable|disable|status`. */
-import { AuthService } from "../../../../proto/generated/rpc.ts";
+import { AuthService } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { writeOut } from "../../../print/output.ts";
 import { isKind } from "../../connection/client-error.ts";

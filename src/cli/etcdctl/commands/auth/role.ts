@@ -1,9 +1,9 @@
 /** `etcdctl role *`. Source of behaviour: etcdctl/ctlv3/command/role_command.go. */
 
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
+import { type PermissionType, PermissionTypeInfo } from "../../../../base/proto/generated/auth.ts";
+import { AuthService } from "../../../../base/proto/generated/rpc.ts";
 import { rawBytes, rawText } from "../../../../base/text/raw-text.ts";
-import { type PermissionType, PermissionTypeInfo } from "../../../../proto/generated/auth.ts";
-import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { writeError } from "../../../print/output.ts";

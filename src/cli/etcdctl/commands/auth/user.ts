@@ -1,7 +1,7 @@
 /** `etcdctl user *`. Source of behaviour: etcdctl/ctlv3/command/user_command.go. */
 
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
-import { AuthService } from "../../../../proto/generated/rpc.ts";
+import { AuthService } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

@@ -1,5 +1,10 @@
 /** `etcdctl alarm list` and `alarm disarm`. */
-import { AlarmAction, type AlarmResponse, AlarmType, MaintenanceService } from "../../../../proto/generated/rpc.ts";
+import {
+  AlarmAction,
+  type AlarmResponse,
+  AlarmType,
+  MaintenanceService,
+} from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { type Session, withSession } from "../../connection/session.ts";
 

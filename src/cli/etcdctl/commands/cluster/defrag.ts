@@ -3,7 +3,7 @@
  * defragments.
  */
 import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
-import { MaintenanceService, type ResponseHeader } from "../../../../proto/generated/rpc.ts";
+import { MaintenanceService, type ResponseHeader } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeError, writeOut } from "../../../print/output.ts";

@@ -1,5 +1,5 @@
 /** `etcdctl downgrade validate|enable|cancel`. */
-import { DowngradeAction, type DowngradeResponse, MaintenanceService } from "../../../../proto/generated/rpc.ts";
+import { DowngradeAction, type DowngradeResponse, MaintenanceService } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { Printer } from "../../../print/printer.ts";
 import { badArgs, withSession } from "../../connection/session.ts";

@@ -1,14 +1,14 @@
 /** `etcdctl endpoint health|status|hashkv`. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
 import { utf8 } from "../../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../../base/go/go-duration.ts";
-import { STOPPED_PREFIX } from "../../../../proto/follow-methods.ts";
+import { STOPPED_PREFIX } from "../../../../base/proto/follow-methods.ts";
 import {
   AlarmAction,
   AlarmType,
   KVService,
   MaintenanceService,
   type ResponseHeader,
-} from "../../../../proto/generated/rpc.ts";
+} from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeError } from "../../../print/output.ts";

@@ -4,8 +4,8 @@
  */
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
-import { createMember, type Member } from "../../../../core/membership/member.ts";
-import type { SurveyedMember } from "../../../../core/membership/shrink-step.ts";
+import { createMember, type Member } from "../../../../etcd/state/membership/member.ts";
+import type { SurveyedMember } from "../../../../etcd/state/membership/shrink-step.ts";
 import type { FlagClientOptions } from "../../connection/flag-client.ts";
 import { clock } from "../../connection/session.ts";
 

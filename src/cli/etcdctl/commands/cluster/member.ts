@@ -1,8 +1,8 @@
 /** `etcdctl member add|remove|update|list|promote`. Source of behaviour: etcdctl/ctlv3/command/member_command.go. */
 import { goQuote } from "../../../../base/go/go-quote.ts";
 import { parseUrlList } from "../../../../base/go/go-url.ts";
+import { ClusterService } from "../../../../base/proto/generated/rpc.ts";
 import { cleanUrlList } from "../../../../base/text/url-list.ts";
-import { ClusterService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

@@ -1,5 +1,5 @@
 /** `etcdctl move-leader`: finds the leader among the endpoints and asks it to transfer leadership. */
-import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
+import { MaintenanceService } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { parseUint64 } from "../../arguments/integers.ts";
 import { badArgs, clientSettings, commandDeadline, connect, failed } from "../../connection/session.ts";

@@ -1,7 +1,7 @@
 /** Warns the operator when `member add` or `member remove` leaves the cluster without a quorum. */
 import { idHex } from "../../../../base/bytes.ts";
+import { ClusterService, type Member } from "../../../../base/proto/generated/rpc.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { ClusterService, type Member } from "../../../../proto/generated/rpc.ts";
 import { writeError } from "../../../print/output.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import { Connection } from "../../connection/connection.ts";

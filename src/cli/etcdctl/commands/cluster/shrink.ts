@@ -1,14 +1,14 @@
 /** `etcdctl member shrink`: removes several members, one at a time. `shrink-step.ts` decides each step. */
 import { readFileSync } from "node:fs";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
+import { sleep } from "../../../../base/io/clock.ts";
+import { withClosing } from "../../../../base/io/closing.ts";
+import { readErrorText } from "../../../../base/io/node/file-error.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../../../base/text/url-list.ts";
 import { EtcdError } from "../../../../client/errors.ts";
-import { parseUrls } from "../../../../core/membership/member-urls.ts";
-import { isListed, memberText, type ShrinkGoal, shrinkStep } from "../../../../core/membership/shrink-step.ts";
-import { sleep } from "../../../../io/clock.ts";
-import { withClosing } from "../../../../io/closing.ts";
-import { readErrorText } from "../../../../io/node/file-error.ts";
+import { parseUrls } from "../../../../etcd/state/membership/member-urls.ts";
+import { isListed, memberText, type ShrinkGoal, shrinkStep } from "../../../../etcd/state/membership/shrink-step.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

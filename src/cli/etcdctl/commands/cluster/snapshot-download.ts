@@ -1,19 +1,19 @@
 /** The download of `snapshot save`, with the retries and error texts of etcd's etcdctl. */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
+import { sleep } from "../../../../base/io/clock.ts";
+import { fileErrorText } from "../../../../base/io/node/file-error.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import { SnapshotCurrency } from "../../../../client/admin/member-currency.ts";
-import { sleep } from "../../../../io/clock.ts";
-import { fileErrorText } from "../../../../io/node/file-error.ts";
-import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
-import { type BodyLink, responseBody, StreamEnded } from "../../../../net/transport/client/response-body.ts";
+import { GrpcError } from "../../../../wire/client/grpc-error.ts";
+import { type BodyLink, responseBody, StreamEnded } from "../../../../wire/client/response-body.ts";
 import {
   ATTEMPT_PAUSE_MS,
   CHECKSUM_BYTES,
   ChecksumMismatch,
   downloadSnapshot,
   type SnapshotSource,
-} from "../../../../net/transport/client/snapshot-download.ts";
-import { firstAttemptLimits, onlyAttemptLimits } from "../../../../net/transport/client/snapshot-limits.ts";
+} from "../../../../wire/client/snapshot-download.ts";
+import { firstAttemptLimits, onlyAttemptLimits } from "../../../../wire/client/snapshot-limits.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { clientError, deadlineExceeded } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";

@@ -3,13 +3,14 @@
  * one that has applied most.
  * DIVERGES: etcdctl refuses several endpoints, which is what most shells for a cluster have in ETCDCTL_ENDPOINTS.
  */
+
+import { MaintenanceService } from "../../../../base/proto/generated/rpc.ts";
 import {
   CURRENCY_TIMEOUT_MS,
   type Currency,
   checkCurrency,
   type MemberCalls,
 } from "../../../../client/admin/member-currency.ts";
-import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import type { Connection, ConnectionConfig } from "../../connection/connection.ts";
 import type { Deadline } from "../../connection/deadline.ts";
@@ -87,7 +88,7 @@ function memberCalls(connection: Connection): MemberCalls {
     clock,
     call: (method, request, timeoutMs) => connection.call(method, request, clock.now() + timeoutMs),
     async readAsLearner(dialTimeoutMs) {
-      const { fetchPage } = await import("../../../../doctor/socket-probes.ts");
+      const { fetchPage } = await import("../../../../apps/doctor/socket-probes.ts");
       const { endpoints, tls = connection.schemeTls } = connection.config;
       const page = await fetchPage(endpoints[0]!, LEARNER_READ_PATH, { tls, dialTimeoutMs });
       if (page.ok && page.value.status === 200) return undefined;

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection.ts";
 import { until } from "../../../../../test/support/until.ts";
-import { NodeClock } from "../../../../io/node/clock.ts";
-import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
-import { startEtcd } from "../../../../server/index.ts";
+import { NodeClock } from "../../../../base/io/node/clock.ts";
+import { KVService, LeaseService } from "../../../../base/proto/generated/rpc.ts";
+import { startEtcd } from "../../../../start/index.ts";
 import { Connection } from "../../connection/connection.ts";
 import { Contender } from "./concurrency.ts";
 

@@ -5,8 +5,7 @@
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
-import { rawBytes } from "../../../../base/text/raw-text.ts";
-import { EventType } from "../../../../proto/generated/kv.ts";
+import { EventType } from "../../../../base/proto/generated/kv.ts";
 import {
   CompareResult,
   CompareTarget,
@@ -17,8 +16,9 @@ import {
   SortOrder,
   SortTarget,
   type WatchCreateRequest,
-} from "../../../../proto/generated/rpc.ts";
-import type { Init } from "../../../../proto/message-codec.ts";
+} from "../../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../../base/proto/message-codec.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";

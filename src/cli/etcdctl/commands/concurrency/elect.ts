@@ -3,8 +3,7 @@
  * etcdctl/ctlv3/command/elect_command.go.
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
-import { rawBytes } from "../../../../base/text/raw-text.ts";
-import { EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
+import { EventType, type KeyValue } from "../../../../base/proto/generated/kv.ts";
 import {
   CompareResult,
   CompareTarget,
@@ -12,7 +11,8 @@ import {
   RangeResponse,
   SortOrder,
   SortTarget,
-} from "../../../../proto/generated/rpc.ts";
+} from "../../../../base/proto/generated/rpc.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { printInBackground } from "../../../print/background-output.ts";

@@ -5,10 +5,10 @@ import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection
 import { freePort } from "../../../../../test/support/free-port.ts";
 import { until } from "../../../../../test/support/until.ts";
 import { utf8 } from "../../../../base/bytes.ts";
+import { NodeClock } from "../../../../base/io/node/clock.ts";
+import { KVService, LeaseService } from "../../../../base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
-import { NodeClock } from "../../../../io/node/clock.ts";
-import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
-import { startEtcd } from "../../../../server/index.ts";
+import { startEtcd } from "../../../../start/index.ts";
 import { Connection } from "../../connection/connection.ts";
 import { Contender } from "./concurrency.ts";
 import { Tenure } from "./tenure.ts";

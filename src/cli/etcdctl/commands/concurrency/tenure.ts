@@ -2,10 +2,11 @@
  * Detects the loss of a held lock or leadership. It is lost when its key is deleted. It also counts as lost when its
  * lease has not been renewed for a whole TTL, because another client may hold it from then on.
  */
+
+import { sleep } from "../../../../base/io/clock.ts";
+import { EventType } from "../../../../base/proto/generated/kv.ts";
+import { KVService, LeaseService } from "../../../../base/proto/generated/rpc.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
-import { sleep } from "../../../../io/clock.ts";
-import { EventType } from "../../../../proto/generated/kv.ts";
-import { KVService, LeaseService } from "../../../../proto/generated/rpc.ts";
 import type { WatchResult } from "../../../print/results.ts";
 import { ClientError } from "../../connection/client-error.ts";
 import type { Connection } from "../../connection/connection.ts";

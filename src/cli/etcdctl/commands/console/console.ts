@@ -1,13 +1,13 @@
 /** `etcdctl console`: serves the web console for a cluster, a snapshot, a data directory or a backup. */
 import { resolve } from "node:path";
-import { openArchive } from "../../../../backup/open-archive.ts";
-import { absoluteArchiveUrl, isArchiveUrl } from "../../../../backup/store/archive-url.ts";
-import type { BackendOptions } from "../../../../console/backend.ts";
-import { startConsole } from "../../../../console/start-console.ts";
-import type { Survey } from "../../../../doctor/survey.ts";
-import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
-import { pinnedSource } from "../../../../inspect/source/pinned-source.ts";
-import { SILENT_LOGGER } from "../../../../io/logger.ts";
+import type { BackendOptions } from "../../../../apps/console/backend.ts";
+import { startConsole } from "../../../../apps/console/start-console.ts";
+import type { Survey } from "../../../../apps/doctor/survey.ts";
+import { ALL_KEYS } from "../../../../apps/inspect/source/key-span.ts";
+import { pinnedSource } from "../../../../apps/inspect/source/pinned-source.ts";
+import { SILENT_LOGGER } from "../../../../base/io/logger.ts";
+import { absoluteArchiveUrl, isArchiveUrl } from "../../../../etcd/member/config/archive-url.ts";
+import { openArchive } from "../../../../recovery/backup/open-archive.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processContext } from "../../../etcdutl/process-context.ts";

@@ -3,10 +3,10 @@
  * metrics.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { listEnds } from "../../../../backup/archive/catalog.ts";
-import { isMissingLocation, openArchive } from "../../../../backup/open-archive.ts";
+import { type ArchiveSurvey, failure } from "../../../../apps/doctor/survey.ts";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
-import { type ArchiveSurvey, failure } from "../../../../doctor/survey.ts";
+import { listEnds } from "../../../../recovery/backup/archive/catalog.ts";
+import { isMissingLocation, openArchive } from "../../../../recovery/backup/open-archive.ts";
 
 /**
  * `newestMs` is the time of this cluster's newest backup, or of any cluster's if `clusterId` is undefined. It is 0 if

@@ -1,13 +1,13 @@
 /** `etcdctl doctor`: examines a cluster and prints a health report. */
 
-import { absoluteArchiveUrl, parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
-import { migrationText } from "../../../../doctor/migration-printer.ts";
-import { assessMigration, overallStatus } from "../../../../doctor/migration-report.ts";
-import { surveySetups } from "../../../../doctor/migration-survey.ts";
-import { reportJson, reportText } from "../../../../doctor/printer.ts";
-import { diagnose } from "../../../../doctor/report.ts";
-import { Surveyor } from "../../../../doctor/surveyor.ts";
-import { withClosing } from "../../../../io/closing.ts";
+import { migrationText } from "../../../../apps/doctor/migration-printer.ts";
+import { assessMigration, overallStatus } from "../../../../apps/doctor/migration-report.ts";
+import { surveySetups } from "../../../../apps/doctor/migration-survey.ts";
+import { reportJson, reportText } from "../../../../apps/doctor/printer.ts";
+import { diagnose } from "../../../../apps/doctor/report.ts";
+import { Surveyor } from "../../../../apps/doctor/surveyor.ts";
+import { withClosing } from "../../../../base/io/closing.ts";
+import { absoluteArchiveUrl, parseArchiveUrl } from "../../../../etcd/member/config/archive-url.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { refusedFlags } from "../../../flags/refused-flags.ts";

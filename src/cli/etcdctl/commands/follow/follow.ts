@@ -3,13 +3,13 @@
  * commands only send the request and print the response.
  */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
+import type { FollowStatus, Promotion } from "../../../../base/proto/follow-methods.ts";
 import { progressText } from "../../../../base/text/human-bytes.ts";
 import { changing, reading } from "../../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../../base/text/shell-quote.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { MaintenanceClient } from "../../../../client/admin/maintenance-client.ts";
 import { EtcdError } from "../../../../client/errors.ts";
-import type { FollowStatus, Promotion } from "../../../../proto/follow-methods.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

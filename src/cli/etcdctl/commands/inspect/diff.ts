@@ -2,9 +2,10 @@
  * `etcdctl diff`: shows the keys that were added, changed and removed between two revisions, or between two data
  * sources such as a snapshot and the cluster.
  */
+
+import { type DiffSide, diffKeys, type KeyDifference } from "../../../../apps/inspect/diff.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { type DiffSide, diffKeys, type KeyDifference } from "../../../../inspect/diff.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { badArgs } from "../../connection/session.ts";

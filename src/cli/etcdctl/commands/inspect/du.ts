@@ -1,7 +1,8 @@
 /** `etcdctl du`: shows key counts and sizes by prefix, or by Kubernetes resource and namespace. */
+
+import type { FileSpace } from "../../../../apps/doctor/file-space.ts";
+import { type SpaceUsage, spaceUsage, type Usage } from "../../../../apps/inspect/space-usage.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
-import type { FileSpace } from "../../../../doctor/file-space.ts";
-import { type SpaceUsage, spaceUsage, type Usage } from "../../../../inspect/space-usage.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { checkBackupFlag, groupOptions, outputFormat, revisionFlag } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";

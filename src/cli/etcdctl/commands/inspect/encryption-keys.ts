@@ -1,12 +1,12 @@
 /** Reads the file that `--encryption-provider-config` names, and makes its keys those of this process. */
 import { readFile } from "node:fs/promises";
+import type { Document } from "../../../../apps/kubernetes/document.ts";
+import { keyringOf } from "../../../../apps/kubernetes/encryption-config.ts";
+import { useKeyring } from "../../../../apps/kubernetes/stored-value.ts";
 import { ToolError } from "../../../../base/errors/tool-error.ts";
+import { readErrorText } from "../../../../base/io/node/file-error.ts";
+import { systemPath } from "../../../../base/io/node/system-path.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { readErrorText } from "../../../../io/node/file-error.ts";
-import { systemPath } from "../../../../io/node/system-path.ts";
-import type { Document } from "../../../../kubernetes/document.ts";
-import { keyringOf } from "../../../../kubernetes/encryption-config.ts";
-import { useKeyring } from "../../../../kubernetes/stored-value.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { readYaml, yamlText } from "../../../config/yaml-document.ts";

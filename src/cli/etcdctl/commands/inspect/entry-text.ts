@@ -1,15 +1,15 @@
 /** Formats a version of a key, or the change between two versions, for commands such as `history` and `diff`. */
 import { isatty } from "node:tty";
 import { isDeepStrictEqual } from "node:util";
+import { isSecret, masked } from "../../../../apps/inspect/masking.ts";
+import type { Entry } from "../../../../apps/inspect/source/source.ts";
+import { displayedValue, isPlainJson, unifiedDiff, valueText } from "../../../../apps/inspect/value-text.ts";
+import type { DecodedValue } from "../../../../apps/kubernetes/decode.ts";
+import type { Document } from "../../../../apps/kubernetes/document.ts";
+import { decodeStored, haveSameContents } from "../../../../apps/kubernetes/stored-value.ts";
 import { equalBytes, utf8Text } from "../../../../base/bytes.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { isSecret, masked } from "../../../../inspect/masking.ts";
-import type { Entry } from "../../../../inspect/source/source.ts";
-import { displayedValue, isPlainJson, unifiedDiff, valueText } from "../../../../inspect/value-text.ts";
-import type { DecodedValue } from "../../../../kubernetes/decode.ts";
-import type { Document } from "../../../../kubernetes/document.ts";
-import { decodeStored, haveSameContents } from "../../../../kubernetes/stored-value.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { StoredJson } from "./report-text.ts";
 

@@ -1,5 +1,5 @@
 /** `etcdctl export`: prints the keys and values of one revision as JSON Lines or YAML. */
-import { exportKeys } from "../../../../inspect/transfer/export.ts";
+import { exportKeys } from "../../../../apps/inspect/transfer/export.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { keepOutputPrivate } from "../../../print/output.ts";
 import { checkBackupFlag, outputFormat, revisionFlag, soleArgument } from "./inspect-arguments.ts";

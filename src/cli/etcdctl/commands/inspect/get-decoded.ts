@@ -3,16 +3,16 @@
  * of the cluster) or both.
  */
 import { isatty } from "node:tty";
+import { queryRange } from "../../../../apps/inspect/range-query.ts";
+import { requestSpan } from "../../../../apps/inspect/source/key-span.ts";
+import type { Entry, Source } from "../../../../apps/inspect/source/source.ts";
+import { displayedValue, isPlainJson } from "../../../../apps/inspect/value-text.ts";
+import { toJson } from "../../../../apps/kubernetes/render.ts";
+import { decodeStored } from "../../../../apps/kubernetes/stored-value.ts";
 import { utf8 } from "../../../../base/bytes.ts";
+import { RangeRequest } from "../../../../base/proto/generated/rpc.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { escapeControls, terminalLines, terminalText } from "../../../../base/text/terminal-text.ts";
-import { queryRange } from "../../../../inspect/range-query.ts";
-import { requestSpan } from "../../../../inspect/source/key-span.ts";
-import type { Entry, Source } from "../../../../inspect/source/source.ts";
-import { displayedValue, isPlainJson } from "../../../../inspect/value-text.ts";
-import { toJson } from "../../../../kubernetes/render.ts";
-import { decodeStored } from "../../../../kubernetes/stored-value.ts";
-import { RangeRequest } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { createPrinter } from "../../../print/create-printer.ts";

@@ -1,9 +1,10 @@
 /** `etcdctl history`: shows the versions and deletions of the selected keys as diffs. */
-import { momentText } from "../../../../backup/moment.ts";
+
+import { type KeyVersion, scopeHistory } from "../../../../apps/inspect/history.ts";
+import { selectionText } from "../../../../apps/inspect/selection/selection.ts";
 import { ToolError } from "../../../../base/errors/tool-error.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { type KeyVersion, scopeHistory } from "../../../../inspect/history.ts";
-import { selectionText } from "../../../../inspect/selection/selection.ts";
+import { momentText } from "../../../../recovery/backup/moment.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";
@@ -63,7 +64,7 @@ async function withTimes(
   versions: readonly KeyVersion[],
 ): Promise<readonly KeyVersion[]> {
   if (url === "") return versions;
-  const { archivedTimes } = await import("../../../../inspect/archive-times.ts");
+  const { archivedTimes } = await import("../../../../apps/inspect/archive-times.ts");
   try {
     const revisions = versions.map(({ entry }) => entry.modRevision);
     const times = await archivedTimes((await inspection.cluster()).client, url, revisions);

@@ -1,12 +1,12 @@
 /** `etcdctl import`: compares a file of keys with the cluster, and writes the differences with --yes. */
 import { createReadStream } from "node:fs";
+import { applyImport, LEASE_POLICIES, planImport } from "../../../../apps/inspect/transfer/import.ts";
+import { ImportFile } from "../../../../apps/inspect/transfer/import-file.ts";
+import { withClosing } from "../../../../base/io/closing.ts";
+import { readErrorText } from "../../../../base/io/node/file-error.ts";
+import { systemPath } from "../../../../base/io/node/system-path.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import { applyImport, LEASE_POLICIES, planImport } from "../../../../inspect/transfer/import.ts";
-import { ImportFile } from "../../../../inspect/transfer/import-file.ts";
-import { withClosing } from "../../../../io/closing.ts";
-import { readErrorText } from "../../../../io/node/file-error.ts";
-import { systemPath } from "../../../../io/node/system-path.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";

@@ -2,10 +2,11 @@
  * Parses and validates the arguments that several inspection commands (`du`, `diff`, `history` and others) share.
  * Errors are thrown as CommandExit.
  */
+
+import { GROUP_BY, type GroupOptions } from "../../../../apps/inspect/grouping.ts";
+import type { ObjectFilter, Selection } from "../../../../apps/inspect/selection/selection.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { trimEnd } from "../../../../base/text/trim-end.ts";
-import { GROUP_BY, type GroupOptions } from "../../../../inspect/grouping.ts";
-import type { ObjectFilter, Selection } from "../../../../inspect/selection/selection.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

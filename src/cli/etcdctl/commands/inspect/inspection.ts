@@ -2,20 +2,21 @@
  * The shared context of the inspection commands (`du`, `diff`, `history` and others). It opens the data sources that
  * the flags name, keeps output and the progress line apart, and converts errors to exit codes.
  */
-import { momentText, parseMoment } from "../../../../backup/moment.ts";
+
+import { type FileSpace, fileSpace } from "../../../../apps/doctor/file-space.ts";
+import { findOwnBackup } from "../../../../apps/doctor/own-backup.ts";
+import { BackedSource } from "../../../../apps/inspect/source/backed-source.ts";
+import { ClusterSource } from "../../../../apps/inspect/source/cluster-source.ts";
+import { historyLimit, OLDER_SOURCE_HINT } from "../../../../apps/inspect/source/history-limit.ts";
+import type { OpenOptions } from "../../../../apps/inspect/source/open-source.ts";
+import { pinnedSource } from "../../../../apps/inspect/source/pinned-source.ts";
+import type { HistoryLimit, Source } from "../../../../apps/inspect/source/source.ts";
+import { SILENT_LOGGER } from "../../../../base/io/logger.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
-import { type FileSpace, fileSpace } from "../../../../doctor/file-space.ts";
-import { findOwnBackup } from "../../../../doctor/own-backup.ts";
-import { BackedSource } from "../../../../inspect/source/backed-source.ts";
-import { ClusterSource } from "../../../../inspect/source/cluster-source.ts";
-import { historyLimit, OLDER_SOURCE_HINT } from "../../../../inspect/source/history-limit.ts";
-import type { OpenOptions } from "../../../../inspect/source/open-source.ts";
-import { pinnedSource } from "../../../../inspect/source/pinned-source.ts";
-import type { HistoryLimit, Source } from "../../../../inspect/source/source.ts";
-import { SILENT_LOGGER } from "../../../../io/logger.ts";
-import type { ToolEnvironment } from "../../../../offline/tool-environment.ts";
+import type { ToolEnvironment } from "../../../../etcd/disk/tool-environment.ts";
+import { momentText, parseMoment } from "../../../../recovery/backup/moment.ts";
 import { historyOf } from "../../../backup/archive-flags.ts";
 import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
@@ -155,7 +156,7 @@ export class Inspection {
       return pinnedSource(backed, await backed.revisionAt(timeMs));
     }
     if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
-    const { openSource } = await import("../../../../inspect/source/open-source.ts");
+    const { openSource } = await import("../../../../apps/inspect/source/open-source.ts");
     const url = flags.text(locationFlag);
     const options = {
       ...choice,
@@ -197,7 +198,7 @@ function quietEnvironment(): ToolEnvironment {
 
 async function salvageOptions(flags: Invocation["flags"], locationFlag: string): Promise<OpenOptions["salvage"]> {
   if (!wantsSalvage(flags)) return undefined;
-  const { entryCheck } = await import("../../../../server/member/entry-check.ts");
+  const { entryCheck } = await import("../../../../etcd/member/entry-check.ts");
   const path = flags.text("salvage-report");
   // With --salvage, each damaged source writes a report of what was lost. `diff` can open two sources, so the second
   // one gets a separate report file.

@@ -1,8 +1,9 @@
 /** Detects that the user gave a prefix to a command that takes a single key. */
+
+import { prefixSpan } from "../../../../apps/inspect/source/key-span.ts";
+import { undefinedOnError } from "../../../../apps/inspect/source/scan.ts";
+import type { Source } from "../../../../apps/inspect/source/source.ts";
 import { keyAfter } from "../../../../base/bytes.ts";
-import { prefixSpan } from "../../../../inspect/source/key-span.ts";
-import { undefinedOnError } from "../../../../inspect/source/scan.ts";
-import type { Source } from "../../../../inspect/source/source.ts";
 
 export const ADD_PREFIX_HINT = "other keys start with this one: add --prefix to select them.";
 

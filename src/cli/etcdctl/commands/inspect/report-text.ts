@@ -1,7 +1,8 @@
 /** Formats columns and JSON lines, with control characters escaped so that they are safe on a terminal. */
-import { momentText } from "../../../../backup/moment.ts";
+
 import { alignedColumns } from "../../../../base/text/aligned-columns.ts";
 import { escapeControls, terminalText } from "../../../../base/text/terminal-text.ts";
+import { momentText } from "../../../../recovery/backup/moment.ts";
 import { renderTable } from "../../../print/table.ts";
 
 /** Formats rows of right-aligned numbers that end with a name of any length. The first row is the header. */

@@ -1,9 +1,9 @@
 /** `etcdctl revert`: sets keys back to their values at an earlier revision or time. */
-import { applyRevert } from "../../../../inspect/revert/apply.ts";
-import { planRevert, type RevertPlan } from "../../../../inspect/revert/plan.ts";
-import { CREATED_SINCE } from "../../../../inspect/revert/rules.ts";
-import { type Selection, selectionText } from "../../../../inspect/selection/selection.ts";
-import type { Source } from "../../../../inspect/source/source.ts";
+import { applyRevert } from "../../../../apps/inspect/revert/apply.ts";
+import { planRevert, type RevertPlan } from "../../../../apps/inspect/revert/plan.ts";
+import { CREATED_SINCE } from "../../../../apps/inspect/revert/rules.ts";
+import { type Selection, selectionText } from "../../../../apps/inspect/selection/selection.ts";
+import type { Source } from "../../../../apps/inspect/source/source.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";

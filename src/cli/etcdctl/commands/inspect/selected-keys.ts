@@ -1,9 +1,10 @@
 /** Resolves the selection of `revert`, `history` and `diff`, and reports one that is empty or cannot be decided. */
+
+import { listedNames } from "../../../../apps/inspect/selection/listed-names.ts";
+import { resolveSelection, type State, scanScope } from "../../../../apps/inspect/selection/resolve.ts";
+import { readablePart, type Scope, type Undecided } from "../../../../apps/inspect/selection/scope.ts";
+import { type Selection, selectionText } from "../../../../apps/inspect/selection/selection.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
-import { listedNames } from "../../../../inspect/selection/listed-names.ts";
-import { resolveSelection, type State, scanScope } from "../../../../inspect/selection/resolve.ts";
-import { readablePart, type Scope, type Undecided } from "../../../../inspect/selection/scope.ts";
-import { type Selection, selectionText } from "../../../../inspect/selection/selection.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { rootsFlag } from "./inspect-arguments.ts";

@@ -1,10 +1,10 @@
 /** `etcdctl top`: shows live write rates by prefix, and the most written keys. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isatty } from "node:tty";
+import { type Activity, ActivityMeter, followChanges, type Rate } from "../../../../apps/inspect/activity.ts";
+import { groupingOf } from "../../../../apps/inspect/grouping.ts";
+import { prefixSpan } from "../../../../apps/inspect/source/key-span.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
-import { type Activity, ActivityMeter, followChanges, type Rate } from "../../../../inspect/activity.ts";
-import { groupingOf } from "../../../../inspect/grouping.ts";
-import { prefixSpan } from "../../../../inspect/source/key-span.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs, clock } from "../../connection/session.ts";

@@ -1,9 +1,10 @@
 /** Gives each reading of an ambiguous undelete the command that chooses it. */
+
+import type { LeftOut } from "../../../../apps/inspect/undelete/left-out.ts";
+import type { Reading } from "../../../../apps/inspect/undelete/readings.ts";
 import { changing } from "../../../../base/text/printed-command.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { shellCommand } from "../../../../base/text/shell-quote.ts";
-import type { LeftOut } from "../../../../inspect/undelete/left-out.ts";
-import type { Reading } from "../../../../inspect/undelete/readings.ts";
 import { repeatedCommand } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 

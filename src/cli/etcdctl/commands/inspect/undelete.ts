@@ -1,18 +1,19 @@
 /** `etcdctl undelete`: undoes the deletion that the selected keys or Kubernetes objects were part of. */
+
+import { type Selection, selectionText } from "../../../../apps/inspect/selection/selection.ts";
+import { ALL_KEYS } from "../../../../apps/inspect/source/key-span.ts";
+import type { Source } from "../../../../apps/inspect/source/source.ts";
+import { applyUndelete } from "../../../../apps/inspect/undelete/apply.ts";
+import { manifestsOf } from "../../../../apps/inspect/undelete/manifests.ts";
+import { planUndelete, type UndeletePlan } from "../../../../apps/inspect/undelete/plan.ts";
+import { readingText } from "../../../../apps/inspect/undelete/readings.ts";
+import type { Verdict } from "../../../../apps/inspect/undelete/rules.ts";
+import { listedItems } from "../../../../apps/inspect/undelete/skipped.ts";
+import { parseObjectKey } from "../../../../apps/kubernetes/object-key.ts";
+import { toYaml } from "../../../../apps/kubernetes/render.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
-import { type Selection, selectionText } from "../../../../inspect/selection/selection.ts";
-import { ALL_KEYS } from "../../../../inspect/source/key-span.ts";
-import type { Source } from "../../../../inspect/source/source.ts";
-import { applyUndelete } from "../../../../inspect/undelete/apply.ts";
-import { manifestsOf } from "../../../../inspect/undelete/manifests.ts";
-import { planUndelete, type UndeletePlan } from "../../../../inspect/undelete/plan.ts";
-import { readingText } from "../../../../inspect/undelete/readings.ts";
-import type { Verdict } from "../../../../inspect/undelete/rules.ts";
-import { listedItems } from "../../../../inspect/undelete/skipped.ts";
-import { parseObjectKey } from "../../../../kubernetes/object-key.ts";
-import { toYaml } from "../../../../kubernetes/render.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

@@ -1,6 +1,6 @@
 /** `etcdctl watch --decode`: the ordinary watch with a printer that decodes values. */
-import { displayedValue } from "../../../../inspect/value-text.ts";
-import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
+import { displayedValue } from "../../../../apps/inspect/value-text.ts";
+import { type Event, EventType, type KeyValue } from "../../../../base/proto/generated/kv.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { writeOut } from "../../../print/output.ts";

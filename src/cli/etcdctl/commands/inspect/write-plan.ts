@@ -1,8 +1,9 @@
 /** Prints the plans and results of `revert` and `import`. A plan lists the writes that the command would make. */
+
+import type { WriteResult } from "../../../../apps/inspect/guarded-writes.ts";
+import type { RevertItem } from "../../../../apps/inspect/revert/rules.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
-import type { WriteResult } from "../../../../inspect/guarded-writes.ts";
-import type { RevertItem } from "../../../../inspect/revert/rules.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { changeText, shownJson } from "./entry-text.ts";
 import type { Inspection } from "./inspection.ts";

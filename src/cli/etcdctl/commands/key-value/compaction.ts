@@ -1,5 +1,5 @@
 /** `etcdctl compaction`. */
-import { KVService } from "../../../../proto/generated/rpc.ts";
+import { KVService } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

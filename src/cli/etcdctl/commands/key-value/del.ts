@@ -3,8 +3,8 @@
  * cancel.
  */
 import { goQuote } from "../../../../base/go/go-quote.ts";
-import { sleep } from "../../../../io/clock.ts";
-import { KVDeleteRangeMethod } from "../../../../proto/generated/rpc.ts";
+import { sleep } from "../../../../base/io/clock.ts";
+import { KVDeleteRangeMethod } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { writeError } from "../../../print/output.ts";
 import { deleteRequest } from "../../arguments/operations.ts";

@@ -1,14 +1,14 @@
 /** `etcdctl get`. Source of behaviour: etcdctl/ctlv3/command/get_command.go. */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
-import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
 import {
   KVRangeMethod,
   KVRangeStreamMethod,
   RangeRequest,
   RangeResponse,
   RangeStreamResponse,
-} from "../../../../proto/generated/rpc.ts";
-import type { Init } from "../../../../proto/message-codec.ts";
+} from "../../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../../base/proto/message-codec.ts";
+import { GrpcError } from "../../../../wire/client/grpc-error.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { writeError } from "../../../print/output.ts";

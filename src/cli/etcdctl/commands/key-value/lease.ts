@@ -3,9 +3,9 @@
  */
 
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
-import { sleep } from "../../../../io/clock.ts";
-import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../../proto/generated/rpc.ts";
+import { sleep } from "../../../../base/io/clock.ts";
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../../base/proto/generated/rpc.ts";
+import { GrpcError } from "../../../../wire/client/grpc-error.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { BackgroundOutput } from "../../../print/background-output.ts";

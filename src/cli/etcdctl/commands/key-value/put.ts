@@ -1,5 +1,5 @@
 /** `etcdctl put`. */
-import { KVPutMethod } from "../../../../proto/generated/rpc.ts";
+import { KVPutMethod } from "../../../../base/proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { putRequest } from "../../arguments/operations.ts";
 import { withSession } from "../../connection/session.ts";

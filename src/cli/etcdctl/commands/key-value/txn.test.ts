@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Compare, CompareResult, CompareTarget } from "../../../../proto/generated/rpc.ts";
+import { Compare, CompareResult, CompareTarget } from "../../../../base/proto/generated/rpc.ts";
 import { parseCompare } from "./txn.ts";
 
 describe("parseCompare()", () => {

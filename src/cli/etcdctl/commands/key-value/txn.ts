@@ -7,15 +7,15 @@
 import { isatty } from "node:tty";
 import { EMPTY_BYTES } from "../../../../base/bytes.ts";
 import { goQuote } from "../../../../base/go/go-quote.ts";
-import { rawBytes } from "../../../../base/text/raw-text.ts";
 import {
   type Compare,
   CompareResult,
   CompareTarget,
   KVService,
   type RequestOp,
-} from "../../../../proto/generated/rpc.ts";
-import type { Init } from "../../../../proto/message-codec.ts";
+} from "../../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../../base/proto/message-codec.ts";
+import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { Command, type CommandSpec, type Invocation, type ProgramSpec } from "../../../cobra/command.ts";
 import { CommandExit, checkArgumentCount, ExitCode } from "../../../cobra/program.ts";
 import { usageText } from "../../../cobra/usage-text.ts";

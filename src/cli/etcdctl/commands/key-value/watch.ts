@@ -4,10 +4,10 @@
  */
 
 import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
+import { EventType } from "../../../../base/proto/generated/kv.ts";
+import type { WatchCreateRequest } from "../../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../../base/proto/message-codec.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
-import { EventType } from "../../../../proto/generated/kv.ts";
-import type { WatchCreateRequest } from "../../../../proto/generated/rpc.ts";
-import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";

@@ -4,7 +4,7 @@
  */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import { type DialTls, useSecondOpinionForRequest } from "../../../../net/transport/socket/second-opinion.ts";
+import { type DialTls, useSecondOpinionForRequest } from "../../../../wire/socket/second-opinion.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

@@ -2,11 +2,11 @@
 
 import { utf8 } from "../../../../base/bytes.ts";
 import { goQuote } from "../../../../base/go/go-quote.ts";
+import { NodeRandom } from "../../../../base/io/node/random.ts";
+import { READ_ONLY_PREFIX } from "../../../../base/proto/follow-methods.ts";
+import { KVService, MaintenanceService } from "../../../../base/proto/generated/rpc.ts";
 import { changing } from "../../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../../base/text/shell-quote.ts";
-import { NodeRandom } from "../../../../io/node/random.ts";
-import { READ_ONLY_PREFIX } from "../../../../proto/follow-methods.ts";
-import { KVService, MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
 import { prefixRange } from "../../arguments/operations.ts";

@@ -2,7 +2,7 @@
  * `etcdctl check perf`: tests whether the cluster sustains a given write rate for a minute.
  * Source of behaviour: etcdctl/ctlv3/command/check.go.
  */
-import { sleep } from "../../../../io/clock.ts";
+import { sleep } from "../../../../base/io/clock.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";

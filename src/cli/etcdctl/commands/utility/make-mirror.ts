@@ -6,12 +6,12 @@
 
 import { compareBytes, concatBytes, keyAfter } from "../../../../base/bytes.ts";
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
+import { type Event, EventType, type KeyValue } from "../../../../base/proto/generated/kv.ts";
+import { KVService, type RangeRequest, type RequestOp } from "../../../../base/proto/generated/rpc.ts";
+import type { Init } from "../../../../base/proto/message-codec.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { bareEndpoint } from "../../../../base/text/url-list.ts";
-import { type Event, EventType, type KeyValue } from "../../../../proto/generated/kv.ts";
-import { KVService, type RangeRequest, type RequestOp } from "../../../../proto/generated/rpc.ts";
-import type { Init } from "../../../../proto/message-codec.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { BackgroundOutput } from "../../../print/background-output.ts";

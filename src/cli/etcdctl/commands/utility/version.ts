@@ -1,6 +1,6 @@
 /** `etcdctl version`. */
 import { RELEASE_LINE } from "../../../../base/release.ts";
-import { SERVER_VERSION_TEXT } from "../../../../core/version/server-version.ts";
+import { SERVER_VERSION_TEXT } from "../../../../etcd/state/version/server-version.ts";
 import { writeOut } from "../../../print/output.ts";
 
 /** Prints the etcdctl version, the API version and the etcd-ts release. */

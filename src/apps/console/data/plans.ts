@@ -1,0 +1,236 @@
+/**
+ * Plans of undeletes, reverts, imports and copies. A plan lists the writes that the operation would make. The server
+ * keeps each plan under an ID, so that the console's page can only apply the plan that it displayed.
+ */
+
+import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { concatBytes, equalBytes } from "../../../base/bytes.ts";
+import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
+import type { EtcdClient } from "../../../client/etcd-client.ts";
+import { applyCopy, planCopy } from "../../inspect/copy.ts";
+import { applyRevert } from "../../inspect/revert/apply.ts";
+import { planRevert, type RevertPlan } from "../../inspect/revert/plan.ts";
+import { historyLimit } from "../../inspect/source/history-limit.ts";
+import { ALL_KEYS, keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
+import type { ScanOptions } from "../../inspect/source/scan.ts";
+import type { Entry, Source } from "../../inspect/source/source.ts";
+import { applyImport, type ImportItem, planImport } from "../../inspect/transfer/import.ts";
+import { ImportFile } from "../../inspect/transfer/import-file.ts";
+import { applyUndelete } from "../../inspect/undelete/apply.ts";
+import { planUndelete, type UndeletePlan } from "../../inspect/undelete/plan.ts";
+import { encryptionOf } from "../../kubernetes/encryption.ts";
+import type { Backend } from "../backend.ts";
+import { oneOf } from "../http/params.ts";
+import { Refusal } from "../problem.ts";
+import type { ParamsOf, PlanAction, Preview, ResultOf, UndeletePreview, ValueDiff } from "../protocol.ts";
+import { digestOf, plannerSelection, previewOf } from "./undelete.ts";
+import { holdsSecret, valueDiff } from "./values.ts";
+
+const KEPT_MAX = 4;
+
+/** Keeps the most recent uploads or plans between the requests of a dialog. */
+class RecentStore<T> {
+  readonly #noun: string;
+  readonly #values = new Map<string, T>();
+
+  constructor(noun: string) {
+    this.#noun = noun;
+  }
+
+  /** Stores a value, evicts the oldest beyond the limit, and returns the new ID. */
+  add(value: T): string {
+    const id = randomUUID();
+    for (const old of [...this.#values.set(id, value).keys()].slice(0, -KEPT_MAX)) this.#values.delete(old);
+    return id;
+  }
+
+  get(id: string): T {
+    const value = this.#values.get(id);
+    if (value === undefined)
+      throw new Refusal("conflict", `the console no longer holds this ${this.#noun}; start again`);
+    return value;
+  }
+}
+
+interface Item {
+  readonly before: Entry | undefined;
+  /** The value to write, under the key that it comes from. That key decides too whether it is masked. */
+  readonly after: Entry | undefined;
+  readonly action: PlanAction;
+  readonly reason?: string | undefined;
+  readonly key: Uint8Array;
+}
+
+/** Applies a plan. It takes no abort signal, because closing the browser tab must not leave a plan half written. */
+type Apply = (client: EtcdClient) => Promise<ResultOf<"applyPlan">>;
+
+/**
+ * The maximum number of a plan's keys that are listed per action (such as add, delete or refuse). The limit is per
+ * action so that routine items never hide a refusal or a deletion.
+ */
+const LISTED_MAX = 1000;
+
+class PlanItems {
+  readonly counts: Preview["counts"] = { refuse: 0, delete: 0, change: 0, add: 0, skip: 0 };
+  readonly listed: Item[] = [];
+  /** The number of secrets whose new key would not be recognised as a secret's. */
+  unmasked = 0;
+
+  constructor(items: readonly Item[] = []) {
+    for (const item of items) this.add(item);
+  }
+
+  add(item: Item): void {
+    if (this.counts[item.action]++ < LISTED_MAX) this.listed.push(item);
+    const { key, action, after } = item;
+    if (after === undefined || equalBytes(key, after.key) || (action !== "add" && action !== "change")) return;
+    if (holdsSecret(after) && !holdsSecret({ key, value: after.value })) this.unmasked++;
+  }
+}
+
+export class Plans {
+  readonly #uploads = new RecentStore<readonly Uint8Array[]>("file");
+  readonly #plans = new RecentStore<{ listed: readonly Item[]; apply: Apply }>("plan");
+  readonly #backend: Backend;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  undelete(params: ParamsOf<"undeletePlan">, options: ScanOptions): Promise<UndeletePreview> {
+    const request = { selection: plannerSelection(params), isRestarted: params.isRestarted };
+    const plan = async (source: Source, more: ScanOptions = {}): Promise<UndeletePlan> => {
+      // A moment of the backup is the state to restore from, as with --at.
+      const revision =
+        options.revision ?? (params.timeMs === undefined ? undefined : (await source.view(ALL_KEYS)).revision);
+      return await planUndelete({ ...more, ...request, revision, source, cluster: this.#backend.cluster() });
+    };
+    return this.#backend.backed(params, async (source) => {
+      const shown = await plan(source, options);
+      const digest = digestOf(shown);
+      const apply: Apply = async (client) => {
+        // Plan again before writing, because the checks depend on the live keys.
+        const fresh = await this.#backend.backed(params, plan);
+        if (digestOf(fresh) !== digest) throw outdated();
+        const { restored } = await applyUndelete(client, fresh);
+        return { written: restored + fresh.volumes.filter(({ value }) => value !== undefined).length };
+      };
+      const isUnknown = shown.outcome === "nothing" && shown.existing === 0 && options.revision === undefined;
+      const limit =
+        shown.outcome === "compacted"
+          ? await historyLimit(source)
+          : isUnknown
+            ? await source.otherHistories?.()
+            : undefined;
+      const warnings = [...source.warnings, ...shown.warnings];
+      return { ...previewOf(shown), warnings, limit, id: this.#plans.add({ listed: [], apply }) };
+    });
+  }
+
+  async revert(params: ParamsOf<"revertPlan">, options: ScanOptions): Promise<Preview> {
+    const { key, prefix = "", deletesNew } = params;
+    const span = key === undefined ? prefixSpan(prefix) : keySpan(rawBytes(key));
+    const plan = (more: ScanOptions & { unchangedSince?: number }): Promise<RevertPlan> =>
+      this.#backend.at(params, (source) =>
+        planRevert({ ...more, source, cluster: this.#backend.cluster(), span, deletesNew }),
+      );
+    const { items, revision, clusterRevision, unchanged, warnings } = await plan(options);
+    const shown = new PlanItems(items);
+    return this.#keep(shown, { unchanged, warnings }, async (client) => {
+      // Plan again before writing, because the checks on Kubernetes objects depend on other keys, which may have
+      // changed.
+      const fresh = await plan({ revision, unchangedSince: clusterRevision });
+      if (!isDeepStrictEqual(new PlanItems(fresh.items).counts, shown.counts)) throw outdated();
+      return await applyRevert(client, fresh);
+    });
+  }
+
+  async import(params: ParamsOf<"importPlan">, options: ScanOptions): Promise<Preview> {
+    const { id, from, to, detachesLeases } = params;
+    const chunks = this.#uploads.get(id);
+    const leases = detachesLeases ? "detach" : "skip";
+    const prefixes = {
+      fromPrefix: from === undefined ? from : rawBytes(from),
+      toPrefix: to === undefined ? to : rawBytes(to),
+    };
+    const shown = new PlanItems();
+    const { clusterRevision, counts, warnings } = await withFile(chunks, prefixes, (file) => {
+      const { fromPrefix = file.prefix, toPrefix } = prefixes;
+      const keyInFile = (key: Uint8Array): Uint8Array =>
+        toPrefix === undefined ? key : concatBytes([fromPrefix!, key.subarray(toPrefix.length)]);
+      // An encrypted value opens only under its new key.
+      const visit = (item: ImportItem): void =>
+        shown.add(
+          encryptionOf(item.after.value) ? item : { ...item, after: { ...item.after, key: keyInFile(item.key) } },
+        );
+      return planImport(this.#backend.cluster().client, file, { ...options, leases, visit });
+    });
+    return this.#keep(shown, { unchanged: counts.unchanged, warnings }, (client) =>
+      withFile(chunks, prefixes, async (file) => {
+        const fresh = await planImport(client, file, { leases, unchangedSince: clusterRevision });
+        if (!isDeepStrictEqual(fresh.counts, counts)) throw outdated();
+        return await applyImport(client, fresh);
+      }),
+    );
+  }
+
+  /** Validates an uploaded file completely, and keeps it for a later import plan. */
+  upload(chunks: readonly Uint8Array[]): Promise<ResultOf<"upload">> {
+    return withFile(chunks, {}, async ({ count, prefix }) => ({
+      id: this.#uploads.add(chunks),
+      count,
+      prefix: prefix && rawText(prefix),
+    }));
+  }
+
+  async copy({ key, prefix = "", to, action }: ParamsOf<"copyPlan">, options: ScanOptions): Promise<Preview> {
+    const isRename = oneOf(["copy", "rename"], action) === "rename";
+    const names = { from: rawBytes(key ?? prefix), to: rawBytes(to), isPrefix: key === undefined };
+    const plan = await planCopy(this.#backend.cluster(), { ...names, isRename }, options);
+    return this.#keep(new PlanItems(plan.items), { unchanged: 0, warnings: plan.warnings }, (client) =>
+      applyCopy(client, plan),
+    );
+  }
+
+  diff(params: ParamsOf<"planDiff">): ValueDiff {
+    const item = this.#plans.get(params.id).listed.find(({ key }) => rawText(key) === params.key);
+    if (item === undefined) throw new Refusal("invalid", "the plan does not list this key");
+    return valueDiff(item, params);
+  }
+
+  apply(client: EtcdClient, id: string): ReturnType<Apply> {
+    return this.#plans.get(id).apply(client);
+  }
+
+  #keep(
+    { counts, listed, unmasked }: PlanItems,
+    summary: Pick<Preview, "unchanged" | "warnings">,
+    apply: Apply,
+  ): Preview {
+    const items = Object.keys(counts)
+      .flatMap((wanted) => listed.filter(({ action }) => action === wanted))
+      .map(({ key, action, reason }) => ({ key: rawText(key), action, reason }));
+    const total = Object.values(counts).reduce((sum, count) => sum + count);
+    const warnings = [...summary.warnings];
+    if (unmasked > 0) warnings.push(`${unmasked} secret value(s) will no longer be masked under their new names`);
+    return { ...summary, warnings, id: this.#plans.add({ listed, apply }), counts, items, total };
+  }
+}
+
+/**
+ * The error for a plan whose counts per action differ when it is made again just before writing. Other changes are
+ * detected by the keys' revisions, but a key that was deleted in the meantime has no revision to compare.
+ */
+function outdated(): Refusal {
+  return new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");
+}
+
+async function withFile<T>(
+  chunks: readonly Uint8Array[],
+  options: Parameters<typeof ImportFile.read>[1],
+  use: (file: ImportFile) => Promise<T>,
+): Promise<T> {
+  const file = await ImportFile.read(chunks, options);
+  return await use(file).finally(() => file.close());
+}

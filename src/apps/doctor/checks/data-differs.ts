@@ -1,0 +1,41 @@
+/** The finding for a member that has found at its start that its data is not that of other voters. */
+import { NO_MAJORITY_TEXT } from "../../../base/errors/damage-refusal.ts";
+import { reading } from "../../../base/text/printed-command.ts";
+import { damageOf, nameOf, namesOf, replaceStep, restoreFlags } from "../cluster-facts.ts";
+import type { Finding, Step } from "../finding.ts";
+import { isResponding, type RespondingMember, type Survey } from "../survey.ts";
+
+export function dataDiffers(survey: Survey, member: RespondingMember): Finding {
+  const evidence = damageOf(member);
+  const isOutvoted = !evidence.some((text) => text.includes(NO_MAJORITY_TEXT));
+  return {
+    code: "data-differs",
+    severity: "critical",
+    memberId: member.id,
+    summary: `member ${nameOf(member)} serves no data, because it differs from other voters`,
+    evidence: [...evidence, `its revision is ${member.state.revision}`],
+    remedy: isOutvoted
+      ? [
+          { text: "By default it sets its database aside and copies the majority's. Its log says what holds that up." },
+          replaceStep(survey, member, "If it cannot, stop it, keep its data directory, and"),
+        ]
+      : disputeSteps(survey, member),
+  };
+}
+
+function disputeSteps(survey: Survey, member: RespondingMember): Step[] {
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  const silent = voters.filter((other) => !isResponding(other));
+  const serving = voters.filter((other) => isResponding(other) && damageOf(other).length === 0);
+  if (serving.length > voters.length / 2)
+    return [
+      replaceStep(survey, member, `To keep what ${namesOf(serving)} serve, stop it, keep its data directory, and`),
+    ];
+  return [
+    ...(silent.length === 0 ? [] : [{ text: `Start ${namesOf(silent)}: a majority that agrees repairs the others.` }]),
+    {
+      text: `If no majority agrees, stop all members, and choose the one whose data to keep. To keep that of ${nameOf(member)}, print a plan on its machine:`,
+      command: reading`etcdutl recover DATA_DIR ${restoreFlags(member)}`,
+    },
+  ];
+}

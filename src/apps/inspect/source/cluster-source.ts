@@ -1,0 +1,207 @@
+/**
+ * A source (source.ts) that reads a live cluster. It uses only the standard etcd API, with the permissions of the
+ * client's user.
+ */
+import { X509Certificate } from "node:crypto";
+import { equalBytes, keyAfter } from "../../../base/bytes.ts";
+import { ToolError } from "../../../base/errors/tool-error.ts";
+import { parseVersion } from "../../../base/text/semver.ts";
+import { EtcdError } from "../../../client/errors.ts";
+import type { EtcdClient, EtcdClientOptions } from "../../../client/etcd-client.ts";
+import type { KeySelector } from "../../../client/kv/key-range.ts";
+import type { KeyValue } from "../../../client/kv/key-value.ts";
+import { ALL_KEYS, coveredParts, type KeySpan, keySpan, requestSpan } from "./key-span.ts";
+import { undefinedOnError } from "./scan.ts";
+import type {
+  AccessInfo,
+  Cancellable,
+  EntriesOptions,
+  Entry,
+  KeySize,
+  LeaseInfo,
+  ReadOptions,
+  Retention,
+  Source,
+  SourceView,
+} from "./source.ts";
+
+/**
+ * The client's own options can be passed here. `auth` or the TLS certificate identifies the user, whose roles determine
+ * which keys are readable.
+ */
+export interface ClusterSourceOptions extends Pick<EtcdClientOptions, "auth" | "tls"> {
+  /** Uses serializable reads, which one member serves from its local data, even without a quorum. */
+  readonly serializable?: boolean | undefined;
+}
+
+/**
+ * Keys per page. Without RangeStream (before etcd 3.7), etcd counts the rest of the range for every page, so pages are
+ * large to keep their number low.
+ */
+const PAGE_KEYS = 1000;
+const KEYS_ONLY_PAGE_KEYS = 10_000;
+
+export class ClusterSource implements Source {
+  readonly kind = "cluster";
+  readonly warnings: readonly string[] = [];
+  readonly client: EtcdClient;
+  readonly #options: ClusterSourceOptions;
+  #reportsProgressEarly: boolean | undefined = undefined;
+
+  /** The caller owns the client and must close it. */
+  constructor(client: EtcdClient, options: ClusterSourceOptions = {}) {
+    this.client = client;
+    this.#options = options;
+  }
+
+  async view(span: KeySpan, { signal }: Cancellable = {}): Promise<SourceView> {
+    const probe = { ...this.#read({ signal }), limit: 1, keysOnly: true };
+    const revisionOf = async (part: KeySpan): Promise<number> =>
+      (await this.client.range(selectorOf(part), probe)).header.revision;
+    try {
+      return { revision: await revisionOf(span), spans: [span], isPartial: false };
+    } catch (error) {
+      if (!(error instanceof EtcdError) || error.kind !== "PermissionDenied") throw error;
+      const spans = coveredParts(span, await this.#readableSpans({ signal }));
+      if (spans.length === 0) throw error;
+      return { revision: await revisionOf(spans[0]!), spans, isPartial: true };
+    }
+  }
+
+  async *entries(span: KeySpan, options: EntriesOptions = {}): AsyncIterable<Entry> {
+    for await (const kv of this.#keyValues(span, options)) yield entryOf(kv);
+  }
+
+  count(span: KeySpan, options: ReadOptions = {}): Promise<number> {
+    return this.client.count(selectorOf(span), this.#read(options));
+  }
+
+  async *sizes(span: KeySpan, options: ReadOptions = {}): AsyncIterable<KeySize> {
+    for await (const { keyBytes, valueBytes } of this.#keyValues(span, options))
+      yield { key: keyBytes, bytes: keyBytes.length + valueBytes.length, historyBytes: 0 };
+  }
+
+  async changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention> {
+    // Validate the revision with a read first. A read rejects a future revision, whereas a watch would wait for it.
+    const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
+    const { revision = header.revision, signal } = options;
+    if (this.#reportsProgressEarly === undefined) {
+      // A release that denies this call to a user is a recent one.
+      const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
+      this.#reportsProgressEarly = status !== undefined && reportsProgressEarly(status.version);
+    }
+    if (this.#reportsProgressEarly) return await this.#changesAmongAll(span, { revision, signal }, visit);
+    const compactRevision = await this.client.replay(selectorOf(span), {
+      revision,
+      signal,
+      visit: ({ kv }) => visit(entryOf(kv)),
+    });
+    return { compactRevision };
+  }
+
+  leaseIds(options: Cancellable = {}): Promise<readonly bigint[]> {
+    return this.client.leases.list(options);
+  }
+
+  async lease(id: bigint, { signal }: Cancellable = {}): Promise<LeaseInfo | undefined> {
+    const lease = await this.client.leases.timeToLive(id, { signal, keys: true });
+    return lease.ttlSeconds < 0 ? undefined : lease;
+  }
+
+  async access(options: Cancellable = {}): Promise<AccessInfo> {
+    const { auth } = this.client;
+    const [status, users, roles] = await Promise.all([auth.status(options), auth.users(options), auth.roles(options)]);
+    // A user or role that is deleted between the list and its own read is left out.
+    const readUser = async (name: string) => {
+      const granted = await undefinedOnError("UserNotFound", auth.rolesOfUser(name, options));
+      return granted === undefined ? [] : [{ name, roles: granted }];
+    };
+    const readRole = async (name: string) => {
+      const permissions = await undefinedOnError("RoleNotFound", auth.permissionsOfRole(name, options));
+      return permissions === undefined ? [] : [{ name, permissions }];
+    };
+    return {
+      isEnabled: status.enabled,
+      users: (await Promise.all(users.map(readUser))).flat(),
+      roles: (await Promise.all(roles.map(readRole))).flat(),
+    };
+  }
+
+  async close(): Promise<void> {}
+
+  /** Each revision after the first changes some key, so a watch of all keys needs no progress response to end. */
+  async #changesAmongAll(
+    span: KeySpan,
+    { revision, signal }: Cancellable & { readonly revision: number },
+    visit: (change: Entry) => void,
+  ): Promise<Retention> {
+    if (revision <= 1) return { compactRevision: 0 };
+    if ((await this.view(ALL_KEYS, { signal })).isPartial)
+      throw new ToolError(
+        "before etcd 3.4.31 and 3.5.13, only a user who may read all keys gets a complete history",
+      ).withHint("use such a user, or give a snapshot with --from.");
+    // These releases drop a deletion at the compaction's revision, so its event might never come.
+    const before = this.client.range(selectorOf(span), { ...this.#read({ revision: revision - 1, signal }), limit: 1 });
+    if ((await undefinedOnError("Compacted", before)) === undefined) {
+      for await (const entry of this.entries(span, { revision, signal }))
+        if (entry.modRevision === revision) visit(entry);
+      return { compactRevision: revision };
+    }
+    const compactRevision = await this.client.replay(selectorOf(ALL_KEYS), {
+      revision,
+      endsAtEvent: true,
+      signal,
+      visit: ({ kv }) => {
+        if (coveredParts(keySpan(kv.keyBytes), [span]).length > 0) visit(entryOf(kv));
+      },
+    });
+    return { compactRevision };
+  }
+
+  #read({ revision, signal }: ReadOptions): ReadOptions & Pick<ClusterSourceOptions, "serializable"> {
+    return { revision, signal, serializable: this.#options.serializable };
+  }
+
+  #keyValues(span: KeySpan, options: EntriesOptions): AsyncIterable<KeyValue> {
+    const { limit = 0, keysOnly } = options;
+    const pageSize = keysOnly ? KEYS_ONLY_PAGE_KEYS : PAGE_KEYS;
+    const by = limit > 0 && limit <= pageSize ? "page" : "auto";
+    return this.client.entries(selectorOf(span), { ...this.#read(options), limit, keysOnly, pageSize, by });
+  }
+
+  /** Returns the key ranges that the user may read. etcd allows every user to read their own roles. */
+  async #readableSpans(options: Cancellable): Promise<KeySpan[]> {
+    const { auth } = this.client;
+    const user = userOf(this.#options);
+    const roles = user === undefined ? [] : await undefinedOnError("UserNotFound", auth.rolesOfUser(user, options));
+    const permissions = await Promise.all((roles ?? []).map((role) => auth.permissionsOfRole(role, options)));
+    return permissions
+      .flat()
+      .filter(({ access }) => access !== "write")
+      .map(({ keyBytes, rangeEndBytes }) => requestSpan({ key: keyBytes, rangeEnd: rangeEndBytes }));
+  }
+}
+
+/** These releases of etcd may answer a progress request before the watch has caught up. */
+function reportsProgressEarly(release: string): boolean {
+  const { major, minor, patch } = parseVersion(release) ?? { major: 0, minor: 0, patch: 0 };
+  return major === 3 && (minor < 4 || (minor === 4 && patch < 31) || (minor === 5 && patch < 13));
+}
+
+export function entryOf(kv: KeyValue): Entry {
+  const { keyBytes: key, valueBytes: value, createRevision, modRevision, version, lease } = kv;
+  return { key, value, createRevision, modRevision, version, lease };
+}
+
+/**
+ * Converts a span to a client selector. A single key is read without a range end, which is cheaper and needs no stream.
+ */
+function selectorOf(span: KeySpan): KeySelector {
+  return span.to !== undefined && equalBytes(span.to, keyAfter(span.from)) ? span.from : span;
+}
+
+export function userOf({ auth, tls }: ClusterSourceOptions): string | undefined {
+  if (auth !== undefined) return auth.username;
+  const [certificate] = [tls?.cert].flat();
+  return certificate === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(certificate).subject)?.[1];
+}

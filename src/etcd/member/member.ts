@@ -1,0 +1,417 @@
+/**
+ * One running member (etcd server/etcdserver/server.go). It consists of the replicated state, Raft with its log, the
+ * apply loop and the background jobs. `running-member.ts` adds the gRPC services, and `etcd-server.ts` the listeners.
+ *
+ * The logic is in those components. This class constructs them, starts and stops them in the right order, and routes
+ * Raft's output. Members that `MemberHost` declares are documented there.
+ */
+
+import { TransientSet } from "../../base/collections/transient-set.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import type { Clock } from "../../base/io/clock.ts";
+import { runAllSteps } from "../../base/io/closing.ts";
+import type { Logger } from "../../base/io/logger.ts";
+import type { Random } from "../../base/io/random.ts";
+import { HealthMonitor } from "../../features/health/health-monitor.ts";
+import { SickMembers } from "../../features/health/sick-members.ts";
+import { VoterDisks } from "../../features/integrity/voter-disks.ts";
+import type { Absence } from "../../start/join/rules/cluster-recognition.ts";
+import { ClientMemory, UNLIMITED } from "../../wire/socket/client-memory.ts";
+import type { Tracer } from "../../wire/tracing/tracer.ts";
+import { BackendOutOfSpaceError } from "../disk/bolt/errors.ts";
+import type { RawNode } from "../raft/raw-node.ts";
+import type { ConfState, Entry } from "../raft/types.ts";
+import { ResponseHeaderEncoder } from "../state/kv/response-header.ts";
+import { LeaseClock } from "../state/lease/lease-clock.ts";
+import { WatchHub } from "../state/watch/watch-hub.ts";
+import { type ApplyPipeline, createApplyPipeline } from "./apply/apply-pipeline.ts";
+import { StoreEvents } from "./apply/store-events.ts";
+import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
+import type { MemberConfig } from "./config/member-config.ts";
+import type { Following } from "./following.ts";
+import { MemberDamage } from "./member-damage.ts";
+import type { MemberHost } from "./member-host.ts";
+import type { MemberParts } from "./member-parts.ts";
+import { MemberState, type OpenDatabase } from "./member-state.ts";
+import type { MemberMetrics } from "./metrics/member-metrics.ts";
+import { SlowRequests } from "./metrics/slow-requests.ts";
+import { SlownessLog } from "./metrics/slowness-log.ts";
+import { MemberRemovedError } from "./peer/peer-error.ts";
+import type { PeerTransport } from "./peer-transport.ts";
+import { publish } from "./publication.ts";
+import type { Leadership } from "./raft/leadership.ts";
+import type { LinearizableReads } from "./raft/linearizable-reads.ts";
+import { MemberRaft } from "./raft/member-raft.ts";
+import type { RequestCall } from "./raft/pending-requests.ts";
+import type { Proposer } from "./raft/proposer.ts";
+import { saveIndex } from "./saved-index/save-index.ts";
+import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
+import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
+import { CompactionRunner } from "./upkeep/compaction-runner.ts";
+import { Defragmentation } from "./upkeep/defragmentation.ts";
+import { Upkeep } from "./upkeep/upkeep.ts";
+import type { VersionKeeper } from "./upkeep/version-keeper.ts";
+
+export class Member implements MemberHost {
+  readonly config: MemberConfig;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly clock: Clock;
+  readonly leaseClock: LeaseClock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: MemberMetrics;
+  readonly tracer: Tracer | undefined;
+  readonly slowness: SlownessLog;
+  readonly slowRequests: SlowRequests;
+  readonly header: ResponseHeaderEncoder;
+  readonly hub: WatchHub;
+  readonly clientMemory: ClientMemory;
+  readonly raft: MemberRaft;
+  readonly snapshotFiles: SnapshotFiles;
+  readonly leadership: Leadership;
+  readonly reads: LinearizableReads;
+  readonly proposer: Proposer;
+  readonly compactions: CompactionRunner;
+  readonly defragmentation: Defragmentation;
+  readonly damage: MemberDamage;
+  readonly voterDisks: VoterDisks;
+  readonly health: HealthMonitor;
+  readonly sickMembers: SickMembers;
+  readonly versions: VersionKeeper;
+  readonly upkeep: Upkeep;
+  readonly peers: PeerTransport;
+  readonly onLeaderChange: TransientSet<() => void>;
+  readonly onApplied: Set<(index: number) => void>;
+  readonly onAuthChange: Set<() => void>;
+  /**
+   * Called after each batch of entries is applied. After a restart, that includes entries that the database already
+   * had.
+   */
+  onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
+  /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
+  isRemoved: boolean;
+  /**
+   * True if the member's owner starts it again after it stops with {@link SnapshotRestart}, which it does to install a
+   * snapshot with less memory.
+   */
+  mayRestart: boolean;
+  quotaAlarm: MemberHost["quotaAlarm"];
+  /**
+   * With --follow, the replication from the source cluster. The owner sets this before `start()`, and promoting the
+   * member clears it.
+   */
+  follower: Following | undefined;
+  /**
+   * Runs between the publication and {@link ready}. Resolves to true once the member has shown that it holds the same
+   * state as its cluster, or to false if it stops first. `StateProof` sets this.
+   */
+  proveState: () => Promise<boolean>;
+  /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
+  recordCatchUp: () => Promise<void> | undefined;
+  /** What this member has seen of its missing peers. `absenceWatch()` sets this. */
+  absences: () => readonly Absence[] = () => [];
+  readonly #ready: PromiseWithResolvers<void>;
+  readonly #parts: MemberParts;
+  readonly #events: StoreEvents;
+  readonly #apply: ApplyPipeline;
+  #state: MemberState;
+  #published: boolean;
+  #stopping: boolean;
+  /**
+   * True if the member has stopped by itself or has failed during shutdown. Its in-memory state is then not trusted, so
+   * the key index is not saved.
+   */
+  #hasEnded: boolean;
+
+  /**
+   * `database` is separate from `parts` because the member keeps `parts`, and the database's key index must be freed
+   * when a snapshot replaces it.
+   */
+  constructor(parts: MemberParts, database: OpenDatabase) {
+    const { config, clock, random, logger, raft, network } = parts;
+    const { memberId, clusterId } = raft;
+    this.#parts = parts;
+    this.config = config;
+    this.memberId = memberId;
+    this.clusterId = clusterId;
+    this.clock = clock;
+    this.leaseClock = new LeaseClock();
+    this.random = random;
+    this.logger = logger;
+    this.metrics = parts.metrics;
+    this.tracer = parts.tracer;
+    const roundTripMs = (): number => this.peers.roundTripMsMax?.() ?? 0;
+    this.slowness = new SlownessLog({ ...parts, waits: parts.metrics.waits, roundTripMs });
+    this.slowRequests = new SlowRequests({ ...parts, slowness: this.slowness });
+    this.header = new ResponseHeaderEncoder({ clusterId, memberId }, database.consistent.term);
+    this.onLeaderChange = new TransientSet();
+    this.onApplied = new Set();
+    this.onAuthChange = new Set();
+    this.onEntriesApplied = undefined;
+    this.damage = new MemberDamage(this);
+    this.health = new HealthMonitor(this);
+    this.voterDisks = new VoterDisks(this);
+    this.sickMembers = new SickMembers(this);
+    this.isRemoved = false;
+    this.mayRestart = false;
+    this.quotaAlarm = undefined;
+    this.follower = undefined;
+    this.proveState = () => Promise.resolve(true);
+    this.recordCatchUp = () => undefined;
+    this.#ready = Promise.withResolvers<void>();
+    this.#published = false;
+    this.#stopping = false;
+    this.#hasEnded = false;
+
+    // The replicated state and its watchers.
+    this.clientMemory = new ClientMemory(UNLIMITED, this);
+    this.#state = this.#openState(database, raft.seed);
+    this.clientMemory.resize(this.#state.memory.clientLimits);
+    this.#events = new StoreEvents(this.#state.store, this.clock);
+    this.hub = new WatchHub(this.#events, {
+      secret: random.integer(2 ** 32),
+      queuedBytesMax: config.watchQueuedBytes,
+      totalBytesMax: config.watchTotalBytes,
+      totalEventsMax: config.watchTotalEvents,
+      looksMax: config.watchMatchesMax,
+      revisionBytesMax: () => this.#state.memory.responseBytesMax,
+      onOversized: (reason) => logger.warn("cancelled a watch", { reason }),
+    });
+
+    this.raft = new MemberRaft(this, parts, {
+      applyEntries: (entries, done) => this.#applyEntries(entries, done),
+      applySnapshot: (snapshot, done) => this.#apply.installer.install(snapshot, done),
+      sendSnapshot: (message) => this.#apply.snapshots.send(message),
+    });
+    this.snapshotFiles = this.raft.snapshotFiles;
+    this.leadership = this.raft.leadership;
+    this.reads = this.raft.reads;
+    this.proposer = this.raft.proposer;
+
+    // The apply loop and the work that follows from it.
+    this.compactions = new CompactionRunner({
+      ...parts,
+      watchers: this.hub,
+      freeDiskSpace: () => this.snapshotFiles.freeDiskSpace(),
+    });
+    this.#apply = createApplyPipeline(this, parts, {
+      events: this.#events,
+      consistent: database.consistent,
+      mayRestart: () => this.mayRestart,
+      replaceState: (received) => {
+        this.#state = this.#openState(received, undefined, this.#state.auth);
+      },
+    });
+    this.versions = this.#apply.versions;
+
+    this.defragmentation = new Defragmentation(this);
+    this.upkeep = new Upkeep(logger);
+    this.peers = network.connect(this);
+  }
+
+  /**
+   * Builds the state on a database. `seed` lists the members that are known before any entry is applied (see
+   * {@link BootstrappedRaft}). `auth` is the previous state's auth store, which is reused after a snapshot.
+   */
+  #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: MemberState["auth"]): MemberState {
+    const { config, memberId, clusterId, header, clientMemory } = this;
+    const { tokens } = this.#parts;
+    return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
+  }
+
+  // --- Accessors for the services ---
+
+  get state(): MemberState {
+    return this.#state;
+  }
+
+  get leader(): bigint {
+    return this.leadership.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.leadership.leader === this.memberId;
+  }
+
+  get committedIndex(): number {
+    return this.raft.log.committedIndex;
+  }
+
+  get appliedIndex(): number {
+    return this.#apply.loop.appliedIndex;
+  }
+
+  get isReplaying(): boolean {
+    return this.#apply.loop.isReplaying;
+  }
+
+  /** The index of the last entry that the database contains. After a restart it may be ahead of the applied index. */
+  get consistentIndex(): number {
+    return this.#apply.loop.consistentIndex;
+  }
+
+  get confState(): ConfState {
+    return this.#apply.loop.confState;
+  }
+
+  get node(): RawNode {
+    return this.raft.driver.node;
+  }
+
+  /** The WAL, and Raft's view of its durable entries. */
+  get stored(): Pick<BootstrappedRaft, "wal" | "storage"> {
+    return this.#parts.raft;
+  }
+
+  /** Saves a snapshot after the next applied entry. */
+  forceSnapshot(): void {
+    this.#apply.snapshots.force();
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping;
+  }
+
+  /**
+   * Resolves once the member has published its name and client URLs through Raft, and has proved its state. It serves
+   * clients from then on.
+   */
+  get ready(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  get isPublished(): boolean {
+    return this.#published;
+  }
+
+  /**
+   * True if the disk has no space for the next WAL segment or the next database commit. Writes are then rejected, and
+   * reads continue.
+   */
+  get outOfSpace(): boolean {
+    return this.raft.log.outOfSpace || this.#state.backend.outOfSpace;
+  }
+
+  get misplacement(): EtcdError | undefined {
+    return this.#parts.dataDirWatch.refusal;
+  }
+
+  linearizableRead(call?: RequestCall): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.reads.add((error) => {
+        if (error === undefined && !call?.cancelled) resolve();
+        else reject(error ?? etcdError("Canceled"));
+      }, call),
+    );
+  }
+
+  reportUnreachable(id: bigint): void {
+    this.raft.reportUnreachable(id);
+  }
+
+  transferLeader(target: bigint): void {
+    this.raft.driver.transferLeader(target);
+  }
+
+  // --- Raft's output ---
+
+  #applyEntries(entries: readonly Entry[], done: () => void): void {
+    this.#apply.loop.apply(entries, () => {
+      this.onEntriesApplied?.(entries);
+      done();
+      this.#apply.snapshots.snapshotIfNeeded(entries);
+    });
+  }
+
+  // --- Lifecycle ---
+
+  /** Starts the background jobs and Raft, and publishes the member's name and client URLs. */
+  start(): void {
+    this.versions.logStart();
+    const { resumedCompaction } = this.#state;
+    if (resumedCompaction !== undefined) this.#apply.effects.compactionAccepted(resumedCompaction);
+    this.upkeep.start();
+    this.raft.start();
+    // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
+    // the publication, and must not see the member without its data.
+    void (this.follower?.copied.then(() => publish(this)) ?? publish(this))
+      .then((isPublished) => isPublished && this.proveState())
+      .then(async (isProven) => {
+        if (!isProven) return;
+        await this.recordCatchUp();
+        this.#published = true;
+        this.#ready.resolve();
+      });
+  }
+
+  /**
+   * Promotes a member that ran with --follow: it accepts writes from now on, and its leases restart with their full
+   * TTL.
+   */
+  endFollowing(): void {
+    this.follower = undefined;
+    if (this.isLeader) this.#apply.effects.promoteLessor();
+  }
+
+  /** Stops the member. No more writes are acknowledged, and all acknowledged writes are durable. */
+  async stop(): Promise<void> {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    const jobsStopped = this.upkeep.stop();
+    this.raft.stop();
+    this.#apply.loop.stop();
+    this.raft.refuseRequests();
+    // Abort WAL writes that are waiting, for disk space for example, because the steps below may wait for those writes.
+    this.#parts.raft.wal.endWaits();
+    // Let a snapshot installation finish first. It may connect to peers and enable authentication, which would undo the
+    // next two steps.
+    await this.#apply.installer.idle;
+    // The timer that expires old tokens would keep the process alive.
+    this.#parts.tokens.disable();
+    this.peers.stop();
+    await this.compactions.stop();
+    await this.#apply.snapshots.idle;
+    await jobsStopped;
+    await runAllSteps([() => this.raft.close(), () => this.#closeDatabase()]);
+  }
+
+  async #closeDatabase(): Promise<void> {
+    try {
+      await this.#state.backend.close();
+    } catch (error) {
+      // If a full disk prevents the last commit, the next start replays those writes from the WAL.
+      if (!(error instanceof BackendOutOfSpaceError)) throw error;
+      return;
+    }
+    const isHealthy = !this.#hasEnded && this.damage.current === undefined && this.misplacement === undefined;
+    if (isHealthy) await saveIndex(this.#parts, this.#state);
+  }
+
+  /**
+   * Handles a fatal error: logs it, stops Raft and the apply loop, and notifies the owner, unless the member is already
+   * stopping.
+   */
+  fail(error: unknown): void {
+    this.#hasEnded = true;
+    if (this.#stopping) return;
+    if (error instanceof SnapshotRestart) this.logger.warn(error.message);
+    else
+      this.logger.error("the member cannot go on", {
+        error: reasonOf(error),
+        cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
+      });
+    this.raft.driver.stop();
+    // Stop applying, even in the middle of an entry, since the database may accept no more writes.
+    this.#apply.loop.stop();
+    this.end(error as Error);
+  }
+
+  /** Asks the owner to stop this member. */
+  end(reason: Error): void {
+    this.#hasEnded = true;
+    this.isRemoved ||= reason instanceof MemberRemovedError;
+    if (!this.#stopping) this.#parts.onEnd(reason);
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Tells a damaged member about the other voters' disks, from their health reports. Rejecting clients only helps if an
+ * intact voter is up. A voter that sends no reports, such as etcd, counts as intact.
+ */
+
+import type { MemberHost } from "../../etcd/member/member-host.ts";
+import type { Job } from "../../etcd/member/upkeep/job.ts";
+import type { DiskState } from "../health/rules/health-report.ts";
+
+/** A voter that has been connected for this many sample periods without a report will send none. */
+const REPORT_PERIODS = 5;
+
+type Parts = Pick<MemberHost, "clock" | "damage" | "health" | "logger" | "memberId" | "state"> & {
+  readonly peers: Pick<MemberHost["peers"], "activeSinceMs">;
+};
+
+export class VoterDisks implements Job {
+  /** Called with each health sample while this member is damaged. */
+  onResponse: (() => void) | undefined;
+  readonly #member: Parts;
+  #wasLastResort: boolean;
+
+  constructor(member: Parts) {
+    this.onResponse = undefined;
+    this.#member = member;
+    this.#wasLastResort = false;
+  }
+
+  start(): void {
+    this.#member.health.onSample.add(this.#check);
+  }
+
+  stop(): void {
+    this.#member.health.onSample.delete(this.#check);
+  }
+
+  /** True if another voter is connected and has not reported damage. */
+  get hasAlternative(): boolean {
+    return this.#connected().some((id) => (this.#diskOf(id) ?? "intact") === "intact");
+  }
+
+  /** True if the first report of some connected voter may still arrive. */
+  get isAwaitingResponse(): boolean {
+    return this.#connected().some((id) => this.#diskOf(id) === undefined);
+  }
+
+  /**
+   * True if the voter has had time to report, and has not reported its files missing. A voter with damaged files
+   * counts, since it still votes.
+   */
+  keepsFiles(id: bigint): boolean {
+    return (this.#diskOf(id) ?? "misplaced") !== "misplaced";
+  }
+
+  #diskOf(id: bigint): DiskState | undefined {
+    const { clock, health, peers } = this.#member;
+    const connectedMs = clock.now() - (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY);
+    return (
+      health.reportOf(id)?.report.facts.disk ?? (connectedMs >= REPORT_PERIODS * health.periodMs ? "intact" : undefined)
+    );
+  }
+
+  #connected(): bigint[] {
+    const { memberId, peers, state } = this.#member;
+    const ids = state.cluster.votingMembers().map(({ id }) => id);
+    return ids.filter((id) => id !== memberId && peers.activeSinceMs(id) !== undefined);
+  }
+
+  readonly #check = (): void => {
+    const { damage, logger } = this.#member;
+    if (damage.current === undefined) {
+      this.#wasLastResort = false;
+      return;
+    }
+    const isLastResort = !damage.isOutvoted && !this.hasAlternative;
+    if (isLastResort !== this.#wasLastResort)
+      logger.warn(
+        isLastResort
+          ? "no intact voter is up; this member keeps serving what is intact"
+          : "this member refuses its clients again",
+      );
+    this.#wasLastResort = isLastResort;
+    this.onResponse?.();
+  };
+}

@@ -1,0 +1,51 @@
+/** The Prometheus metrics of a standby. They have samples only while the member follows a source cluster. */
+import type { MetricFamilies } from "../../base/metric-families.ts";
+import type { FollowStatus } from "../../base/proto/follow-methods.ts";
+import type { Member } from "../../etcd/member/member.ts";
+
+/** A member, which has a follower while it is a standby. */
+type FollowerOwner = Pick<Member, "follower">;
+
+const STATES: readonly FollowStatus["state"][] = ["copying", "following", "connecting", "stopped"];
+
+export function followFamilies(families: MetricFamilies, member: FollowerOwner): void {
+  const of =
+    <T>(read: (status: FollowStatus) => T) =>
+    (): T | [] =>
+      member.follower === undefined ? [] : read(member.follower.status());
+  families.gauge(
+    "etcd_ts_follow_state",
+    "1 for the state of this standby: copying, following, connecting, or stopped until an operator decides.",
+    of((status) => STATES.map((state) => ({ labels: { state }, value: Number(state === status.state) }))),
+  );
+  families.gauge(
+    "etcd_ts_follow_lag_seconds",
+    "The copy has all that the source had so long ago. It grows while the source is unreachable.",
+    of(({ lagSeconds }) => lagSeconds),
+  );
+  families.gauge(
+    "etcd_ts_follow_source_revision",
+    "The revision of the source, as last seen.",
+    of(({ sourceRevision }) => sourceRevision),
+  );
+  families.counter(
+    "etcd_ts_follow_revisions_copied_total",
+    "Revisions of the source that this member has repeated.",
+    of(({ revisionsCopied }) => revisionsCopied),
+  );
+  families.counter(
+    "etcd_ts_follow_snapshots_copied_total",
+    "Snapshots of the source that replaced the copy. Each but the very first leaves a gap in its history.",
+    of(({ snapshotsCopied }) => snapshotsCopied),
+  );
+  families.gauge(
+    "etcd_ts_follow_last_equal_timestamp_seconds",
+    "When the copy was last found equal to the source; 0 if it has not been since the start.",
+    of(({ lastEqual }) => (lastEqual?.timeMs ?? 0) / 1000),
+  );
+  families.gauge(
+    "etcd_ts_follow_last_equal_revision",
+    "The revision of that comparison.",
+    of(({ lastEqual }) => lastEqual?.revision ?? 0),
+  );
+}

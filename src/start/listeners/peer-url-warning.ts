@@ -1,0 +1,66 @@
+/**
+ * Warns if --initial-advertise-peer-urls differs from the peer URLs in the member list. The flag takes effect only at
+ * the first start, so after a move, or a restore with other URLs, peers keep dialing the stored URLs. DIVERGES: etcd
+ * does not warn.
+ */
+
+import { resolve } from "node:path";
+import { idHex } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Member } from "../../etcd/member/member.ts";
+import { etcdctlWords } from "../../recovery/login/printed-commands.ts";
+import { asAdministrator } from "../../recovery/login/root-login.ts";
+
+/** The parts of a running member that are needed to compare its peer URLs with the member list. */
+type RegisteredMember = Pick<Member, "memberId" | "config" | "logger" | "metrics" | "state">;
+
+const FLAG_DEFAULT = "http://localhost:2380";
+
+const listText = (urls: readonly string[]): string => [...new Set(urls)].sort().join(",");
+
+/**
+ * Logs the warning with a hint. `etcdctl member update` needs a quorum, so without one the hint suggests `etcdutl
+ * recover`.
+ */
+export function warnOfStalePeerUrls(member: RegisteredMember, { hasQuorum }: { readonly hasQuorum: boolean }): void {
+  const { config, logger, state } = member;
+  // A joining member is not in its own member list yet, and an embedded member may have no peer listener.
+  const stored = state.cluster.member(member.memberId);
+  if (stored === undefined || config.listenPeerUrls.length === 0) return;
+  const configured = listText(urlTexts(config.advertisePeerUrls));
+  if (configured === listText(stored.peerURLs)) return;
+  // A restart may omit the flag. Ignore the flag's default value if the member listens on other URLs.
+  if (configured === FLAG_DEFAULT && configured !== listText(urlTexts(config.listenPeerUrls))) return;
+  member.metrics.maintenance.unregisteredPeerUrls = () =>
+    listText(state.cluster.member(member.memberId)?.peerURLs ?? []) === FLAG_DEFAULT && configured !== FLAG_DEFAULT
+      ? configured
+      : undefined;
+  logger.warn("the stored peer URLs differ from --initial-advertise-peer-urls; other members dial the stored ones", {
+    "stored-peer-urls": stored.peerURLs,
+    "initial-advertise-peer-urls": urlTexts(config.advertisePeerUrls),
+    hint: hasQuorum ? updateHint(member, configured) : recoveryHint(member, configured),
+  });
+}
+
+function updateHint(member: RegisteredMember, peerUrls: string): string {
+  const { memberId } = member;
+  const { config, needsLogin } = asAdministrator(member);
+  const endpoint = urlTexts([...config.advertiseClientUrls, ...config.listenClientUrls])[0] ?? "CLIENT_URL";
+  const etcdctl = etcdctlWords(config, { endpoint, needsLogin });
+  const command = shellCommand(changing`${etcdctl} member update ${idHex(memberId)} --peer-urls=${peerUrls}`);
+  return `correct the flag or, if this member has moved, run: ${command}`;
+}
+
+export function recoveryHint({ config }: Pick<RegisteredMember, "config">, peerUrls: string): string {
+  const source = resolve(config.dataDir);
+  const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
+  const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered
+    --name=${config.name} --initial-advertise-peer-urls=${peerUrls}`);
+  return (
+    "there is no quorum, which a change of the stored URLs needs. Start the other members, or make the stored URLs " +
+    "reachable again. If most members have moved for good, stop all of them, add the others' data directories where " +
+    `you can, and on one member run: ${command}`
+  );
+}

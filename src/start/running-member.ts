@@ -1,0 +1,192 @@
+/**
+ * Assembles a member and its services on a given platform (clock, disk, network, logger). This is the whole server
+ * except for the listeners, which `etcd-server.ts` adds. The simulation runs the same code on a simulated platform.
+ */
+
+import { readFile } from "node:fs/promises";
+import { closeAfterFailure } from "../base/io/closing.ts";
+import { tokenKeeper } from "../etcd/api/services/auth/authenticator.ts";
+import { BCRYPT, type Bcrypt, PasswordHasher } from "../etcd/api/services/auth/password-hasher.ts";
+import type { AppliedIndex } from "../etcd/api/services/auth/simple-tokens.ts";
+import { createTokenProvider } from "../etcd/api/services/auth/token-options.ts";
+import {
+  type MemberServices,
+  memberServices,
+  type ServiceParts,
+  type ServingMember,
+} from "../etcd/api/services/member-services.ts";
+import { dataDir } from "../etcd/disk/data-dir.ts";
+import { connectMembers } from "../etcd/member/apply/membership-effects.ts";
+import { whenApplied } from "../etcd/member/apply/when-applied.ts";
+import type { StoredData } from "../etcd/member/bootstrap/bootstrap.ts";
+import { openDataDir } from "../etcd/member/bootstrap/open-data-dir.ts";
+import type { MemberConfig } from "../etcd/member/config/member-config.ts";
+import { failOnDiskErrors } from "../etcd/member/disk-error-guard.ts";
+import { memberJobs } from "../etcd/member/jobs/member-jobs.ts";
+import { Member } from "../etcd/member/member.ts";
+import type { MemberEnvironment, Platform } from "../etcd/member/member-environment.ts";
+import { type MemberNetwork, NO_NETWORK } from "../etcd/member/member-parts.ts";
+import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
+import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
+import { checkV2Keys } from "../etcd/member/v2-check.ts";
+import { AuditLog } from "../features/audit/audit-log.ts";
+import type { ContinuousBackup } from "../features/backup/continuous-backup.ts";
+import { type PreparedBackup, prepareBackup } from "../features/backup/prepare-backup.ts";
+import { clientSheddingJob } from "../features/health/client-shedding.ts";
+import { StateProof } from "../features/integrity/state-proof.ts";
+import { maintenanceJobs } from "../features/quota/auto-maintenance.ts";
+import { BlameFile } from "../features/quota/blame-file.ts";
+import { QuotaAlarm } from "../features/quota/quota-alarm.ts";
+import { resourceMetricsMethod } from "../features/quota/resource-families.ts";
+import { followMethods } from "../features/standby/follow-service.ts";
+import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
+import type { Tracer } from "../wire/tracing/tracer.ts";
+import { WalMarkKeeper } from "./wal-mark-keeper.ts";
+
+export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
+  /** True if the member started from an existing WAL, so that its data can be compared with its peers' data. */
+  readonly isRestarted: boolean;
+  readonly walMark: WalMarkKeeper;
+  readonly proof: StateProof;
+  readonly passwords: PasswordHasher;
+  readonly audit: AuditLog | undefined;
+  readonly backup: ContinuousBackup | undefined;
+  stop(): Promise<void>;
+}
+
+/**
+ * Loads the data directory, and resolves to a member that waits for `member.start()`. The member is already dialing its
+ * peers, so attach it to the peer network in the same turn.
+ */
+export async function runMember(
+  config: MemberConfig,
+  machine: Platform,
+  options: {
+    network?: MemberNetwork | undefined;
+    /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
+    stored?: StoredData | undefined;
+    onEnd: (reason: Error) => void;
+    /** Creates the tracing spans for work that the member starts by itself. */
+    tracer?: Tracer | undefined;
+    /** The bcrypt implementation. Defaults to the native addon, loaded from disk. */
+    bcrypt?: Bcrypt;
+  },
+): Promise<RunningMember> {
+  const { random, logger } = machine;
+  const { network = NO_NETWORK, onEnd, tracer, bcrypt = BCRYPT } = options;
+  let member: Member | undefined;
+  const clock = failOnDiskErrors(machine.clock, (error) => member?.state.backend.fail(error));
+  const platform = { ...machine, clock };
+  const dirs = dataDir(config.dataDir, config.walDir);
+  const dataDirWatch = new DataDirWatch(platform, dirs.db);
+  const environment: MemberEnvironment = {
+    ...platform,
+    fileSystem: dataDirWatch.fileSystem,
+    config,
+    dirs,
+    metrics: new MemberMetrics(),
+    onFatal: (error) => member?.fail(error),
+    onDamage: () => member?.damage.refresh(),
+  };
+  const passwords = new PasswordHasher({ bcrypt, random, logger, cost: config.bcryptCost });
+  const tokens = await createTokenProvider({
+    ...platform,
+    text: config.authToken,
+    simpleTtlMs: config.authTokenTtlSeconds * 1000,
+    simpleTokensMax: config.simpleTokensMax,
+    appliedIndex: appliedIndexOf(() => member),
+    readFile,
+  });
+  const isRestarted = options.stored !== undefined;
+  // The member must never write into a directory that has replaced its own. A first start has yet to create its own.
+  const pin = (): (() => void) | undefined => machine.fileSystem.pin?.([dirs.root, dirs.member, dirs.snap, dirs.wal]);
+  const earlyUnpin = isRestarted ? pin() : undefined;
+  const { database, raft } = await openDataDir(environment, network, options.stored).catch((error: unknown) => {
+    earlyUnpin?.();
+    throw error;
+  });
+  const unpin = earlyUnpin ?? pin();
+  let backup: PreparedBackup | undefined;
+  let audit: AuditLog | undefined;
+  try {
+    if (options.stored !== undefined) await checkV2Keys(environment, database.backend, options.stored.log);
+    if (config.auditLogPath !== "") {
+      audit = new AuditLog(config, machine);
+      await audit.open();
+    }
+    if (config.backupUrl !== "") backup = await prepareBackup(config, machine.fileSystem);
+    const keeper = tokenKeeper(tokens, passwords);
+    member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
+    member.upkeep.add(...memberJobs(member, { ...environment, dataDirWatch }));
+  } catch (error) {
+    tokens.disable();
+    await audit?.close();
+    await backup?.close();
+    await closeAfterFailure(raft.wal);
+    await closeAfterFailure(database.backend);
+    unpin?.();
+    throw error;
+  }
+  const services = servicesOf(member, { passwords, tokens, requests: network.requests });
+  const { corruption, endStreams, gate } = services;
+  const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
+  const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
+  const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
+  member.upkeep.add(corruption, walMark, proof, clientSheddingJob(member, services.shedder));
+  if (config.autoMaintenance) {
+    const alarm = new QuotaAlarm(member, environment);
+    await alarm.load();
+    member.quotaAlarm = alarm;
+    const blameFile = new BlameFile(environment);
+    await blameFile.load();
+    member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, blameFile, requests: network.requests }));
+  }
+  const running: RunningMember = {
+    ...services,
+    methods: audit?.observe(services.methods) ?? services.methods,
+    audit,
+    backup: backup?.attach(member),
+    member,
+    isRestarted,
+    walMark,
+    proof,
+    passwords,
+    secondOpinions: machine.secondOpinions,
+    stop: async () => {
+      gate.stop();
+      endStreams();
+      try {
+        await member.stop();
+        await walMark.recordStop();
+      } finally {
+        unpin?.();
+        if (audit !== undefined) await audit.close();
+      }
+    },
+  };
+  // This must come last: a peer can respond in the next turn, and the caller must have the member by then. A start with
+  // --force-new-cluster dials no peers, because a clone would take over the Raft streams of the member that it was
+  // copied from.
+  if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
+  return running;
+}
+
+function servicesOf(member: Member, parts: Omit<ServiceParts, "ownMethods">): MemberServices {
+  return memberServices(member, {
+    ...parts,
+    ownMethods: (gate) => [resourceMetricsMethod(gate, member), ...followMethods(gate, member)],
+  });
+}
+
+/**
+ * Lets the token provider wait for a login that this member has not applied yet. `member` is a function because the
+ * member is created after the token provider.
+ */
+function appliedIndexOf(member: () => Member | undefined): AppliedIndex {
+  return {
+    get applied() {
+      return member()?.appliedIndex ?? 0;
+    },
+    whenApplied: (index, callback) => whenApplied(member()!, index, callback),
+  };
+}
