@@ -22,14 +22,13 @@ export class RecordWriter {
   readonly #chunkBytes: number;
   #bytes: Uint8Array;
   #view: DataView;
-  #length: number;
+  #length = 0;
 
   /** A chunk exceeds `chunkBytes` by at most one record. */
   constructor(chunkBytes: number) {
     this.#chunkBytes = chunkBytes;
     this.#bytes = new Uint8Array(chunkBytes);
     this.#view = new DataView(this.#bytes.buffer);
-    this.#length = 0;
   }
 
   get isFull(): boolean {

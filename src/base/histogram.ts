@@ -9,14 +9,12 @@ export class Histogram {
   readonly bounds: readonly number[];
   /** Observations per bucket (not cumulative); the last one is above every bound. */
   readonly counts: Float64Array;
-  sum: number;
-  count: number;
+  sum = 0;
+  count = 0;
 
   constructor(bounds: readonly number[]) {
     this.bounds = bounds;
     this.counts = new Float64Array(bounds.length + 1);
-    this.sum = 0;
-    this.count = 0;
   }
 
   observe(value: number): void {

@@ -170,13 +170,13 @@ class ListeningMember implements MemberRun {
   /** Resolves when the member stops by itself, with the error that stopped it or a {@link MemberRemovedError}. */
   readonly ended: Promise<Error>;
   /** Ports of the client listeners, in the order of their URLs. */
-  clientPorts: readonly number[];
+  clientPorts: readonly number[] = [];
   readonly #transports: Transports;
   readonly #tls: ServerTls;
   readonly #tracing: Tracing | undefined;
   readonly #listenerParts: ListenerParts;
-  #hasEnded: boolean;
-  #peerListening: readonly Listening[];
+  #hasEnded = false;
+  #peerListening: readonly Listening[] = [];
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -192,13 +192,9 @@ class ListeningMember implements MemberRun {
     this.#listenerParts = listenerParts;
     this.running = parts.running;
     this.ended = parts.ended;
-    this.clientPorts = [];
     this.#transports = parts.transports;
     this.#tls = parts.tls;
     this.#tracing = parts.tracing;
-    this.#hasEnded = false;
-    this.#peerListening = [];
-    this.#closing = undefined;
     void this.ended.then(() => {
       this.#hasEnded = true;
     });

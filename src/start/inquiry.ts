@@ -93,7 +93,7 @@ export interface Round {
 }
 
 export class Inquiry {
-  readonly answers: Partial<Answers>;
+  readonly answers: Partial<Answers> = {};
   /** The member and cluster that the data belongs to. An unknown ID is 0. */
   identity: FormerIdentity;
   /** Text for the operator that explains why the most recent answer prevents a start or a repair. */
@@ -103,7 +103,7 @@ export class Inquiry {
   replacement: Replacement | undefined;
   backupLead: BackupLead | undefined;
   /** True if the other initial members have confirmed that this one has never run. */
-  isNew: boolean;
+  isNew = false;
   readonly round: Round;
 
   constructor(round: Round) {
@@ -113,10 +113,8 @@ export class Inquiry {
     const holder = findOwnEntry(placeOf(config), members);
     const memberId = survey.markers.walMark.value?.memberId ?? holder?.id ?? 0n;
     const clusterId = survey.markers.rejoin.value?.clusterId ?? 0n;
-    this.answers = {};
     this.identity = memory.ran ?? { clusterId, memberId, ...survey.log.owner, members };
     this.obstacle = this.cluster = this.search = this.replacement = this.backupLead = undefined;
-    this.isNew = false;
     this.round = round;
   }
 

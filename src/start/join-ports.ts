@@ -23,7 +23,6 @@ export class JoinPorts implements StartPorts {
     this.#config = config;
     this.#clock = clock;
     this.#reserve = reserve;
-    this.#ports = undefined;
   }
 
   /**

@@ -100,16 +100,13 @@ export class MemberLoop implements EtcdServer {
   /** Resolves when the member serves clients, or when the loop exits. */
   #starting: PromiseWithResolvers<void>;
   /** Completed repairs, to be logged once the member is ready. */
-  #repaired: Repaired[];
-  #retry: RetryState;
+  #repaired: Repaired[] = [];
+  #retry: RetryState = { kind: "none" };
 
   private constructor(environment: RepairEnvironment, host: Host) {
     this.#environment = environment;
     this.#host = host;
     this.#firstStart = this.#starting = Promise.withResolvers<void>();
-    this.#lastRun = undefined;
-    this.#repaired = [];
-    this.#retry = { kind: "none" };
     this.ended = this.#run().catch((error: unknown) => {
       host.ports.release();
       host.onOver?.();

@@ -28,7 +28,6 @@ export class RestoreWatch {
       peers: { ...peers, probe: (url, sender) => checked(() => peers.probe(url, sender)) },
       admin: { ...admin, list: (endpoint) => checked(() => admin.list(endpoint)) },
     };
-    this.#before = undefined;
   }
 
   async during(wait: () => Promise<void>): Promise<void> {

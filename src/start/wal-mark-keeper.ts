@@ -76,8 +76,8 @@ export class WalMarkKeeper implements Job {
   #claim: { readonly mark: WalMark | undefined; readonly timeMs: number } | undefined;
   #claimedFile: object | undefined;
   /** The write in progress, or the most recent write. */
-  #saving: Promise<void>;
-  #isSaving: boolean;
+  #saving = Promise.resolve();
+  #isSaving = false;
 
   constructor(location: MarkerLocation, member: MarkedMember, { mark }: { readonly mark: WalMark }) {
     this.#location = location;
@@ -95,9 +95,6 @@ export class WalMarkKeeper implements Job {
     this.#mark = mark;
     this.#written = this.#synced = undefined;
     this.#syncedMs = member.clock.now();
-    this.#saving = Promise.resolve();
-    this.#isSaving = false;
-    this.#claim = undefined;
   }
 
   start(): void {

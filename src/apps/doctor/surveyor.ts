@@ -89,16 +89,13 @@ const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFai
 /** Surveys a cluster. Connections and logins are reused between surveys, until {@link close}. */
 export class Surveyor {
   readonly #options: SurveyorOptions & ProbeOptions;
-  readonly #clients: Map<string, EtcdClient>;
-  #isClosed: boolean;
-  #lastList: readonly ListedMember[];
+  readonly #clients = new Map<string, EtcdClient>();
+  #isClosed = false;
+  #lastList: readonly ListedMember[] = [];
 
   constructor(options: SurveyorOptions) {
     const { dialTimeoutMs = 2000, timeoutMs = 5000 } = options;
     this.#options = { ...options, dialTimeoutMs, timeoutMs, attemptsMax: 1 };
-    this.#clients = new Map();
-    this.#isClosed = false;
-    this.#lastList = [];
   }
 
   /** Collects one survey. Never rejects: failures are recorded in the survey. */

@@ -3,14 +3,9 @@
  * array, and a head index keeps the removed items alive.
  */
 export class Fifo<Item> {
-  #newer: Item[];
+  #newer: Item[] = [];
   /** The oldest items in reverse order, so that the last element is the next to be removed. */
-  #older: Item[];
-
-  constructor() {
-    this.#newer = [];
-    this.#older = [];
-  }
+  #older: Item[] = [];
 
   get length(): number {
     return this.#newer.length + this.#older.length;

@@ -14,16 +14,14 @@ import { filledArray } from "./filled-array.ts";
 const SLOTS_MIN = 16;
 
 export class IdTable<Item extends { readonly id: number }> {
-  #slots: (Item | undefined)[];
+  #slots: (Item | undefined)[] = filledArray(SLOTS_MIN, undefined);
   readonly #secret: number;
   /** The number of items in the table. */
-  size: number;
+  size = 0;
 
   /** Pass an odd random number as `secret` if untrusted clients choose the ids. */
   constructor(secret = 0) {
-    this.#slots = filledArray(SLOTS_MIN, undefined);
     this.#secret = secret;
-    this.size = 0;
   }
 
   get(id: number): Item | undefined {

@@ -8,11 +8,7 @@ const ITEMS_MAX = 1024;
 const KEY_LENGTH_MAX = 2048;
 
 export class Interned<Item> {
-  readonly #items: Map<string, Item>;
-
-  constructor() {
-    this.#items = new Map();
-  }
+  readonly #items = new Map<string, Item>();
 
   /**
    * Returns the shared item for `key`, and creates it with `make` if needed. The key must fully determine the item's

@@ -6,7 +6,7 @@ export class NumberRows {
   readonly #columns: number;
   readonly #rowsMax: number;
   #cells: Int32Array | Float64Array;
-  #length: number;
+  #length = 0;
 
   /**
    * `capacity` is the number of rows to allocate now. When the table grows, it allocates no spare rows beyond
@@ -16,7 +16,6 @@ export class NumberRows {
     this.#columns = shape.columns;
     this.#rowsMax = shape.rowsMax ?? shape.capacity;
     this.#cells = new Int32Array(shape.columns * shape.capacity);
-    this.#length = 0;
   }
 
   get length(): number {

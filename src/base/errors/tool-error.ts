@@ -11,7 +11,6 @@ export class ToolError extends Error {
   constructor(message: string, status: ExitCode = ExitCode.Error, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.status = status;
-    this.hint = undefined;
   }
 
   withHint(hint: string): this {

@@ -28,12 +28,11 @@ class GoSort<T> {
    * How many out-of-order pairs the last pivot selection saw. None suggests sorted input, and the maximum suggests
    * reversed input.
    */
-  #medianSwaps: number;
+  #medianSwaps = 0;
 
   constructor(items: T[], less: (a: T, b: T) => boolean) {
     this.#items = items;
     this.#less = less;
-    this.#medianSwaps = 0;
   }
 
   /** Sorts [from, to). Falls back to heapsort after `limit` bad pivots. */

@@ -20,16 +20,13 @@ export class AcceptingTurns {
   /** A clock whose `nextTurn` callbacks may be deferred. All work that should yield to new connections uses it. */
   readonly clock: Clock;
   readonly #loop: Clock;
-  #isWatching: boolean;
-  #hasAccepted: boolean;
+  #isWatching = false;
+  #hasAccepted = false;
   /** The deferred callbacks. Undefined while callbacks are not being deferred. */
   #deferred: (() => void)[] | undefined;
 
   constructor(loop: Clock) {
     this.#loop = loop;
-    this.#isWatching = false;
-    this.#hasAccepted = false;
-    this.#deferred = undefined;
     this.clock = withTurns(loop, (callback) => {
       if (this.#deferred === undefined) loop.nextTurn(callback);
       else this.#deferred.push(callback);

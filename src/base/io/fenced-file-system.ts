@@ -7,11 +7,10 @@ import { type File, FileError, type FileStat, type FileSystem, type OpenMode } f
 
 export class FencedFileSystem implements FileSystem {
   /** While true, every path behaves as if its directory had been removed. */
-  isFenced: boolean;
+  isFenced = false;
   readonly inner: FileSystem;
 
   constructor(inner: FileSystem) {
-    this.isFenced = false;
     this.inner = inner;
   }
 

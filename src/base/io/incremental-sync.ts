@@ -17,15 +17,13 @@ export const SYNC_STEP_BYTES: number = 8 << 20;
 export class IncrementalSync {
   readonly #sync: () => Promise<void>;
   readonly #stepBytes: number;
-  #last: Promise<void>;
+  #last = Promise.resolve();
   /** The bytes written since the last sync started. */
-  #newBytes: number;
+  #newBytes = 0;
 
   constructor(sync: () => Promise<void>, stepBytes: number = SYNC_STEP_BYTES) {
     this.#sync = sync;
     this.#stepBytes = stepBytes;
-    this.#last = Promise.resolve();
-    this.#newBytes = 0;
   }
 
   /**

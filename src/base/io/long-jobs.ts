@@ -8,13 +8,11 @@ import { Slices } from "./slices.ts";
 
 export class LongJobs {
   readonly #slices: Slices;
-  readonly #waiting: Fifo<() => void>;
-  #isScheduled: boolean;
+  readonly #waiting = new Fifo<() => void>();
+  #isScheduled = false;
 
   constructor(clock: Clock) {
     this.#slices = new Slices(clock);
-    this.#waiting = new Fifo();
-    this.#isScheduled = false;
   }
 
   /** Runs a task in a later time slice. Rejects with the error that the task throws. */

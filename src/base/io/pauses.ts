@@ -3,11 +3,10 @@ import type { Clock } from "./clock.ts";
 
 export class Pauses {
   readonly #clock: Clock;
-  readonly #ends: Set<() => void>;
+  readonly #ends = new Set<() => void>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#ends = new Set();
   }
 
   /** Resolves after `ms`, or at the next {@link end}. */

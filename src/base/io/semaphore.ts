@@ -18,14 +18,12 @@ function hostOf(caller: QueuedCaller | undefined): string {
 export class Semaphore {
   readonly #activeMax: number;
   readonly #waitingMax: number;
-  readonly #waiting: FairQueue<Waiter>;
-  #active: number;
+  readonly #waiting = new FairQueue<Waiter>();
+  #active = 0;
 
   constructor(limits: { readonly activeMax: number; readonly waitingMax?: number }) {
     this.#activeMax = limits.activeMax;
     this.#waitingMax = limits.waitingMax ?? Number.POSITIVE_INFINITY;
-    this.#waiting = new FairQueue();
-    this.#active = 0;
   }
 
   /**

@@ -23,13 +23,12 @@ const BUSY_SHARE = 1 / 4;
 
 export class Slices {
   readonly #clock: Clock;
-  #lengthMs: number;
+  #lengthMs: number = SLICE_MS_MIN;
   #endMs: number;
 
   /** Starts the first slice immediately. */
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lengthMs = SLICE_MS_MIN;
     this.#endMs = clock.now() + SLICE_MS_MIN;
   }
 

@@ -14,23 +14,18 @@ const BUSY_SHARE = 1 / 2;
 export class TurnBudget {
   readonly #clock: Clock;
   readonly #turnMsMin: number;
-  #turnMs: number;
+  #turnMs: number = TURN_MS_MAX;
   /** The time at which the previous turn's tasks finished. */
-  #endedMs: number;
-  #spentMs: number;
+  #endedMs = Number.NEGATIVE_INFINITY;
+  #spentMs = 0;
   /** The tasks deferred to later turns, in order. */
-  #waiting: (() => void)[];
-  #isNextTurnScheduled: boolean;
+  #waiting: (() => void)[] = [];
+  #isNextTurnScheduled = false;
 
   /** `turnMsMin` is the lowest budget, which applies in turns with little other work. */
   constructor(clock: Clock, turnMsMin: number = TURN_MS_MAX) {
     this.#clock = clock;
     this.#turnMsMin = turnMsMin;
-    this.#turnMs = TURN_MS_MAX;
-    this.#endedMs = Number.NEGATIVE_INFINITY;
-    this.#spentMs = 0;
-    this.#waiting = [];
-    this.#isNextTurnScheduled = false;
   }
 
   /** Charges a task's duration to the current turn's budget. */

@@ -19,14 +19,12 @@ interface SlabSizes {
 export class ByteSlab {
   readonly #slabBytes: number;
   readonly #sharedBytesMax: number;
-  #slab: ArrayBuffer;
-  #used: number;
+  #slab = new ArrayBuffer(0);
+  #used = 0;
 
   constructor({ slabBytes = SLAB_BYTES, sharedBytesMax = SHARED_BYTES_MAX }: SlabSizes = {}) {
     this.#slabBytes = slabBytes;
     this.#sharedBytesMax = sharedBytesMax;
-    this.#slab = new ArrayBuffer(0);
-    this.#used = 0;
   }
 
   /** Allocates uninitialized bytes. The caller owns them and must overwrite all of them. */

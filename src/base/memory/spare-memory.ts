@@ -8,7 +8,6 @@ export class SpareMemory {
 
   constructor(make: (length: number) => Uint8Array = (length) => new Uint8Array(length)) {
     this.#make = make;
-    this.#spare = undefined;
   }
 
   /** Returns a buffer of at least `length` bytes, with arbitrary contents. */

@@ -45,13 +45,11 @@ const WORD = /[-+.\w]+/y;
 
 class JsonReader {
   readonly #text: string;
-  #at: number;
-  #sliceEnd: number;
+  #at = 0;
+  #sliceEnd: number = SLICE_BYTES;
 
   constructor(text: string) {
     this.#text = text;
-    this.#at = 0;
-    this.#sliceEnd = SLICE_BYTES;
   }
 
   /**

@@ -30,19 +30,16 @@ export class Reader {
   readonly bytes: Uint8Array;
   at: number;
   end: number;
-  #depth: number;
+  #depth = 0;
   /** The unsigned 32-bit halves of the last varint that `#varint` read. */
-  #low: number;
-  #high: number;
+  #low = 0;
+  #high = 0;
 
   constructor(bytes: Uint8Array, start: number, end: number) {
     if (start < 0 || start > end || end > bytes.length) throw new ProtoError("message bounds lie outside of the bytes");
     this.bytes = bytes;
     this.at = start;
     this.end = end;
-    this.#depth = 0;
-    this.#low = 0;
-    this.#high = 0;
   }
 
   /** Reads the next field's tag. Precondition: at < end. */

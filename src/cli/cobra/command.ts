@@ -107,8 +107,6 @@ export class Command {
     this.name = spec.use.split(" ", 1)[0]!;
     this.#own = (spec.flags ?? []).map((flag) => new Flag(flag));
     this.#persistent = (spec.persistentFlags ?? []).map((flag) => new Flag(flag));
-    this.#help = undefined;
-    this.#flags = undefined;
     this.commands = (spec.commands ?? [])
       .map((child) => new Command(child, program, this))
       .sort((a, b) => (a.name < b.name ? -1 : 1));

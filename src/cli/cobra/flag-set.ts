@@ -54,12 +54,11 @@ export class Flag {
   readonly spec: FlagSpec;
   value: FlagValue;
   /** True once the flag has been given on the command line or through {@link FlagSet.set}. */
-  changed: boolean;
+  changed = false;
 
   constructor(spec: FlagSpec) {
     this.spec = spec;
     this.value = spec.kind === "stringSlice" ? sliceDefault(spec.default) : "";
-    this.changed = false;
     if (spec.kind !== "stringSlice") {
       const reason = this.assign(spec.default === "" && spec.kind !== "string" ? "0" : spec.default);
       if (reason !== undefined) throw new Error(`default of --${spec.name}: ${reason}`);
@@ -148,17 +147,13 @@ const HELP_REQUESTED = "pflag: help requested";
 
 /** The flags that one command understands, by name and by shorthand. */
 export class FlagSet {
-  readonly #byName: Map<string, Flag>;
-  readonly #byAlias: Map<string, Flag>;
-  readonly #byShorthand: Map<string, Flag>;
+  readonly #byName = new Map<string, Flag>();
+  readonly #byAlias = new Map<string, Flag>();
+  readonly #byShorthand = new Map<string, Flag>();
   /** The spelling by which each flag was last given. */
-  readonly #spellings: Map<Flag, string>;
+  readonly #spellings = new Map<Flag, string>();
 
   constructor(flags: Iterable<Flag> = []) {
-    this.#byName = new Map();
-    this.#byAlias = new Map();
-    this.#byShorthand = new Map();
-    this.#spellings = new Map();
     for (const flag of flags) this.add(flag);
   }
 

@@ -36,11 +36,7 @@ export const KNOWN_FEATURES: readonly string[] = Object.entries(GATES).map(
 
 /** The values of the feature gates. A gate that was not set has its default. */
 export class FeatureGates {
-  readonly #set: Map<string, boolean>;
-
-  constructor() {
-    this.#set = new Map();
-  }
+  readonly #set = new Map<string, boolean>();
 
   /** Applies a list of `Name=value` pairs. Returns an error message and sets nothing if any pair is invalid. */
   set(text: string): string | undefined {

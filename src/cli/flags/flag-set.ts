@@ -35,13 +35,11 @@ export class FlagSet {
   /** Flags whose value was replaced by a different one later on the command line. */
   readonly overridden: Set<string> = new Set();
   readonly #definitions: ReadonlyMap<string, Option>;
-  readonly #values: Map<string, FlagValue>;
-  readonly #given: Set<string>;
+  readonly #values = new Map<string, FlagValue>();
+  readonly #given = new Set<string>();
 
   constructor(definitions: readonly Option[]) {
     this.#definitions = new Map(definitions.map((definition) => [definition.name, definition]));
-    this.#values = new Map();
-    this.#given = new Set();
     for (const definition of definitions) this.#values.set(definition.name, zeroOf(definition));
     for (const definition of definitions) {
       if (definition.default === "") continue;

@@ -91,7 +91,7 @@ class Core {
   readonly console: boolean;
   readonly sinks: readonly LogSink[];
   readonly wallNow: () => number;
-  readonly sampler: Sampler;
+  readonly sampler: Sampler = new Sampler();
 
   constructor(options: {
     readonly level: LogLevel;
@@ -103,7 +103,6 @@ class Core {
     this.console = options.format === "console";
     this.sinks = options.sinks;
     this.wallNow = options.wallNow;
-    this.sampler = new Sampler();
   }
 }
 
@@ -189,11 +188,7 @@ const SAMPLED_MESSAGES_MAX = 4096;
  * every 100th.
  */
 class Sampler {
-  readonly #counters: Map<string, { count: number; sinceMs: number }>;
-
-  constructor() {
-    this.#counters = new Map();
-  }
+  readonly #counters = new Map<string, { count: number; sinceMs: number }>();
 
   takes(level: string, message: string, nowMs: number): boolean {
     const key = `${level} ${message}`;

@@ -262,13 +262,11 @@ const NEWLINE = Uint8Array.of(10);
 
 class Lines {
   readonly #write: Write;
-  #parts: Uint8Array[];
-  #bytes: number;
+  #parts: Uint8Array[] = [];
+  #bytes = 0;
 
   constructor(write: Write) {
     this.#write = write;
-    this.#parts = [];
-    this.#bytes = 0;
   }
 
   text(line: string): void {

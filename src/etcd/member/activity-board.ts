@@ -17,7 +17,7 @@ interface Timed {
 
 export class ActivityBoard {
   readonly #clock: Pick<Clock, "now">;
-  #kind: ActivityKind | undefined;
+  #kind: ActivityKind | undefined = "starting";
   #step: Timed;
   #obstacle: Timed | undefined;
   #leaderless: Timed | undefined;
@@ -27,7 +27,6 @@ export class ActivityBoard {
 
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
-    this.#kind = "starting";
     this.#step = { text: "it is reading its data directory", sinceMs: clock.now() };
     this.#obstacle = this.#leaderless = this.#servingSinceMs = this.#nextStep = this.#data = undefined;
   }

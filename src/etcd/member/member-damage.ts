@@ -21,37 +21,29 @@ interface DamagedMember {
 
 export class MemberDamage {
   /** Listeners that are called in the turn after damage is found or cleared. */
-  readonly onChange: Set<(damage: DamageError | undefined) => void>;
+  readonly onChange: Set<(damage: DamageError | undefined) => void> = new Set();
   /** The past repairs of this data directory, including those by earlier processes. */
-  repairs: readonly Repair[];
+  repairs: readonly Repair[] = [];
   /** True while a database that was restored or put in place by hand has not been compared with the voters' yet. */
-  isUnproven: boolean;
+  isUnproven = false;
   /**
    * Resolves when a starting member has learned what it can about its data before it sends them to `receiver`. The
    * result is the reason not to send them, if there is one. An outvoted member must not send them either way.
    */
-  untilCompared: (receiver?: bigint) => Promise<SnapshotRefusal | undefined>;
+  untilCompared: (receiver?: bigint) => Promise<SnapshotRefusal | undefined> = () => Promise.resolve(undefined);
   readonly #member: DamagedMember;
   /**
    * The hash mismatch of each database that was outvoted (a majority of the voters has a different hash), keyed by its
    * backend object.
    */
-  readonly #outvoted: WeakMap<object, DamageError>;
+  readonly #outvoted = new WeakMap<object, DamageError>();
   /** See {@link dispute}. It outlasts the database, because one that replaces it is not proven either. */
   #dispute: DamageError | undefined;
   #wal: DamageError | undefined;
-  #announced: readonly DamageError[];
+  #announced: readonly DamageError[] = [];
 
   constructor(member: DamagedMember) {
-    this.onChange = new Set();
-    this.repairs = [];
-    this.isUnproven = false;
-    this.untilCompared = () => Promise.resolve(undefined);
     this.#member = member;
-    this.#outvoted = new WeakMap();
-    this.#dispute = undefined;
-    this.#wal = undefined;
-    this.#announced = [];
   }
 
   get database(): DamageError | undefined {

@@ -166,7 +166,7 @@ export class MemberState {
   readonly header: ResponseHeaderEncoder;
   readonly memory: MemoryGauge;
   readonly applier: Applier;
-  readonly samples: StateSamples;
+  readonly samples: StateSamples = new StateSamples();
   readonly resumedCompaction: CompactionJob | undefined;
   readonly hasOrphans: boolean;
   readonly memberId: bigint;
@@ -226,7 +226,6 @@ export class MemberState {
       header: this.header,
       memory: this.memory,
     });
-    this.samples = new StateSamples();
     this.backend.endBatch();
   }
 

@@ -46,8 +46,8 @@ export class MemoryGauge {
   readonly #lessor: Lessor;
   readonly #backend: MeasuredData["backend"];
   readonly #clients: Clients;
-  #indexBytes: number;
-  #leaseBytes: number;
+  #indexBytes = 0;
+  #leaseBytes = 0;
   #round: Steps<void>;
 
   constructor(config: GaugeConfig, { store, lessor, backend }: MeasuredData, clients: Clients) {
@@ -56,8 +56,6 @@ export class MemoryGauge {
     this.#lessor = lessor;
     this.#backend = backend;
     this.#clients = clients;
-    this.#indexBytes = 0;
-    this.#leaseBytes = 0;
     this.#round = this.#weigh();
     while (!this.step());
   }

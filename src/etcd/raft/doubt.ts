@@ -62,16 +62,14 @@ export class Doubt {
   readonly #positions: Map<bigint, Position>;
   /** The position in this node's last pre-vote requests. */
   #announced: Position | undefined = undefined;
-  #transferPauseTicks: number;
-  #transfers: number;
+  #transferPauseTicks = 0;
+  #transfers = 0;
 
   constructor(node: Node, options: DoubtOptions) {
     this.isCopy = options.isCopy;
     this.#node = node;
     this.#options = options;
     this.#positions = new Map(options.reported);
-    this.#transferPauseTicks = 0;
-    this.#transfers = 0;
   }
 
   tick(): void {

@@ -28,14 +28,8 @@ function dummyEntry(index: number, term: number): Entry {
 /** Keeps a Raft log, hard state and snapshot in memory. The application must persist them itself. */
 export class MemoryStorage implements Storage {
   #hardState: HardState | undefined;
-  #snapshot: Snapshot;
-  #entries: Entry[];
-
-  constructor() {
-    this.#hardState = undefined;
-    this.#snapshot = { data: EMPTY_BYTES, metadata: { confState: emptyConfState(), index: 0, term: 0 } };
-    this.#entries = [dummyEntry(0, 0)];
-  }
+  #snapshot: Snapshot = { data: EMPTY_BYTES, metadata: { confState: emptyConfState(), index: 0, term: 0 } };
+  #entries: Entry[] = [dummyEntry(0, 0)];
 
   initialState(): InitialState {
     return { hardState: this.#hardState, confState: this.#snapshot.metadata?.confState ?? emptyConfState() };

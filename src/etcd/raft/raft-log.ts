@@ -29,9 +29,9 @@ export class RaftLog {
   /** Maximum bytes of entries that were passed to the application and are not applied yet. */
   readonly maxApplyingSize: number;
   /** If true, a configuration change and the entries after it are applied only once the change is stable. */
-  awaitsStableConfChanges: boolean;
-  #applyingSize: number;
-  #applyingPaused: boolean;
+  awaitsStableConfChanges = false;
+  #applyingSize = 0;
+  #applyingPaused = false;
   readonly #logger: RaftLogger;
 
   constructor(storage: Storage, logger: RaftLogger, maxApplyingSize: number = NO_LIMIT) {
@@ -42,9 +42,6 @@ export class RaftLog {
     this.applying = firstIndex - 1;
     this.applied = firstIndex - 1;
     this.maxApplyingSize = maxApplyingSize;
-    this.awaitsStableConfChanges = false;
-    this.#applyingSize = 0;
-    this.#applyingPaused = false;
     this.#logger = logger;
   }
 

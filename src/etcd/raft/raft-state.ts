@@ -29,43 +29,43 @@ export class RaftState {
   readonly logger: RaftLogger;
   readonly log: RaftLog;
   readonly tracker: ProgressTracker;
-  term: number;
-  vote: bigint;
-  state: StateType;
-  lead: bigint;
-  isLearner: boolean;
+  term = 0;
+  vote: bigint = NONE;
+  state: StateType = StateType.StateFollower;
+  lead: bigint = NONE;
+  isLearner = false;
   /** Restricts this node's votes while its log may lack entries that it has acknowledged (doubt.ts). */
   doubt: Doubt | undefined;
   hasReportedDivergence = false;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
-  leadTransferee: bigint;
+  leadTransferee: bigint = NONE;
   /**
    * An index at or above the last pending configuration change. No other change may be proposed until this index is
    * applied, so that only one is in progress at a time.
    */
-  pendingConfIndex: number;
+  pendingConfIndex = 0;
   /**
    * Payload bytes of the uncommitted entries that this leader has appended. It may underestimate, but never
    * overestimates.
    */
-  uncommittedSize: number;
+  uncommittedSize = 0;
   readOnly: ReadOnly;
   /** Reads that wait for the first commit of this leader's term. */
-  pendingReadIndexMessages: Message[];
+  pendingReadIndexMessages: Message[] = [];
   /** Ticks since the last election timeout or, on a follower, since the last message from the leader. */
-  electionElapsed: number;
+  electionElapsed = 0;
   /** Ticks since the leader last sent heartbeats. Unused in other roles. */
-  heartbeatElapsed: number;
+  heartbeatElapsed = 0;
   /**
    * The election timeout in ticks: random in [electionTick, 2 * electionTick), and chosen again on every change of role
    * or term.
    */
-  randomizedElectionTimeout: number;
+  randomizedElectionTimeout = 0;
   /** Messages to other nodes that may be sent immediately. */
-  messages: Message[];
+  messages: Message[] = [];
   /** Messages to other nodes or to this node that may be delivered only once the current unstable state is durable. */
-  messagesAfterAppend: Message[];
-  readStates: ReadState[];
+  messagesAfterAppend: Message[] = [];
+  readStates: ReadState[] = [];
 
   constructor(resolved: ResolvedConfig) {
     this.id = resolved.id;
@@ -73,23 +73,7 @@ export class RaftState {
     this.logger = resolved.logger;
     this.log = new RaftLog(resolved.storage, resolved.logger, resolved.maxCommittedSizePerReady);
     this.tracker = new ProgressTracker(resolved.maxInflightMsgs, resolved.maxInflightBytes);
-    this.term = 0;
-    this.vote = NONE;
-    this.state = StateType.StateFollower;
-    this.lead = NONE;
-    this.isLearner = false;
-    this.doubt = undefined;
-    this.leadTransferee = NONE;
-    this.pendingConfIndex = 0;
-    this.uncommittedSize = 0;
     this.readOnly = new ReadOnly(resolved.readOnlyOption);
-    this.pendingReadIndexMessages = [];
-    this.electionElapsed = 0;
-    this.heartbeatElapsed = 0;
-    this.randomizedElectionTimeout = 0;
-    this.messages = [];
-    this.messagesAfterAppend = [];
-    this.readStates = [];
   }
 
   /** This node's ID in hexadecimal, for log messages. */

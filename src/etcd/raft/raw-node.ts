@@ -67,7 +67,7 @@ export class RawNode {
    * The messages that advance() steps, in order: this node's own acknowledgements, MsgStorageAppendResp,
    * MsgStorageApplyResp.
    */
-  #stepsOnAdvance: Message[];
+  #stepsOnAdvance: Message[] = [];
 
   /**
    * Starts or restarts a node from its storage. Throws AssertionError when configuration or storage are inconsistent.
@@ -80,7 +80,6 @@ export class RawNode {
     this.#lastLead = this.#raft.lead;
     this.#lastState = this.#raft.state;
     this.#lastHardState = this.#raft.hardState();
-    this.#stepsOnAdvance = [];
   }
 
   get id(): bigint {

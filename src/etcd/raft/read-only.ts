@@ -28,15 +28,12 @@ export interface ReadIndexRequest {
 
 export class ReadOnly {
   readonly option: ReadOnlyOption;
-  readonly #acks: Map<bigint, number>;
-  #waiting: ReadIndexRequest[];
-  #confirmed: number;
+  readonly #acks = new Map<bigint, number>();
+  #waiting: ReadIndexRequest[] = [];
+  #confirmed = 0;
 
   constructor(option: ReadOnlyOption) {
     this.option = option;
-    this.#acks = new Map();
-    this.#waiting = [];
-    this.#confirmed = 0;
   }
 
   addRequest(commitIndex: number, request: Message): void {

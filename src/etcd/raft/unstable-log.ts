@@ -19,19 +19,16 @@ export const UNKNOWN = -1;
 
 export class UnstableLog {
   snapshot: Snapshot | undefined;
-  entries: Entry[];
+  entries: Entry[] = [];
   /** Index of entries[0], or of the next entry when there is none. */
   offset: number;
-  snapshotInProgress: boolean;
+  snapshotInProgress = false;
   /** Entries below this index are being written. */
   offsetInProgress: number;
   readonly #logger: RaftLogger;
 
   constructor(offset: number, logger: RaftLogger) {
-    this.snapshot = undefined;
-    this.entries = [];
     this.offset = offset;
-    this.snapshotInProgress = false;
     this.offsetInProgress = offset;
     this.#logger = logger;
   }

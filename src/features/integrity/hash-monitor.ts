@@ -23,14 +23,12 @@ type HashMonitorHost = Pick<Member, "logger" | "metrics" | "memberId" | "cluster
 export class HashMonitor {
   readonly #member: HashMonitorHost;
   readonly #requests: Pick<PeerRequests, "hashKv">;
-  #checkedRevision: number;
-  #attempts: number;
+  #checkedRevision = 0;
+  #attempts = 0;
 
   constructor(member: HashMonitorHost, requests: Pick<PeerRequests, "hashKv">) {
     this.#member = member;
     this.#requests = requests;
-    this.#checkedRevision = 0;
-    this.#attempts = 0;
   }
 
   async check(): Promise<void> {

@@ -43,14 +43,12 @@ class Scrubber {
   readonly #startedMs: number;
   #lastPassMs: number | undefined;
   /** The read errors that interrupted the last pass. Once one of them clears, a new pass is due. */
-  #failedReads: readonly DamageError[];
+  #failedReads: readonly DamageError[] = [];
 
   constructor(member: ScrubberHost, wal: ScrubbedLog) {
     this.#member = member;
     this.#wal = wal;
     this.#startedMs = member.clock.now();
-    this.#lastPassMs = undefined;
-    this.#failedReads = [];
   }
 
   async runIfDue(): Promise<void> {

@@ -60,24 +60,18 @@ export class StateProof implements Job {
   readonly #parts: ProofParts;
   readonly #pauses: Pauses;
   readonly #transfers: TransferHold;
-  readonly #proven: PromiseWithResolvers<boolean>;
+  readonly #proven: PromiseWithResolvers<boolean> = Promise.withResolvers();
   /** The results for `#sample`, by member ID. */
-  readonly #comparisons: Map<bigint, Comparison>;
+  readonly #comparisons = new Map<bigint, Comparison>();
   #sample: StateSample | undefined;
-  #isProven: boolean;
+  #isProven = false;
   #warned: { readonly reason: string; readonly atMs: number } | undefined;
 
   constructor(member: Member, parts: ProofParts) {
-    this.onObstacle = undefined;
     this.#member = member;
     this.#parts = parts;
     this.#pauses = new Pauses(member.clock);
     this.#transfers = new TransferHold(member, parts.requests);
-    this.#proven = Promise.withResolvers();
-    this.#comparisons = new Map();
-    this.#sample = undefined;
-    this.#isProven = false;
-    this.#warned = undefined;
   }
 
   start(): void {

@@ -18,12 +18,10 @@ export class VoterDisks implements Job {
   /** Called with each health sample while this member is damaged. */
   onResponse: (() => void) | undefined;
   readonly #member: Parts;
-  #wasLastResort: boolean;
+  #wasLastResort = false;
 
   constructor(member: Parts) {
-    this.onResponse = undefined;
     this.#member = member;
-    this.#wasLastResort = false;
   }
 
   start(): void {

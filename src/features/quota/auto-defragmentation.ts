@@ -36,8 +36,8 @@ export class AutoDefragmentation {
   #lastRunMs: number;
   #dueSinceMs: number | undefined;
   /** The state after the last run. Defragmenting an unchanged database again would gain nothing. */
-  #last: { readonly compactRevision: number; readonly sizeBytes: number };
-  #hasFailed: boolean;
+  #last: { readonly compactRevision: number; readonly sizeBytes: number } = { compactRevision: -1, sizeBytes: 0 };
+  #hasFailed = false;
   #isRunning = false;
   /** The smallest size of the file since the last run, whether or not that run succeeded. */
   #smallestBytes = 0;
@@ -46,9 +46,6 @@ export class AutoDefragmentation {
     this.#member = member;
     this.#freeDiskBytes = freeDiskBytes;
     this.#lastRunMs = member.clock.now();
-    this.#dueSinceMs = undefined;
-    this.#last = { compactRevision: -1, sizeBytes: 0 };
-    this.#hasFailed = false;
   }
 
   /**

@@ -36,13 +36,11 @@ export class QuotaAlarm {
   readonly #environment: Environment;
   #claim: Claim | undefined;
   /** Serializes updates of the marker file. If an update fails, the claim is merely lost on restart. */
-  #marker: Promise<void>;
+  #marker = Promise.resolve();
 
   constructor(member: AlarmedMember, environment: Environment) {
     this.#member = member;
     this.#environment = environment;
-    this.#claim = undefined;
-    this.#marker = Promise.resolve();
   }
 
   /** Loads the marker file. Call this before the member applies entries. */

@@ -30,14 +30,12 @@ export class QuotaRescue {
    * `usage` belongs to.
    */
   #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
-  #compactedMs: number;
+  #compactedMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: RescueHost, alarm: QuotaAlarm) {
     this.#member = member;
     this.#alarm = alarm;
     this.#ages = new RevisionAges(member.config.rescueCompactionRetentionMs);
-    this.#history = undefined;
-    this.#compactedMs = Number.NEGATIVE_INFINITY;
   }
 
   sample(): void {

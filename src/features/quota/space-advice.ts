@@ -24,13 +24,14 @@ type AdviceHost = Pick<Member, "clock" | "logger" | "config" | "state" | "follow
 
 export class SpaceAdvice {
   readonly #member: AdviceHost;
-  #measured: { readonly atMs: number; readonly wasAlarmed: boolean };
+  #measured: { readonly atMs: number; readonly wasAlarmed: boolean } = {
+    atMs: Number.NEGATIVE_INFINITY,
+    wasAlarmed: false,
+  };
   #alarmWarningMs: number | undefined;
 
   constructor(member: AdviceHost) {
     this.#member = member;
-    this.#measured = { atMs: Number.NEGATIVE_INFINITY, wasAlarmed: false };
-    this.#alarmWarningMs = undefined;
   }
 
   check(): void {

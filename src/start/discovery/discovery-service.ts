@@ -41,7 +41,7 @@ export class DiscoveryService {
   readonly #clock: Clock;
   readonly #secondOpinions: SecondOpinionPolicy | undefined;
   #channel: GrpcChannel | undefined;
-  #next: number;
+  #next = 0;
   /**
    * The dial timeout is raised only after all endpoints have failed. Endpoints are dialed in sequence, so a long
    * timeout would let a powered-off host delay the next endpoint.
@@ -52,8 +52,6 @@ export class DiscoveryService {
     this.#config = config;
     this.#clock = clock;
     this.#secondOpinions = secondOpinions;
-    this.#channel = undefined;
-    this.#next = 0;
     this.#dialTimeoutMs = config.dialTimeoutMs;
   }
 

@@ -68,7 +68,7 @@ class DiscoveryJoin {
   readonly #service: DiscoveryService;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  #retries: number;
+  #retries = 0;
 
   constructor(
     token: string,
@@ -82,7 +82,6 @@ class DiscoveryJoin {
     this.#service = service;
     this.#clock = clock;
     this.#logger = logger;
-    this.#retries = 0;
   }
 
   async join(): Promise<string> {

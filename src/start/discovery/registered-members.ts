@@ -39,11 +39,10 @@ interface Registration {
 
 export class RegisteredMembers {
   readonly #token: string;
-  #members: Registration[];
+  #members: Registration[] = [];
 
   constructor(token: string) {
     this.#token = token;
-    this.#members = [];
   }
 
   get size(): number {

@@ -34,14 +34,13 @@ export class ClusterFinder {
   /** The folder in `set-aside` with data of the cluster that this member is rejoining, if any. */
   readonly #asideFolder: string | undefined;
   /** When each peer URL last dialed this member. */
-  readonly #dialers: Map<string, number>;
+  readonly #dialers = new Map<string, number>();
   /** The cluster that was last recognized as this member's own. */
   #known: Pick<RejoinRecord, "clusterId" | "peerUrls"> | undefined;
 
   constructor(environment: JoinEnvironment, { rejoin, aside }: Pick<MemberRecord, "rejoin" | "aside"> = {}) {
     this.#environment = environment;
     this.#asideFolder = rejoin !== undefined && aside?.cause === "rejoin" ? aside.folder : undefined;
-    this.#dialers = new Map();
     this.#known = rejoin;
   }
 

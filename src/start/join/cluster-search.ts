@@ -94,8 +94,8 @@ class ClusterSearch implements EmptyMember {
    */
   #reported: BootstrapProposal | undefined;
   #quietUntilMs: number;
-  #isDecided: boolean;
-  #retryMs: number;
+  #isDecided = false;
+  #retryMs: number = SURVEY_RETRY_MS;
 
   constructor(environment: JoinEnvironment, { bootstrap, rejoin, aside }: Markers, loss: string | undefined) {
     const { config, random, clock } = environment;
@@ -106,10 +106,7 @@ class ClusterSearch implements EmptyMember {
     this.#isInitialMember = config.autoBootstrap && config.join.length === 0 && config.initialCluster.has(config.name);
     this.#loss = loss;
     this.#accepted = bootstrap.value?.hasRun === false && loss === undefined ? bootstrap.value.proposal : undefined;
-    this.#reported = undefined;
     this.#quietUntilMs = clock.now() + (config.initialCluster.size > 1 ? LISTEN_FIRST_MS : LISTEN_ALONE_MS);
-    this.#isDecided = false;
-    this.#retryMs = SURVEY_RETRY_MS;
   }
 
   status(): EmptyStatus {

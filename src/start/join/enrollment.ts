@@ -33,21 +33,18 @@ export class Enrollment {
    * The automatic maintenance actions that this join has taken so far. They are added to the member's metrics once the
    * member has been created.
    */
-  readonly actions: MaintenanceAction[];
+  readonly actions: MaintenanceAction[] = [];
   readonly #environment: JoinEnvironment;
   readonly #instance: string;
   readonly #peerUrls: readonly string[];
-  #hasRequestedAdd: boolean;
-  #failures: number;
+  #hasRequestedAdd = false;
+  #failures = 0;
 
   /** `instance` is the random ID that this process reports on its peer port while it has no data (`EmptyStatus`). */
   constructor(environment: JoinEnvironment, instance: string) {
-    this.actions = [];
     this.#environment = environment;
     this.#instance = instance;
     this.#peerUrls = urlTexts(environment.config.advertisePeerUrls);
-    this.#hasRequestedAdd = false;
-    this.#failures = 0;
   }
 
   /**

@@ -128,16 +128,13 @@ function isNewRisk({ metrics }: CheckedMember, risk: RejoinRisk, isPresent: bool
 class CredentialsCheck {
   readonly #member: CheckedMember;
   readonly #admin: ClusterAdmin;
-  #checkedState: string;
-  #dueMs: number;
-  #unreachableRounds: number;
+  #checkedState = "";
+  #dueMs = 0;
+  #unreachableRounds = 0;
 
   constructor(member: CheckedMember, admin: ClusterAdmin) {
     this.#member = member;
     this.#admin = admin;
-    this.#checkedState = "";
-    this.#dueMs = 0;
-    this.#unreachableRounds = 0;
   }
 
   async runIfDue(): Promise<void> {

@@ -38,25 +38,19 @@ export class SelfPromotion implements Job {
   readonly #environment: JoinEnvironment;
   readonly #member: Learner;
   readonly #pauses: Pauses;
-  readonly #voting: PromiseWithResolvers<void>;
+  readonly #voting: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #compareHashes: () => Promise<HashStanding>;
-  #isCleared: boolean;
+  #isCleared = false;
   #disputedMs: number | undefined;
-  #incompleteComparisons: number;
-  #requests: number;
-  #isStopped: boolean;
+  #incompleteComparisons = 0;
+  #requests = 0;
+  #isStopped = false;
 
   constructor(environment: JoinEnvironment, member: Learner, compareHashes: () => Promise<HashStanding>) {
     this.#environment = environment;
     this.#member = member;
     this.#pauses = new Pauses(environment.clock);
-    this.#voting = Promise.withResolvers<void>();
     this.#compareHashes = compareHashes;
-    this.#isCleared = false;
-    this.#disputedMs = undefined;
-    this.#incompleteComparisons = 0;
-    this.#requests = 0;
-    this.#isStopped = false;
   }
 
   /** Resolves once the member has published its attributes and is a voter. */

@@ -59,12 +59,10 @@ export class ActivityPages {
   #pendingReports: Promise<ActivityReport[]> | undefined;
 
   constructor(config: ServerConfig, platform: Platform, parts: { board: ActivityBoard; tls: ServerTls }) {
-    this.run = undefined;
     this.#config = config;
     this.#platform = platform;
     this.#board = parts.board;
     this.#tls = parts.tls;
-    this.#pendingReports = undefined;
   }
 
   readonly forPeers: HttpHandler = (exchange) => {

@@ -47,19 +47,20 @@ export class ActivityPorts {
   readonly #platform: Platform;
   readonly #parts: Parts;
   /** The transport for each listener address, created on the first request. */
-  readonly #transports: Map<string, { readonly transport: Transport; readonly accept: (socket: Socket) => void }>;
+  readonly #transports = new Map<
+    string,
+    { readonly transport: Transport; readonly accept: (socket: Socket) => void }
+  >();
   #timer: Timer | undefined;
   #opened: Promise<ReservedPorts | undefined> | undefined;
-  #peerSeenMs: number;
+  #peerSeenMs = 0;
 
   constructor(config: ServerConfig, platform: Platform, parts: Parts) {
     this.pages = new ActivityPages(config, platform, parts);
     this.#config = config;
     this.#platform = platform;
     this.#parts = parts;
-    this.#transports = new Map();
     this.#timer = this.#opened = undefined;
-    this.#peerSeenMs = 0;
   }
 
   /** Serves the activity page on the reserved ports, and monitors the starting member until {@link stop} is called. */

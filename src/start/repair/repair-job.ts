@@ -45,11 +45,11 @@ export class RepairJob implements Job {
   readonly #onRepaired: RepairDone;
   readonly #job: Job;
   /** The current repair attempt. Never rejects. */
-  #attempt: Promise<void>;
+  #attempt = Promise.resolve();
   #logWait: ((reason: string) => void) | undefined;
   #sinceMs: number | undefined;
-  #dueMs: number;
-  #retryMs: number;
+  #dueMs = 0;
+  #retryMs: number = RETRY_MS_MIN;
   #prepared: Replacement | undefined;
 
   constructor(environment: RepairEnvironment, member: Member, onRepaired: RepairDone) {
@@ -61,12 +61,6 @@ export class RepairJob implements Job {
       this.#attempt = attempt.catch(ignoreFileError);
       return attempt;
     });
-    this.#attempt = Promise.resolve();
-    this.#logWait = undefined;
-    this.#sinceMs = undefined;
-    this.#dueMs = 0;
-    this.#retryMs = RETRY_MS_MIN;
-    this.#prepared = undefined;
   }
 
   /** Resolves when the current attempt has finished, so that the job is not writing any file. */

@@ -20,21 +20,17 @@ export interface DeadlineEntry {
 
 export class Deadlines {
   readonly #clock: Clock;
-  readonly #slots: (DeadlineEntry | undefined)[];
+  readonly #slots: (DeadlineEntry | undefined)[] = filledArray(SLOTS, undefined);
   readonly #fire: () => void;
-  #count: number;
+  #count = 0;
   #timer: Timer | undefined;
   /** Tick (time / SLOT_MS) for which the timer is set. */
-  #timerTick: number;
+  #timerTick = Number.POSITIVE_INFINITY;
   /** All ticks before this one have been processed. */
   #doneTick: number;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#slots = filledArray(SLOTS, undefined);
-    this.#count = 0;
-    this.#timer = undefined;
-    this.#timerTick = Number.POSITIVE_INFINITY;
     this.#doneTick = Math.floor(clock.now() / SLOT_MS);
     this.#fire = () => {
       this.#timer = undefined;

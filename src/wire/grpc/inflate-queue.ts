@@ -41,9 +41,9 @@ export class InflateQueue {
   readonly #owner: InflateOwner;
   readonly #encoding: string;
   readonly #inflater: Inflater;
-  readonly #waiting: Fifo<WaitingMessage>;
-  #working: boolean;
-  #awaitsTurn: boolean;
+  readonly #waiting = new Fifo<WaitingMessage>();
+  #working = false;
+  #awaitsTurn = false;
   /** The completion callback of the message that is being decompressed, if any. */
   #inflating: ((result: InflateResult) => void) | undefined;
 
@@ -51,10 +51,6 @@ export class InflateQueue {
     this.#owner = owner;
     this.#encoding = encoding;
     this.#inflater = inflater;
-    this.#waiting = new Fifo();
-    this.#working = false;
-    this.#awaitsTurn = false;
-    this.#inflating = undefined;
   }
 
   /** True if no message is queued, being decompressed, or being delivered. */

@@ -34,13 +34,11 @@ type Done = (result: InflateResult) => void;
 export class Inflater {
   readonly #messageBytesMax: number;
   /** The messages waiting for the thread pool, oldest first. */
-  readonly #waiting: TransientMap<Done, Uint8Array>;
-  #running: number;
+  readonly #waiting = new TransientMap<Done, Uint8Array>();
+  #running = 0;
 
   constructor(messageBytesMax: number) {
     this.#messageBytesMax = messageBytesMax;
-    this.#waiting = new TransientMap();
-    this.#running = 0;
   }
 
   /**

@@ -32,18 +32,15 @@ interface LentPart {
 export class LentMemory {
   readonly #stream: Http2Stream;
   /** The parts not yet returned to the pool, oldest first. */
-  readonly #lent: LentPart[];
+  readonly #lent: LentPart[] = [];
   readonly #spare: ReplyMemory;
   /** The total size of the parts that were passed to the stream. */
-  #passedBytes: number;
-  #lastBytes: number;
+  #passedBytes = 0;
+  #lastBytes = 0;
 
   constructor(stream: Http2Stream, spare: ReplyMemory) {
     this.#stream = stream;
-    this.#lent = [];
     this.#spare = spare;
-    this.#passedBytes = 0;
-    this.#lastBytes = 0;
   }
 
   /**

@@ -48,11 +48,11 @@ export class UnsentReplies {
   readonly #clock: Clock;
   readonly #turns: TurnBudget;
   readonly #memory: SharedMemory | undefined;
-  readonly #replies: TransientMap<RepliedCall, UnsentReply>;
+  readonly #replies = new TransientMap<RepliedCall, UnsentReply>();
   /** The waiting calls with their callbacks, oldest first. */
-  readonly #waiting: TransientMap<RepliedCall, () => void>;
-  #bytes: number;
-  #isScheduled: boolean;
+  readonly #waiting = new TransientMap<RepliedCall, () => void>();
+  #bytes = 0;
+  #isScheduled = false;
   /** The timer for stall checks. It runs only while calls are waiting. */
   #stallChecks: Timer | undefined;
 
@@ -65,11 +65,6 @@ export class UnsentReplies {
     this.#clock = clock;
     this.#turns = turns;
     this.#memory = memory;
-    this.#replies = new TransientMap();
-    this.#waiting = new TransientMap();
-    this.#bytes = 0;
-    this.#isScheduled = false;
-    this.#stallChecks = undefined;
   }
 
   /** True if the next call with a large response should {@link wait}. */

@@ -11,7 +11,6 @@ export class Drained {
 
   constructor(stream: Writable) {
     this.#stream = stream;
-    this.#wait = undefined;
   }
 
   /** Call this after a write has returned false. Rejects with ClientGoneError if the stream closes before it drains. */

@@ -28,13 +28,13 @@ export class Http1Client {
   /** The response to the most recently received request. */
   lastResponse: ServerResponse | undefined;
   /** True once another protocol, such as WebSocket, has taken the connection over. */
-  isUpgraded: boolean;
+  isUpgraded = false;
   /** Notifies the upgraded protocol that the server is shutting down. */
   onDraining: (() => void) | undefined;
   readonly #socket: Socket;
   /** The most recently started exchange. */
   #exchange: Http1Exchange | undefined;
-  #pendingRequests: number;
+  #pendingRequests = 0;
 
   /** Opens the connection's memory account. The socket must still be open. */
   constructor(socket: Socket, memory: ClientMemory) {
@@ -50,12 +50,7 @@ export class Http1Client {
       memory.addLasting("connections", -PARSER_BYTES);
     });
     this.heads = new LongHeads(this.account);
-    this.lastResponse = undefined;
-    this.isUpgraded = false;
-    this.onDraining = undefined;
     this.#socket = socket;
-    this.#exchange = undefined;
-    this.#pendingRequests = 0;
   }
 
   /** The current exchange, if it is the only pending request and its response has not started. */

@@ -51,8 +51,8 @@ export class Http1Exchange implements HttpExchange {
   readonly httpVersion: "1.0" | "1.1";
   readonly connection: ConnectionInfo;
   readonly charge: Charge;
-  commonHeaders: Readonly<Record<string, string>>;
-  cancelled: boolean;
+  commonHeaders: Readonly<Record<string, string>> = {};
+  cancelled = false;
   onCancel: (() => void) | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -66,7 +66,7 @@ export class Http1Exchange implements HttpExchange {
   #chunkMemory: ReusedBuffer | undefined = undefined;
   #direct: DirectWriter | undefined;
   /** The remaining bytes of the HTTP chunk that `beginChunk` started. */
-  #missingBytes: number;
+  #missingBytes = 0;
 
   constructor(
     request: IncomingMessage,
@@ -81,15 +81,10 @@ export class Http1Exchange implements HttpExchange {
     this.httpVersion = request.httpVersion === "1.0" ? "1.0" : "1.1";
     this.connection = connection;
     this.charge = new Charge(account);
-    this.commonHeaders = {};
-    this.cancelled = false;
-    this.onCancel = undefined;
     this.#request = request;
     this.#response = response;
     this.#uploaded = uploaded;
     this.#drained = new Drained(response);
-    this.#direct = undefined;
-    this.#missingBytes = 0;
     response.on("error", () => this.cancel());
     response.on("close", () => {
       this.charge.end();

@@ -40,16 +40,13 @@ export interface Http1ServerOptions {
 export class Http1Server {
   readonly #server: Server<typeof CountedRequest>;
   readonly #options: Http1ServerOptions;
-  readonly #clients: WeakMap<Duplex, Http1Client>;
+  readonly #clients = new WeakMap<Duplex, Http1Client>();
   /** The clients whose sockets are open. */
-  readonly #open: TransientSet<Http1Client>;
-  #draining: boolean;
+  readonly #open = new TransientSet<Http1Client>();
+  #draining = false;
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
-    this.#clients = new WeakMap();
-    this.#open = new TransientSet();
-    this.#draining = false;
     const { limits, upgrade } = options;
     this.#server = createServer(
       {

@@ -24,18 +24,15 @@ export class LongHeads {
   readonly #account: MemoryAccount;
   #last: IncomingMessage | undefined;
   /** True if the read being parsed started inside request headers and has not completed them. */
-  #isInHead: boolean;
+  #isInHead = true;
   /**
    * The counted bytes to release when the next request's headers are complete. They are the part of those headers read
    * so far, plus the previous request's headers if its response was sent.
    */
-  #transientBytes: number;
+  #transientBytes = 0;
 
   constructor(account: MemoryAccount) {
     this.#account = account;
-    this.#last = undefined;
-    this.#isInHead = true;
-    this.#transientBytes = 0;
   }
 
   /** Hooks the per-read callback. Call this whenever node:http gives the socket a new parser. */

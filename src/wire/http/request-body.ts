@@ -10,10 +10,10 @@ const BLOCK_BYTES_MAX = 16_384;
 
 export class RequestBody {
   readonly #onTaken: (bytes: number) => void;
-  #chunks: Uint8Array[];
+  #chunks: Uint8Array[] = [];
   /** The block that holds the last chunk, if more bytes may be appended to it. */
-  #block: Uint8Array;
-  #ended: boolean;
+  #block: Uint8Array = EMPTY_BYTES;
+  #ended = false;
   #failed: Error | undefined;
   #wake: (() => void) | undefined;
 
@@ -23,11 +23,6 @@ export class RequestBody {
    */
   constructor(onTaken: (bytes: number) => void) {
     this.#onTaken = onTaken;
-    this.#chunks = [];
-    this.#block = EMPTY_BYTES;
-    this.#ended = false;
-    this.#failed = undefined;
-    this.#wake = undefined;
   }
 
   /** Appends a copy of the bytes. */

@@ -63,11 +63,11 @@ export function takeUpload(socket: Socket, first: Uint8Array, path: string, cloc
 class UploadBody implements AsyncIterable<Uint8Array> {
   readonly #socket: Socket;
   readonly #reader: ResponseReader;
-  #gathered: Uint8Array;
-  #gatheredBytes: number;
-  #lent: Uint8Array;
+  #gathered: Uint8Array = new Uint8Array(MEMORY_BYTES);
+  #gatheredBytes = 0;
+  #lent: Uint8Array = new Uint8Array(MEMORY_BYTES);
   #fault: string | undefined;
-  #isDiscarded: boolean;
+  #isDiscarded = false;
   #wake: (() => void) | undefined;
 
   constructor(socket: Socket, onHead: (fields: ReadonlyMap<string, string>) => void) {
@@ -76,12 +76,6 @@ class UploadBody implements AsyncIterable<Uint8Array> {
       head: ({ fields }) => onHead(fields),
       bodyChunk: (bytes) => this.#gather(bytes),
     });
-    this.#gathered = new Uint8Array(MEMORY_BYTES);
-    this.#gatheredBytes = 0;
-    this.#lent = new Uint8Array(MEMORY_BYTES);
-    this.#fault = undefined;
-    this.#isDiscarded = false;
-    this.#wake = undefined;
     new InputBuffer().lend(socket, (length, buffer) => this.push(buffer.subarray(0, length)));
     socket.on("close", () => this.#wake?.());
   }

@@ -34,22 +34,17 @@ export class FanOutPace {
   readonly #clock: Clock;
   readonly #sendPing: () => void;
   /** The shortest round-trip time seen. Infinite until a PING was acknowledged. */
-  #shortestMs: number;
+  #shortestMs = Number.POSITIVE_INFINITY;
   #ping: OpenPing | undefined;
-  #isOverloaded: boolean;
+  #isOverloaded = false;
   /** Repeated events sent since the last PING. */
-  #repeats: number;
-  #held: (() => void)[];
+  #repeats = 0;
+  #held: (() => void)[] = [];
 
   /** Sends the first PING, which measures the round-trip time before events make the client busy. */
   constructor(clock: Clock, sendPing: () => void) {
     this.#clock = clock;
     this.#sendPing = sendPing;
-    this.#shortestMs = Number.POSITIVE_INFINITY;
-    this.#ping = undefined;
-    this.#isOverloaded = false;
-    this.#repeats = 0;
-    this.#held = [];
     this.#startPing();
   }
 

@@ -10,11 +10,10 @@ export interface Flushable {
 }
 
 export class FlushQueue {
-  #waiting: Flushable[];
+  #waiting: Flushable[] = [];
   readonly #run: () => void;
 
   constructor() {
-    this.#waiting = [];
     this.#run = () => {
       const waiting = this.#waiting;
       this.#waiting = [];

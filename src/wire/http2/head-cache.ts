@@ -24,14 +24,12 @@ type Refusal = typeof HpackResult.Malformed | typeof HpackResult.ListTooLarge;
 export class HeadCache<Head> {
   readonly #shared: Interned<KeptHead<Head>>;
   readonly #make: (fields: readonly string[]) => Head;
-  readonly #entries: KeptHead<Head>[];
-  #next: number;
+  readonly #entries: KeptHead<Head>[] = [];
+  #next = 0;
 
   constructor(shared: Interned<KeptHead<Head>>, make: (fields: readonly string[]) => Head) {
     this.#shared = shared;
     this.#make = make;
-    this.#entries = [];
-    this.#next = 0;
   }
 
   /** Returns the parsed headers of the block from `start` to `end`. Decodes the block only on a cache miss. */

@@ -15,15 +15,13 @@ export class HeaderBlockBuffer {
   readonly streamId: number;
   readonly endStream: boolean;
   readonly #bytesMax: number;
-  readonly #parts: Uint8Array[];
-  #bytes: number;
+  readonly #parts: Uint8Array[] = [];
+  #bytes = 0;
 
   constructor(streamId: number, endStream: boolean, bytesMax: number) {
     this.streamId = streamId;
     this.endStream = endStream;
     this.#bytesMax = bytesMax;
-    this.#parts = [];
-    this.#bytes = 0;
   }
 
   get bytes(): number {

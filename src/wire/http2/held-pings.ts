@@ -29,16 +29,13 @@ export interface PingHolder {
 
 export class HeldPings {
   readonly #clock: Clock;
-  #fresh: PingHolder[];
-  #due: PingHolder[];
-  #armed: boolean;
+  #fresh: PingHolder[] = [];
+  #due: PingHolder[] = [];
+  #armed = false;
   readonly #onTimer: () => void;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#fresh = [];
-    this.#due = [];
-    this.#armed = false;
     this.#onTimer = () => {
       this.#armed = false;
       const due = this.#due;
@@ -65,16 +62,13 @@ export class HeldPing implements PingHolder {
   readonly #pings: HeldPings;
   readonly #acknowledge: (opaque: Uint8Array) => void;
   #opaque: Uint8Array | undefined;
-  #awaitsRelease: boolean;
+  #awaitsRelease = false;
   /** True once the acknowledgement has waited long enough to be sent with the next write. */
-  mayPiggyback: boolean;
+  mayPiggyback = false;
 
   constructor(pings: HeldPings, acknowledge: (opaque: Uint8Array) => void) {
     this.#pings = pings;
     this.#acknowledge = acknowledge;
-    this.#opaque = undefined;
-    this.#awaitsRelease = false;
-    this.mayPiggyback = false;
   }
 
   get isHolding(): boolean {

@@ -36,27 +36,21 @@ const SHARE_MS = 0.25;
 export abstract class Http2Connection extends Http2Receiver implements StreamCarrier {
   abstract readonly account: MemoryAccount | undefined;
   #closeTimer: Timer | undefined;
-  readonly #socketStall: SocketStall;
+  readonly #socketStall = new SocketStall();
   readonly #unfinishedWatch: UnfinishedWatch;
   readonly #reads: TurnBudget;
   /** True if processing the last full read took at least `LONG_READ_MS`. */
-  #isReadExpensive: boolean;
+  #isReadExpensive = false;
   /** Received chunks that wait for a time slice. Later bytes must not overtake them. */
   #unread: Fifo<Uint8Array> | undefined;
   /** The totals of received and sent bytes at the last periodic check (`sweep`). */
-  #sweptReceivedBytes: number;
-  #sweptSentBytes: number;
+  #sweptReceivedBytes = 0;
+  #sweptSentBytes = 0;
 
   constructor(options: Http2ConnectionOptions) {
     super(options);
-    this.#closeTimer = undefined;
-    this.#socketStall = new SocketStall();
     this.#unfinishedWatch = new UnfinishedWatch(options.limits);
     this.#reads = options.reads;
-    this.#isReadExpensive = false;
-    this.#unread = undefined;
-    this.#sweptReceivedBytes = 0;
-    this.#sweptSentBytes = 0;
   }
 
   /** Called when the socket has closed, before the streams are notified. */
@@ -284,15 +278,9 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
 /** Detects a peer that has stopped reading from its socket while there are unsent bytes. */
 class SocketStall {
-  #unsentBytes: number;
-  #takenBytes: number;
-  #sinceMs: number;
-
-  constructor() {
-    this.#unsentBytes = 0;
-    this.#takenBytes = 0;
-    this.#sinceMs = -1;
-  }
+  #unsentBytes = 0;
+  #takenBytes = 0;
+  #sinceMs = -1;
 
   /**
    * Call this every few seconds. Returns true if the peer has read nothing for `timeoutMs`. `sentBytes` is the total

@@ -28,32 +28,25 @@ import type { UnfinishedState } from "./unfinished.ts";
 export const PING_TOKENS_MAX = 10;
 
 export abstract class Http2Receiver extends Http2Sender implements FrameSink {
-  readonly decoder: HpackDecoder;
+  readonly decoder: HpackDecoder = new HpackDecoder(HEADER_TABLE_BYTES);
   readonly streams: IdTable<Http2Stream>;
-  receivedBytes: number;
+  receivedBytes = 0;
   /** True if bytes have arrived since the last keepalive check. */
-  sawBytes: boolean;
-  protected readonly resetStreams: ResetStreams;
+  sawBytes = false;
+  protected readonly resetStreams: ResetStreams = new ResetStreams();
   readonly #reader: FrameReader;
   /** The header block that is waiting for CONTINUATION frames, if any. */
   #block: HeaderBlockBuffer | undefined;
   #receiveWindow: number;
-  #uncreditedBytes: number;
-  #sawSettings: boolean;
+  #uncreditedBytes = 0;
+  #sawSettings = false;
 
   constructor(options: Http2ConnectionOptions) {
     super(options);
-    this.decoder = new HpackDecoder(HEADER_TABLE_BYTES);
     // The hash seed is never exposed and is not a cryptographic key, so the fast Math.random() is enough.
     this.streams = new IdTable((Math.random() * 2 ** 31) | 1);
-    this.receivedBytes = 0;
-    this.sawBytes = false;
-    this.resetStreams = new ResetStreams();
     this.#reader = new FrameReader(this, FRAME_PAYLOAD_BYTES_MIN);
-    this.#block = undefined;
     this.#receiveWindow = options.limits.connectionWindowBytes;
-    this.#uncreditedBytes = 0;
-    this.#sawSettings = false;
   }
 
   /** Handles a complete header block. Returns false if the connection was closed. */

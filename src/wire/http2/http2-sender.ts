@@ -55,19 +55,19 @@ export abstract class Http2Sender {
   readonly clock: Clock;
   readonly limits: TransportLimits;
   readonly output: SocketOutput;
-  readonly encoder: HpackEncoder;
-  readonly peer: Http2Settings;
+  readonly encoder: HpackEncoder = new HpackEncoder(HEADER_TABLE_BYTES);
+  readonly peer: Http2Settings = defaultSettings();
   /** Largest payload that we send in one DATA frame. */
-  sendFrameBytes: number;
-  sendWindow: number;
+  sendFrameBytes: number = FRAME_PAYLOAD_BYTES_MIN;
+  sendWindow: number = DEFAULT_WINDOW_BYTES;
   /** True if HEADERS or DATA were written since this flag was last cleared. Used to enforce the keepalive policy. */
-  wroteFrames: boolean;
+  wroteFrames = false;
   /** True once the connection is closing. No more frames are dispatched. */
-  ended: boolean;
+  ended = false;
   /** True while received bytes are being processed. Output is flushed when that is done. */
-  protected reading: boolean;
-  protected readPaused: boolean;
-  protected readonly round: SendRound;
+  protected reading = false;
+  protected readPaused = false;
+  protected readonly round: SendRound = new SendRound();
   /**
    * A token bucket that limits the peer's control frames and empty frames (flood-budget.ts). Each message that we send
    * adds tokens, because it may provoke such frames.
@@ -79,8 +79,8 @@ export abstract class Http2Sender {
    * True while a size-limited chunk of DATA is being written to TLS. The next chunk must wait, or both would be merged
    * into one write.
    */
-  #awaitsChunk: boolean;
-  #flushQueued: boolean;
+  #awaitsChunk = false;
+  #flushQueued = false;
   readonly #flushes: FlushQueue;
 
   constructor(options: Http2ConnectionOptions) {
@@ -88,19 +88,7 @@ export abstract class Http2Sender {
     this.clock = options.clock;
     this.limits = options.limits;
     this.output = new SocketOutput(options.socket, options.outputBuffers);
-    this.encoder = new HpackEncoder(HEADER_TABLE_BYTES);
-    this.peer = defaultSettings();
-    this.sendFrameBytes = FRAME_PAYLOAD_BYTES_MIN;
-    this.sendWindow = DEFAULT_WINDOW_BYTES;
-    this.wroteFrames = false;
-    this.ended = false;
-    this.reading = false;
-    this.readPaused = false;
-    this.round = new SendRound();
     this.budget = new FloodBudget(options.clock, CONTROL_FRAME_BURST, CONTROL_FRAMES_PER_SECOND);
-    this.tlsBuffer = undefined;
-    this.#awaitsChunk = false;
-    this.#flushQueued = false;
     this.#flushes = options.flushes;
   }
 

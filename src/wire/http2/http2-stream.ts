@@ -50,38 +50,27 @@ export abstract class Http2Stream {
   /** The bytes that the peer may still send. */
   receiveWindow: number;
   /** Bytes that were consumed but not yet returned to the peer in a WINDOW_UPDATE. */
-  uncreditedBytes: number;
-  creditPaused: boolean;
+  uncreditedBytes = 0;
+  creditPaused = false;
   /** True once the peer has sent END_STREAM. */
-  remoteEnded: boolean;
+  remoteEnded = false;
   /** True once we have sent END_STREAM. */
-  localEnded: boolean;
-  closed: boolean;
+  localEnded = false;
+  closed = false;
   /** The bytes in the send queue. */
-  queuedBytes: number;
+  queuedBytes = 0;
   /** True while the stream is in the connection's round-robin send queue. */
-  scheduled: boolean;
-  #queue: Uint8Array[];
-  #head: number;
-  #headOffset: number;
-  #endQueued: boolean;
+  scheduled = false;
+  #queue: Uint8Array[] = NO_QUEUE;
+  #head = 0;
+  #headOffset = 0;
+  #endQueued = false;
 
   constructor(http2: StreamCarrier, id: number) {
     this.id = id;
     this.http2 = http2;
     this.sendWindow = http2.peer.initialWindowBytes;
     this.receiveWindow = http2.limits.streamWindowBytes;
-    this.uncreditedBytes = 0;
-    this.creditPaused = false;
-    this.remoteEnded = false;
-    this.localEnded = false;
-    this.closed = false;
-    this.queuedBytes = 0;
-    this.scheduled = false;
-    this.#queue = NO_QUEUE;
-    this.#head = 0;
-    this.#headOffset = 0;
-    this.#endQueued = false;
   }
 
   /**

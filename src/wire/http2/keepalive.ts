@@ -64,7 +64,7 @@ export class Pinger {
   readonly #timeoutMs: number;
   readonly #tick: () => void;
   /** Consecutive checks that saw no received bytes. A ping is due once this reaches {@link CHECKS_PER_INTERVAL}. */
-  #silentChecks: number;
+  #silentChecks = 0;
   /** The time left for the peer to respond to a ping. Undefined while no ping is outstanding. */
   #leftMs: number | undefined;
   #timer: Timer | undefined;
@@ -74,9 +74,6 @@ export class Pinger {
     this.#target = target;
     this.#intervalMs = intervalMs;
     this.#timeoutMs = timeoutMs > 0 ? timeoutMs : DEFAULT_KEEPALIVE.timeoutMs;
-    this.#silentChecks = 0;
-    this.#leftMs = undefined;
-    this.#timer = undefined;
     this.#tick = () => this.#onTick();
     if (intervalMs > 0) this.#arm(intervalMs / CHECKS_PER_INTERVAL);
   }
@@ -138,13 +135,11 @@ const JITTER_SHARE = 0.1;
 /** Enforces the keepalive policy on one client's pings. */
 export class PingEnforcer {
   readonly #options: KeepaliveOptions;
-  #lastPingMs: number;
-  #strikes: number;
+  #lastPingMs = Number.NEGATIVE_INFINITY;
+  #strikes = 0;
 
   constructor(options: KeepaliveOptions) {
     this.#options = options;
-    this.#lastPingMs = Number.NEGATIVE_INFINITY;
-    this.#strikes = 0;
   }
 
   /**

@@ -6,13 +6,8 @@ const REMEMBERED = 256;
 
 export class ResetStreams {
   /** A ring buffer that grows on demand, because most connections reset no stream. */
-  readonly #ids: number[];
-  #next: number;
-
-  constructor() {
-    this.#ids = [];
-    this.#next = 0;
-  }
+  readonly #ids: number[] = [];
+  #next = 0;
 
   add(streamId: number): void {
     this.#ids[this.#next] = streamId;

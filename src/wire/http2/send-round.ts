@@ -6,15 +6,9 @@ import { filledArray } from "../../base/collections/filled-array.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 
 export class SendRound {
-  #ring: (Http2Stream | undefined)[];
-  #head: number;
-  #count: number;
-
-  constructor() {
-    this.#ring = filledArray(8, undefined);
-    this.#head = 0;
-    this.#count = 0;
-  }
+  #ring: (Http2Stream | undefined)[] = filledArray(8, undefined);
+  #head = 0;
+  #count = 0;
 
   get empty(): boolean {
     return this.#count === 0;

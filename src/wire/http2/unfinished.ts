@@ -18,19 +18,15 @@ type What = "nothing" | "handshake" | "header block" | "frame";
 export class UnfinishedWatch {
   readonly #handshakeTimeoutMs: number;
   readonly #timeoutMs: number;
-  #what: What;
-  #streamId: number;
-  #receivedBytes: number;
-  #sinceMs: number;
+  #what: What = "nothing";
+  #streamId = 0;
+  #receivedBytes = 0;
+  #sinceMs = 0;
 
   /** `handshakeTimeoutMs` applies to the handshake, and `http1HeaderTimeoutMs` to header blocks and frames. */
   constructor(limits: { readonly handshakeTimeoutMs: number; readonly http1HeaderTimeoutMs: number }) {
     this.#handshakeTimeoutMs = limits.handshakeTimeoutMs;
     this.#timeoutMs = limits.http1HeaderTimeoutMs;
-    this.#what = "nothing";
-    this.#streamId = 0;
-    this.#receivedBytes = 0;
-    this.#sinceMs = 0;
   }
 
   /** Call this every few seconds. Returns true if the peer has exceeded a timeout. */

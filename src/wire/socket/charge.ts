@@ -19,12 +19,20 @@ export type ChargeKind = "frames" | "body" | "request" | "watches" | "replies" |
 
 export class Charge {
   #account: MemoryAccount | undefined;
-  readonly #bytes: Record<ChargeKind, number>;
+  readonly #bytes: Record<ChargeKind, number> = {
+    frames: 0,
+    body: 0,
+    request: 0,
+    watches: 0,
+    replies: 0,
+    list: 0,
+    unsent: 0,
+    json: 0,
+  };
 
   /** Without an account, nothing is tracked. */
   constructor(account?: MemoryAccount) {
     this.#account = account;
-    this.#bytes = { frames: 0, body: 0, request: 0, watches: 0, replies: 0, list: 0, unsent: 0, json: 0 };
   }
 
   /** Whether there is memory for one more watch or lock waiter. */

@@ -81,74 +81,53 @@ export const UNLIMITED: ClientMemoryLimits = {
 
 export class ClientMemory {
   /** The number of connections closed for lack of memory. */
-  evictions: number;
+  evictions = 0;
   /** How often a connection, a call or a watch was rejected or delayed. */
-  refusals: number;
+  refusals = 0;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #accounts: TransientSet<MemoryAccount>;
+  readonly #accounts = new TransientSet<MemoryAccount>();
   /** Reference counts: the number of send queues that hold each buffer. */
-  readonly #parts: TransientMap<Uint8Array, number>;
-  readonly #lasting: Record<LastingKind, number>;
+  readonly #parts = new TransientMap<Uint8Array, number>();
+  readonly #lasting: Record<LastingKind, number> = { connections: 0, streams: 0, watches: 0 };
   /** Callbacks of the reads that resume when memory is no longer tight. */
-  readonly #waiting: Fifo<() => void>;
+  readonly #waiting = new Fifo<() => void>();
   #limits: ClientMemoryLimits;
   #meter: MemoryMeter | undefined;
-  #measured: Measurement;
-  #refusalMeasuredMs: number;
+  #measured: Measurement = UNMEASURED;
+  #refusalMeasuredMs = Number.NEGATIVE_INFINITY;
   /**
    * The unused part of the memory that is reserved for each admitted connection's first streams and watches
    * (`FIRST_BYTES` in memory-account.ts).
    */
-  #reservedBytes: number;
-  #turnoverBytes: number;
-  #transitBytes: number;
+  #reservedBytes = 0;
+  #turnoverBytes = 0;
+  #transitBytes = 0;
   #transitBytesMax: number;
   /**
    * `#arrivingBytes` are the bytes in transit that no handler has seen yet. `#arrivingDiscount` is the fraction of them
    * that does not count against the limit.
    */
-  #arrivingBytes: number;
-  #arrivingDiscount: number;
-  #largeTlsBytes: number;
+  #arrivingBytes = 0;
+  #arrivingDiscount = 0;
+  #largeTlsBytes = 0;
   /**
    * The bytes that do not count against the limit because they may belong to the largest response. The value rises to
    * the size of each larger response, up to `exemptResponseBytesMax`. It falls only when fewer bytes than that are in
    * transit, not counting arriving bytes.
    */
-  #responseBytes: number;
-  #isEvictionDue: boolean;
-  #isReleaseDue: boolean;
+  #responseBytes = 0;
+  #isEvictionDue = false;
+  #isReleaseDue = false;
   #stallCheck: Timer | undefined;
-  #evictionLogMutedUntilMs: number;
-  #refusalLogMutedUntilMs: number;
+  #evictionLogMutedUntilMs = Number.NEGATIVE_INFINITY;
+  #refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(limits: ClientMemoryLimits, dependencies: { readonly clock: Clock; readonly logger: Logger }) {
-    this.evictions = 0;
-    this.refusals = 0;
-    this.#turnoverBytes = 0;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
-    this.#accounts = new TransientSet();
-    this.#parts = new TransientMap();
-    this.#lasting = { connections: 0, streams: 0, watches: 0 };
-    this.#waiting = new Fifo();
     this.#limits = limits;
-    this.#meter = undefined;
-    this.#measured = UNMEASURED;
-    this.#refusalMeasuredMs = Number.NEGATIVE_INFINITY;
-    this.#reservedBytes = 0;
-    this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
-    this.#arrivingBytes = 0;
-    this.#arrivingDiscount = 0;
-    this.#largeTlsBytes = 0;
-    this.#responseBytes = 0;
-    this.#isEvictionDue = false;
-    this.#isReleaseDue = false;
-    this.#stallCheck = undefined;
-    this.#evictionLogMutedUntilMs = Number.NEGATIVE_INFINITY;
-    this.#refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
     this.resize(limits);
   }
 

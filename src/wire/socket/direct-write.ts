@@ -16,12 +16,10 @@ export class DirectWriter {
    */
   #handle: unknown;
   /** The file descriptor, or -1 if none is usable (TLS, or systems such as Windows). */
-  #descriptor: number;
+  #descriptor = -1;
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    this.#handle = undefined;
-    this.#descriptor = -1;
   }
 
   /**

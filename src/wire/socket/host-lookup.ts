@@ -64,12 +64,10 @@ export const MACHINE_SOURCES: NameSources = {
 export class HostLookup {
   readonly #sources: NameSources;
   #resolver: Pick<Resolver, "cancel"> | undefined;
-  #isCancelled: boolean;
+  #isCancelled = false;
 
   constructor(sources: NameSources = MACHINE_SOURCES) {
     this.#sources = sources;
-    this.#resolver = undefined;
-    this.#isCancelled = false;
   }
 
   /**

@@ -96,15 +96,13 @@ function measurementOf(reading: Reading, counted: Counted): Measurement {
 export class MemoryMeter {
   readonly #process: ProcessMemory;
   readonly #clock: Clock;
-  #pausedUntilMs: number;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
   /** The most spare memory that was measured since the last reclaim. */
-  #spareBytesMax: number;
+  #spareBytesMax = Number.NEGATIVE_INFINITY;
 
   constructor(process: ProcessMemory, clock: Clock) {
     this.#process = process;
     this.#clock = clock;
-    this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
-    this.#spareBytesMax = Number.NEGATIVE_INFINITY;
   }
 
   /** `affectsClient` says whether a client would wait or fail because of the given measurement. */

@@ -82,35 +82,25 @@ export class MemoryAccount {
    * it and returns false.
    */
   admitGuest: (() => boolean) | undefined;
-  #lastingBytes: number;
+  #lastingBytes = 0;
   /** The part of `#lastingBytes` that belongs to watches. */
-  #watchBytes: number;
-  #ownBytes: number;
+  #watchBytes = 0;
+  #ownBytes = 0;
   /** The part of `#ownBytes` that is requests which no handler has seen yet. */
-  #arrivingBytes: number;
+  #arrivingBytes = 0;
   /** The bytes of queued buffers, which other accounts may retain too. */
-  #partBytes: number;
+  #partBytes = 0;
   /** The lists passed to {@link share}. Created on first use. */
   #shared: Set<readonly Uint8Array[]> | undefined;
-  #weighedBytes: number;
+  #weighedBytes = 0;
   /** The last observed progress. Set only while memory is tight and bytes are waiting on the client. */
   #lastProgress: { readonly atMs: number; readonly movedBytes: number } | undefined;
-  #isClosed: boolean;
+  #isClosed = false;
 
   /** Create accounts with `ClientMemory.open`, not directly. */
   constructor(memory: SharedMemory, connection: Evictable) {
     this.memory = memory;
     this.connection = connection;
-    this.admitGuest = undefined;
-    this.#lastingBytes = 0;
-    this.#watchBytes = 0;
-    this.#ownBytes = 0;
-    this.#arrivingBytes = 0;
-    this.#partBytes = 0;
-    this.#shared = undefined;
-    this.#weighedBytes = 0;
-    this.#lastProgress = undefined;
-    this.#isClosed = false;
   }
 
   /** The connection's bytes in transit (requests and responses). */

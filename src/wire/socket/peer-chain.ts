@@ -35,8 +35,6 @@ export class PeerChain {
   constructor(raw: Uint8Array, readLinked: () => X509Certificate | undefined) {
     this.raw = raw;
     this.#readLinked = readLinked;
-    this.#leaf = undefined;
-    this.#issuers = undefined;
   }
 
   /** The peer's own certificate, parsed. Do not read its fields before it was verified against a trusted CA. */

@@ -22,20 +22,17 @@ type OnBytes = (length: number, buffer: Uint8Array) => void;
 
 /** The read buffer that all connections of a transport share. */
 export class InputBuffer {
-  readonly #shared: Uint8Array;
+  readonly #shared: Uint8Array = new Uint8Array(READ_BYTES);
   /**
    * Node's private `onread` fields. "unknown" until the first socket needs them, and undefined if they are not used.
    */
   #fields: ReadFields | undefined | "unknown";
-  #slab: Uint8Array;
-  #at: number;
+  #slab: Uint8Array = new Uint8Array(0);
+  #at = 0;
 
   /** `byEvents` forces reading through "data" events, even if the shared buffer could be used. */
   constructor(byEvents = false) {
-    this.#shared = new Uint8Array(READ_BYTES);
     this.#fields = byEvents ? undefined : "unknown";
-    this.#slab = new Uint8Array(0);
-    this.#at = 0;
   }
 
   /** Calls `onChunk` for each chunk read from now on, instead of "data" events. The chunks are never overwritten. */

@@ -35,16 +35,10 @@ const SMALL_FREE_MAX = 1024;
 
 /** A pool of free output buffers. */
 export class OutputBufferPool {
-  readonly #free: Uint8Array[];
-  readonly #small: Uint8Array[];
+  readonly #free: Uint8Array[] = [];
+  readonly #small: Uint8Array[] = [];
   /** Holds the free buffers beyond {@link FREE_MAX}. Sending watch events may fill dozens in one turn. */
-  readonly #spare: SpareMemory;
-
-  constructor() {
-    this.#free = [];
-    this.#small = [];
-    this.#spare = new SpareMemory((length) => Buffer.allocUnsafeSlow(length));
-  }
+  readonly #spare = new SpareMemory((length) => Buffer.allocUnsafeSlow(length));
 
   takeSmall(): Uint8Array {
     return this.#small.pop() ?? Buffer.allocUnsafeSlow(SMALL_BUFFER_BYTES);
@@ -67,37 +61,27 @@ export class SocketOutput {
   readonly #direct: DirectWriter;
   readonly #pool: OutputBufferPool;
   /** To write in place, call `reserve`, fill `buffer` from offset `at`, and advance `at` past the written bytes. */
-  buffer: Uint8Array;
-  at: number;
+  buffer: Uint8Array = NO_BUFFER;
+  at = 0;
   /** The total of bytes passed to the socket. */
-  sentBytes: number;
+  sentBytes = 0;
   /** True if the socket buffers so much that DATA frames should wait for its "drain" event. */
-  blocked: boolean;
+  blocked = false;
   /**
    * True while the clients' memory budget is nearly used up and output is sent in small chunks, none of which justifies
    * a large buffer.
    */
-  isLowOnMemory: boolean;
-  #chunkStart: number;
-  #hasBuffer: boolean;
-  #sealed: Uint8Array[];
-  #used: Uint8Array[];
+  isLowOnMemory = false;
+  #chunkStart = 0;
+  #hasBuffer = false;
+  #sealed: Uint8Array[] = [];
+  #used: Uint8Array[] = [];
   #onWritten: (() => void)[] | undefined;
 
   constructor(socket: Socket, pool: OutputBufferPool) {
     this.#socket = socket;
     this.#direct = new DirectWriter(socket);
     this.#pool = pool;
-    this.buffer = NO_BUFFER;
-    this.at = 0;
-    this.sentBytes = 0;
-    this.blocked = false;
-    this.isLowOnMemory = false;
-    this.#chunkStart = 0;
-    this.#hasBuffer = false;
-    this.#sealed = [];
-    this.#used = [];
-    this.#onWritten = undefined;
   }
 
   /** Ensures that `buffer` has this many contiguous free bytes (at most 64 KiB) at offset `at`. */

@@ -15,13 +15,11 @@ const HANDSHAKE_BYTES = 2048;
 
 export class TlsWriteBuffer {
   readonly #account: MemoryAccount;
-  #largestBytes: number;
-  #keptBytes: number;
+  #largestBytes: number = HANDSHAKE_BYTES;
+  #keptBytes = 0;
 
   constructor(account: MemoryAccount) {
     this.#account = account;
-    this.#largestBytes = HANDSHAKE_BYTES;
-    this.#keptBytes = 0;
   }
 
   /** The most DATA bytes allowed in one write. Infinite while there is memory for a larger buffer. */

@@ -35,17 +35,15 @@ export class RevokedIssuers {
   readonly #files: WatchedFiles;
   readonly #clock: Clock;
   /** For each accepted leaf certificate, by fingerprint: the earliest expiry time of its issuers. */
-  readonly #passedUntilMs: Map<string, number>;
+  readonly #passedUntilMs = new Map<string, number>();
   /** For each rejected leaf certificate, by fingerprint: its last rejection. */
-  readonly #rejected: Map<string, Rejection>;
+  readonly #rejected = new Map<string, Rejection>();
 
   /** `files`: the CRL and the trusted CA file. A change to either clears the caches. */
   constructor(revoked: RevokedCertificates, files: WatchedFiles, clock: Clock) {
     this.#revoked = revoked;
     this.#files = files;
     this.#clock = clock;
-    this.#passedUntilMs = new Map();
-    this.#rejected = new Map();
   }
 
   /** Returns an error message if an issuer in the chain is revoked, and undefined otherwise. */

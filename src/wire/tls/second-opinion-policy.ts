@@ -17,13 +17,11 @@ export class SecondOpinionPolicy {
   /**
    * The fingerprints of the certificates already logged, so that each is logged once however often its client connects.
    */
-  readonly #logged: Set<string>;
+  readonly #logged = new Set<string>();
 
   constructor(isEnabled: boolean, logger: Logger) {
-    this.accepted = undefined;
     this.#isEnabled = isEnabled;
     this.#logger = logger;
-    this.#logged = new Set();
   }
 
   /**

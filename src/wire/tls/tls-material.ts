@@ -36,7 +36,7 @@ export class ReloadingValue<T> {
   readonly #logger: Logger;
   readonly #texts: ReloadTexts;
   #value: T;
-  #isStale: boolean;
+  #isStale = false;
 
   /** Loads the initial value, and throws if `load` throws. */
   constructor(paths: readonly string[], load: () => T, texts: ReloadTexts, logger: Logger) {
@@ -44,7 +44,6 @@ export class ReloadingValue<T> {
     this.#load = load;
     this.#logger = logger;
     this.#texts = texts;
-    this.#isStale = false;
     this.#files.changed();
     this.#value = load();
   }
@@ -200,13 +199,12 @@ export class RevokedCertificates {
   readonly #files: WatchedFiles;
   readonly #logger: Logger;
   /** The revoked serial numbers, or an error message if the CRL could not be loaded. */
-  #serials: ReadonlySet<string> | string;
+  #serials: ReadonlySet<string> | string = new Set();
 
   constructor(path: string, logger: Logger) {
     this.#path = path;
     this.#files = new WatchedFiles([path]);
     this.#logger = logger;
-    this.#serials = new Set();
     this.check([]);
   }
 

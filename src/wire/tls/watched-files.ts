@@ -12,7 +12,6 @@ export class WatchedFiles {
 
   constructor(paths: readonly string[]) {
     this.#paths = paths.filter((path) => path !== "");
-    this.#seen = undefined;
   }
 
   /** True on the first call, and if any file was modified, replaced, removed or created since the previous call. */

@@ -79,18 +79,18 @@ export class SpanExporter {
   readonly #headers: SpanExporterOptions["headers"];
   readonly #resource: Attributes;
   readonly #limits: BatchLimits;
-  #queue: Span[];
-  #queuedBytes: number;
+  #queue: Span[] = [];
+  #queuedBytes = 0;
   #timer: Timer | undefined;
   #channel: GrpcChannel | undefined;
   /** The export in progress, if any. It settles when sending stops. */
   #sending: Promise<void> | undefined;
-  #closed: boolean;
+  #closed = false;
   /** The delays between retries, which `close()` cuts short. */
   readonly #pauses: Pauses;
-  #warnedMs: number;
+  #warnedMs = Number.NEGATIVE_INFINITY;
   /** The number of spans dropped because the queue was full or their batch could not be sent. */
-  dropped: number;
+  dropped = 0;
 
   constructor(options: SpanExporterOptions) {
     this.#clock = options.clock;
@@ -101,15 +101,7 @@ export class SpanExporter {
     this.#headers = options.headers;
     this.#resource = options.resource;
     this.#limits = options.limits ?? DEFAULT_BATCH_LIMITS;
-    this.#queue = [];
-    this.#queuedBytes = 0;
-    this.#timer = undefined;
-    this.#channel = undefined;
-    this.#sending = undefined;
-    this.#closed = false;
     this.#pauses = new Pauses(options.clock);
-    this.#warnedMs = Number.NEGATIVE_INFINITY;
-    this.dropped = 0;
   }
 
   get queued(): number {

@@ -60,11 +60,11 @@ export class Span {
   readonly isParentRemote: boolean;
   readonly startMs: number;
   readonly attributes: (string | AttributeValue)[];
-  readonly events: SpanEvent[];
+  readonly events: SpanEvent[] = [];
   /** The status message, set if the span's status is Error. */
   error: string | undefined;
   /** The end time in terms of `Clock.now()`, or -1 while the span is open. */
-  endMs: number;
+  endMs = -1;
   readonly #sink: SpanSink;
 
   constructor(sink: SpanSink, trace: SpanTrace, start: SpanStart) {
@@ -77,9 +77,6 @@ export class Span {
     this.isParentRemote = start.isParentRemote;
     this.startMs = sink.now();
     this.attributes = start.attributes.slice();
-    this.events = [];
-    this.error = undefined;
-    this.endMs = -1;
     this.#sink = sink;
   }
 

@@ -17,12 +17,7 @@ export function alignedBytes(length: number): Uint8Array {
 /** A page-aligned buffer that one write at a time may borrow. */
 export class AlignedMemory {
   #bytes: Uint8Array | undefined;
-  #isLent: boolean;
-
-  constructor() {
-    this.#bytes = undefined;
-    this.#isLent = false;
-  }
+  #isLent = false;
 
   /**
    * Copies `parts` (`length` bytes in total) into the buffer, and lends it until {@link giveBack}. Returns undefined if

@@ -62,10 +62,10 @@ export class NodeFile implements File {
    */
   #durableOpening: Promise<DurableWrites | undefined> | undefined;
   /** A counter that plain (non-durable) writes increment. */
-  #writes: number;
+  #writes = 0;
   /** The value of `#writes` at the start of the last datasync that succeeded. */
-  #syncedWrites: number;
-  #isLocked: boolean;
+  #syncedWrites = 0;
+  #isLocked = false;
   /** Settles when the reads for other files have ended. The descriptor stays open until then. */
   #lentReads: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -74,13 +74,7 @@ export class NodeFile implements File {
     this.path = path;
     this.#fd = fd;
     this.#environment = environment;
-    this.#durable = undefined;
     this.#durableOpening = process.platform === "linux" ? undefined : Promise.resolve(undefined);
-    this.#writes = 0;
-    this.#syncedWrites = 0;
-    this.#isLocked = false;
-    this.#lentReads = undefined;
-    this.#closing = undefined;
   }
 
   read(into: Uint8Array, position: number): Promise<number> {

@@ -32,20 +32,15 @@ export class DescriptorSink implements LogSink {
   /** Earlier descriptors, to close once no write is in flight. */
   readonly #replaced: number[] = [];
   readonly #owned: boolean;
-  #pending: string;
+  #pending = "";
   #inFlight: Buffer | undefined;
-  #dropped: number;
-  #scheduled: boolean;
+  #dropped = 0;
+  #scheduled = false;
   #closed: (() => void) | undefined;
 
   constructor(descriptor: number, owned: boolean) {
     this.#descriptor = descriptor;
     this.#owned = owned;
-    this.#pending = "";
-    this.#inFlight = undefined;
-    this.#dropped = 0;
-    this.#scheduled = false;
-    this.#closed = undefined;
   }
 
   write(line: string): void {

@@ -38,42 +38,29 @@ export class RotatingSink implements LogSink {
   readonly #config: LogRotationConfig;
   #bytesMax: number;
   readonly #wallNow: () => number;
-  #pending: string[];
-  #pendingLength: number;
+  #pending: string[] = [];
+  #pendingLength = 0;
   /** The lines taken from `#pending` that have not yet been passed to the OS. */
-  #taken: readonly string[];
-  #isWriting: boolean;
+  #taken: readonly string[] = [];
+  #isWriting = false;
   #file: FileHandle | undefined;
-  #size: number;
+  #size = 0;
   /** True if a failed write left a partial line at the end of the file. */
-  #isTorn: boolean;
-  #rotatedMs: number;
+  #isTorn = false;
+  #rotatedMs = -Infinity;
   /** The running write loop, which settles when no lines are queued. Undefined while idle. */
   #work: Promise<void> | undefined;
-  #cleanup: Promise<void>;
+  #cleanup = Promise.resolve();
   /** Requests to reopen the file, which wait for the write in flight. */
-  readonly #reopenings: (() => Promise<void>)[];
+  readonly #reopenings: (() => Promise<void>)[] = [];
   #untrack: (() => void) | undefined;
 
   /** `wallNow` supplies the timestamps in the names of rotated files. */
   constructor(path: string, config: LogRotationConfig, wallNow: () => number) {
-    this.onDropped = undefined;
     this.#path = path;
     this.#config = config;
     this.#bytesMax = (config.maxSizeMegabytes || DEFAULT_MEGABYTES) * MEGABYTE;
     this.#wallNow = wallNow;
-    this.#pending = [];
-    this.#pendingLength = 0;
-    this.#taken = [];
-    this.#isWriting = false;
-    this.#file = undefined;
-    this.#size = 0;
-    this.#isTorn = false;
-    this.#rotatedMs = -Infinity;
-    this.#work = undefined;
-    this.#cleanup = Promise.resolve();
-    this.#reopenings = [];
-    this.#untrack = undefined;
   }
 
   /** Opens the file immediately, to detect errors early. Without this call, the first write opens it. */

@@ -19,15 +19,13 @@ export class UncachedReader implements FileReader {
   readonly path: string;
   readonly #cached: FileReader;
   readonly #fd: number;
-  readonly #blocks: Uint8Array;
-  #isClosed: boolean;
+  readonly #blocks: Uint8Array = alignedBytes(READ_BYTES + BLOCK_BYTES);
+  #isClosed = false;
 
   private constructor(cached: FileReader, fd: number) {
     this.path = cached.path;
     this.#cached = cached;
     this.#fd = fd;
-    this.#blocks = alignedBytes(READ_BYTES + BLOCK_BYTES);
-    this.#isClosed = false;
   }
 
   /**

@@ -65,9 +65,9 @@ export class Endpoints {
   readonly #config: EndpointsConfig;
   #schemeTls: ConnectionOptions | undefined;
   readonly #endpoints: readonly Endpoint[];
-  #next: number;
-  #closed: boolean;
-  #firstConnection: "pending" | "overdue" | "made";
+  #next = 0;
+  #closed = false;
+  #firstConnection: "pending" | "overdue" | "made" = "pending";
   /** The timed waits of calls that need an endpoint. They are woken when a dial succeeds or a backoff ends. */
   readonly #pauses: Pauses;
 
@@ -80,9 +80,6 @@ export class Endpoints {
       const failure = address.target === undefined ? "not a host and a port" : "no connection in time";
       return { text, address, channel: undefined, dialing: false, backoffMs: BACKOFF_MIN_MS, failure };
     });
-    this.#next = 0;
-    this.#closed = false;
-    this.#firstConnection = "pending";
     this.#pauses = new Pauses(clock);
   }
 

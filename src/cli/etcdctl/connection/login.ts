@@ -51,8 +51,6 @@ export class Login {
     this.#clock = clock;
     this.#send = send;
     this.#token = config.token;
-    this.#issuer = undefined;
-    this.#refreshing = undefined;
   }
 
   /** The auth token. If it is empty, calls are sent without one. */

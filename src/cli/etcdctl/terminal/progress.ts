@@ -8,14 +8,12 @@ const PERIOD_MS = 200;
 export class Progress {
   readonly #clock: Clock;
   readonly #isShown: boolean;
-  #nextMs: number;
-  #width: number;
+  #nextMs = 0;
+  #width = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#isShown = isatty(2);
-    this.#nextMs = 0;
-    this.#width = 0;
   }
 
   /** Replaces the progress line, at most five times a second. */

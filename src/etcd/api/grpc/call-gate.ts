@@ -88,18 +88,15 @@ export interface GateSource {
 /** The admission checks that do not depend on the caller's identity. */
 export class CallAdmission {
   readonly #source: GateSource;
-  readonly clientVersions: ClientVersions;
+  readonly clientVersions: ClientVersions = new ClientVersions();
   /** Streams whose clients require a leader (`hasleader: true`). */
-  readonly #leaderStreams: TransientSet<ServerCall>;
+  readonly #leaderStreams = new TransientSet<ServerCall>();
   /** Not a WeakMap, whose entries would reach V8's old generation. */
   readonly #grants: TransientMap<ServerCall, () => EtcdError | undefined> = new TransientMap();
-  readonly #streams: TransientSet<ServerCall>;
+  readonly #streams = new TransientSet<ServerCall>();
 
   constructor(source: GateSource) {
     this.#source = source;
-    this.clientVersions = new ClientVersions();
-    this.#leaderStreams = new TransientSet();
-    this.#streams = new TransientSet();
   }
 
   admit(call: ServerCall, type: CallType, learnerMay: boolean = false): EtcdError | undefined {

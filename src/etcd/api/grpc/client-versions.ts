@@ -18,11 +18,7 @@ interface Count {
 }
 
 export class ClientVersions {
-  readonly #counts: Map<string, Count>;
-
-  constructor() {
-    this.#counts = new Map();
-  }
+  readonly #counts = new Map<string, Count>();
 
   /** Returns true if the version already has a counter of its own. */
   has(version: string): boolean {

@@ -8,13 +8,11 @@ import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 
 export class DrainSignal {
   readonly #call: ServerCall;
-  #isFull: boolean;
+  #isFull = false;
   #wake: (() => void) | undefined;
 
   constructor(call: ServerCall) {
     this.#call = call;
-    this.#isFull = false;
-    this.#wake = undefined;
     const wake = (): void => {
       this.#isFull = false;
       const waiting = this.#wake;

@@ -29,18 +29,15 @@ export class HealthService {
   /** The status that the watchers have. */
   #reported: ServingStatus = ServingStatus.SERVING;
   readonly #logger: Logger;
-  #status: ServingStatus;
+  #status: ServingStatus = ServingStatus.SERVING;
   /** All open Watch streams, including those for unknown service names. */
-  readonly #streams: OpenStreams<ServerCall>;
+  readonly #streams = new OpenStreams<ServerCall>();
   /** The Watch streams for the service "", which receive status changes. */
-  readonly #watchers: Set<ServerCall>;
+  readonly #watchers = new Set<ServerCall>();
 
   constructor(logger: Logger, fitness?: Fitness) {
     this.#fitness = fitness;
     this.#logger = logger;
-    this.#status = ServingStatus.SERVING;
-    this.#streams = new OpenStreams();
-    this.#watchers = new Set();
   }
 
   /** Logs the status and, if it has changed, sends it to all watchers. */

@@ -59,40 +59,31 @@ export class KeepAliveCall {
   readonly #server: LeaseServer;
   readonly #call: ServerCall;
   readonly #streams: OpenStreams;
-  readonly #waiting: Fifo<bigint>;
+  readonly #waiting = new Fifo<bigint>();
   /** The renewals in progress, in request order. Each is for a different lease. */
-  readonly #inFlight: Renewal[];
+  readonly #inFlight: Renewal[] = [];
   /** True while `#next()` is running, or is scheduled for the next turn. */
-  #busy: boolean;
+  #busy = false;
   /**
    * The number of renewals whose caller is still being identified or was rejected. No other renewal starts while it is
    * non-zero, so a bad token is verified and logged only once.
    */
-  #unidentified: number;
-  #halfClosed: boolean;
-  #ended: boolean;
-  #blocked: boolean;
-  #receivingPaused: boolean;
+  #unidentified = 0;
+  #halfClosed = false;
+  #ended = false;
+  #blocked = false;
+  #receivingPaused = false;
   /**
    * True if queued requests are currently counted against the memory budget. Most requests complete immediately and are
    * never counted.
    */
-  #isCounted: boolean;
+  #isCounted = false;
 
   constructor(gate: CallGate, server: LeaseServer, call: ServerCall, streams: OpenStreams) {
     this.#gate = gate;
     this.#server = server;
     this.#call = call;
     this.#streams = streams;
-    this.#waiting = new Fifo();
-    this.#inFlight = [];
-    this.#busy = false;
-    this.#unidentified = 0;
-    this.#halfClosed = false;
-    this.#ended = false;
-    this.#blocked = false;
-    this.#receivingPaused = false;
-    this.#isCounted = false;
   }
 
   start(): void {

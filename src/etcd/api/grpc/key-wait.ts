@@ -42,7 +42,6 @@ export class WaitScope {
     if (!call.charge.admits()) throw textError(NO_MEMORY.code, NO_MEMORY.message);
     this.#call = call;
     this.#nameBytes = name.length;
-    this.#watch = undefined;
     this.#count(0);
     setCallbacks(call, { onCancel: () => this.#watch?.close() });
   }

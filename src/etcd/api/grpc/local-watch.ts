@@ -22,7 +22,7 @@ export class HubWatch implements LocalWatch, OpenStream, WatchSignals {
   #waiting:
     | { readonly resolve: (events: LocalEvents) => void; readonly reject: (error: EtcdError) => void }
     | undefined;
-  #scheduled: boolean;
+  #scheduled = false;
   #ended: EtcdError | undefined;
 
   /**
@@ -36,9 +36,6 @@ export class HubWatch implements LocalWatch, OpenStream, WatchSignals {
   ) {
     this.#service = service;
     this.#check = check;
-    this.#waiting = undefined;
-    this.#scheduled = false;
-    this.#ended = undefined;
     const { hub } = service.server;
     this.#stream = hub.openStream(this);
     hub.create(this.#stream, watchSpec({ key: latin1(key), end: endOfRange(rangeEnd), startRevision }));

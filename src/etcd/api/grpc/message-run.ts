@@ -11,19 +11,11 @@ import type { WatchResponse } from "../../state/watch/watch-response.ts";
 export const RUN_MESSAGE_BYTES_MAX: number = RUN_BYTES_MAX - ENVELOPE_BYTES;
 
 export class MessageRun {
-  readonly #buffer: Uint8Array;
-  #at: number;
-  #messages: number;
-  #repeatedEvents: number;
-  #bytesMax: number;
-
-  constructor() {
-    this.#buffer = new Uint8Array(RUN_BYTES_MAX);
-    this.#at = 0;
-    this.#messages = 0;
-    this.#repeatedEvents = 0;
-    this.#bytesMax = 0;
-  }
+  readonly #buffer: Uint8Array = new Uint8Array(RUN_BYTES_MAX);
+  #at = 0;
+  #messages = 0;
+  #repeatedEvents = 0;
+  #bytesMax = 0;
 
   /** Starts a run, limited to the free space in the call's send buffer. The first message is accepted regardless. */
   begin(call: ServerCall): void {

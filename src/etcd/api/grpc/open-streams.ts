@@ -11,13 +11,8 @@ export interface OpenStream {
 }
 
 export class OpenStreams<Stream extends OpenStream = OpenStream> implements Iterable<Stream> {
-  readonly #streams: TransientSet<Stream>;
+  readonly #streams = new TransientSet<Stream>();
   #stopped: EtcdError | undefined;
-
-  constructor() {
-    this.#streams = new TransientSet();
-    this.#stopped = undefined;
-  }
 
   /** Registers a stream. After {@link close}, the stream is failed immediately instead. */
   add(stream: Stream): void {

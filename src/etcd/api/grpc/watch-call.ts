@@ -62,7 +62,7 @@ export class WatchCall implements WatchSignals {
   readonly #stream: WatchStream;
   readonly #caller: WatchCaller;
   /** The remaining messages of a large response. They are sent one by one, as the send budget allows. */
-  #unsent: Uint8Array[][];
+  #unsent: Uint8Array[][] = [];
   /** A response that was dequeued but not sent, because the call's send buffer was full. */
   #held: WatchResponse | undefined;
   /** A marker in the response queue at the point where the stream fails with `error`. Nothing after it is sent. */
@@ -70,20 +70,20 @@ export class WatchCall implements WatchSignals {
   /** Like `#interruption`, but the stream goes on if its client would notice that it has resumed. */
   #move: { readonly marker: WatchResponse; readonly error: EtcdError; readonly early: EarlyResumption } | undefined;
   /** True while this call is in the service's queue of ready calls. */
-  #listed: boolean;
-  #receivingPaused: boolean;
-  #ended: boolean;
+  #listed = false;
+  #receivingPaused = false;
+  #ended = false;
   #progressTimer: Timer | undefined;
   /**
    * Requests that arrived while an earlier request waits for token verification or for memory. Undefined if there are
    * none.
    */
   #backlog: MessageBacklog | undefined;
-  #isVerifying: boolean;
+  #isVerifying = false;
   /** The retry timer of a create request that waits for memory. Later requests wait in the backlog. */
   #memoryWait: Timer | undefined;
   /** The size of the buffer that holds the latest request. The buffer is retained while the caller is verified. */
-  #requestBytes: number;
+  #requestBytes = 0;
   /** The spans of active watches by watch ID, if the call is traced. */
   #spans: Map<number, Span> | undefined;
 
@@ -94,19 +94,6 @@ export class WatchCall implements WatchSignals {
     this.#hub = service.server.hub;
     this.#stream = this.#hub.openStream(this);
     this.#caller = new WatchCaller(service, call, this.#stream);
-    this.#unsent = [];
-    this.#held = undefined;
-    this.#interruption = undefined;
-    this.#move = undefined;
-    this.#listed = false;
-    this.#receivingPaused = false;
-    this.#ended = false;
-    this.#progressTimer = undefined;
-    this.#backlog = undefined;
-    this.#isVerifying = false;
-    this.#memoryWait = undefined;
-    this.#requestBytes = 0;
-    this.#spans = undefined;
     setCallbacks(call, {
       onMessage: (message) => this.#receive(message),
       onCancel: () => this.#end(),

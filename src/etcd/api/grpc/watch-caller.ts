@@ -32,9 +32,6 @@ export class WatchCaller {
     this.#service = service;
     this.#call = call;
     this.#stream = stream;
-    this.#identity = undefined;
-    this.#releaseToken = undefined;
-    this.#isLoggedIn = undefined;
   }
 
   remember(identity: AuthInfo | undefined): void {

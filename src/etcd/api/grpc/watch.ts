@@ -52,33 +52,26 @@ export class WatchService implements WatchCalls {
   readonly run: MessageRun = new MessageRun();
   readonly gate: CallGate;
   readonly server: WatchServer;
-  readonly #calls: OpenStreams<WatchCall>;
-  readonly #local: OpenStreams<LocalStream>;
-  readonly #ready: Fifo<WatchCall>;
+  readonly #calls = new OpenStreams<WatchCall>();
+  readonly #local = new OpenStreams<LocalStream>();
+  readonly #ready = new Fifo<WatchCall>();
   /**
    * Calls that had more to send than their budget allowed. Together they get half of each turn's budget, plus whatever
    * the other calls leave unused.
    */
-  readonly #backlogged: Fifo<WatchCall>;
-  #flushScheduled: boolean;
-  #catchUpScheduled: boolean;
+  readonly #backlogged = new Fifo<WatchCall>();
+  #flushScheduled = false;
+  #catchUpScheduled = false;
   readonly #catchUpSlices: Slices;
   #headerField: Uint8Array;
-  #headerRevision: number;
+  #headerRevision = 0;
   #headerTerm: number;
 
   constructor(gate: CallGate, server: WatchServer) {
     this.gate = gate;
     this.server = server;
-    this.#calls = new OpenStreams();
-    this.#local = new OpenStreams();
-    this.#ready = new Fifo();
-    this.#backlogged = new Fifo();
-    this.#flushScheduled = false;
-    this.#catchUpScheduled = false;
     this.#catchUpSlices = new Slices(server.clock);
     this.#headerField = server.header.response(0);
-    this.#headerRevision = 0;
     this.#headerTerm = server.header.raftTerm;
   }
 

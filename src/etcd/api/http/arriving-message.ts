@@ -18,11 +18,11 @@ export class ArrivingMessage {
   /** The total length of the message in bytes. */
   readonly length: number;
   /** The read offset: the number of bytes consumed with `skip()`. */
-  position: number;
+  position = 0;
   readonly #onTaken: ((bytes: number) => void) | undefined;
   /** The contiguous buffered bytes that start at `position`. */
-  #buffered: Uint8Array;
-  readonly #waiting: Fifo<Uint8Array>;
+  #buffered: Uint8Array = EMPTY_BYTES;
+  readonly #waiting = new Fifo<Uint8Array>();
   #abortReason: string | undefined;
   #wake: (() => void) | undefined;
 
@@ -31,12 +31,7 @@ export class ArrivingMessage {
    */
   constructor(length: number, onTaken?: (bytes: number) => void) {
     this.length = length;
-    this.position = 0;
     this.#onTaken = onTaken;
-    this.#buffered = EMPTY_BYTES;
-    this.#waiting = new Fifo();
-    this.#abortReason = undefined;
-    this.#wake = undefined;
   }
 
   /** Wraps a message whose chunks have all arrived. */

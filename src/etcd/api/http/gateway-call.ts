@@ -56,14 +56,14 @@ export class GatewayCall implements ServerCall {
    */
   readonly isCongested: boolean = false;
   deadlineMs: number | undefined;
-  cancelled: boolean;
+  cancelled = false;
   readonly span: Span | undefined;
   onMessage: ((message: Uint8Array) => void) | undefined;
   onHalfClose: (() => void) | undefined;
   onCancel: (() => void) | undefined;
   onFinish: (() => void) | undefined;
   onDrain: (() => void) | undefined;
-  bufferedBytes: number;
+  bufferedBytes = 0;
   readonly #header: (name: string) => string | undefined;
   readonly #receiver: GatewayReceiver;
   readonly #metrics: TransportMetrics;
@@ -74,15 +74,15 @@ export class GatewayCall implements ServerCall {
    * The chunks so far of a message that is sent incrementally. A short message is buffered until it is complete, so
    * that an error response can still replace it.
    */
-  readonly #gathered: Uint8Array[];
-  #missingBytes: number;
+  readonly #gathered: Uint8Array[] = [];
+  #missingBytes = 0;
   #long: ArrivingMessage | undefined;
   /** The portion of `bufferedBytes` that is charged through `share()` instead of to this call alone. */
-  #sharedBytes: number;
-  #wantsDrain: boolean;
-  #finished: boolean;
-  #isUnary: boolean;
-  #paused: boolean;
+  #sharedBytes = 0;
+  #wantsDrain = false;
+  #finished = false;
+  #isUnary = false;
+  #paused = false;
   #onResume: (() => void) | undefined;
 
   constructor(options: {
@@ -103,29 +103,12 @@ export class GatewayCall implements ServerCall {
     this.gatewayConnection = options.connection;
     this.charge = options.charge;
     this.deadlineMs = deadlineMs;
-    this.cancelled = false;
     this.span = options.tracer?.call(options.method, options.connection, (key) => gatewayMetadata(options.header, key));
-    this.onMessage = undefined;
-    this.onHalfClose = undefined;
-    this.onCancel = undefined;
-    this.onFinish = undefined;
-    this.onDrain = undefined;
-    this.bufferedBytes = 0;
     this.#header = options.header;
     this.#receiver = options.receiverOf(this);
     this.#metrics = options.metrics;
     this.#clock = clock;
     this.#startedMs = clock.now();
-    this.#timer = undefined;
-    this.#gathered = [];
-    this.#missingBytes = 0;
-    this.#long = undefined;
-    this.#sharedBytes = 0;
-    this.#wantsDrain = false;
-    this.#finished = false;
-    this.#isUnary = false;
-    this.#paused = false;
-    this.#onResume = undefined;
     this.#metrics.method(this.method).started++;
     if (deadlineMs !== undefined)
       this.#timer = clock.setTimer(deadlineMs - this.#startedMs, () => this.refuse(EXPIRED));

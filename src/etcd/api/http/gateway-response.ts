@@ -40,15 +40,15 @@ export class GatewayResponse implements GatewayReceiver {
   readonly #clock: Clock;
   readonly #logger: Logger;
   /** True once the HTTP status and headers have been sent. */
-  #started: boolean;
+  #started = false;
   /** The encoded response of a unary call. */
-  #unaryResponse: readonly Uint8Array[];
+  #unaryResponse: readonly Uint8Array[] = [];
   /**
    * The number of stream messages that are queued or being written asynchronously. These are large messages, and any
    * messages that arrived after one.
    */
-  #unwritten: number;
-  #lastWritten: Promise<void>;
+  #unwritten = 0;
+  #lastWritten = Promise.resolve();
 
   constructor(call: GatewayCall, exchange: HttpExchange, route: MethodInfo, options: { clock: Clock; logger: Logger }) {
     this.#call = call;
@@ -56,10 +56,6 @@ export class GatewayResponse implements GatewayReceiver {
     this.#route = route;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#started = false;
-    this.#unaryResponse = [];
-    this.#unwritten = 0;
-    this.#lastWritten = Promise.resolve();
   }
 
   message(parts: readonly Uint8Array[]): number {

@@ -120,7 +120,6 @@ class GatewayRequest {
     this.#options = options;
     this.#deadlineMs = deadlineMs;
     this.#input = input;
-    this.#call = undefined;
   }
 
   async run(method: GrpcMethod): Promise<void> {

@@ -43,11 +43,10 @@ export interface HealthQuery {
 
 /** The health endpoints and their shared counters. */
 export class HealthPages {
-  readonly counters: HealthCounters;
+  readonly counters: HealthCounters = { success: 0, failures: 0, checks: new Map() };
   readonly #logger: Logger;
 
   constructor(logger: Logger) {
-    this.counters = { success: 0, failures: 0, checks: new Map() };
     this.#logger = logger;
   }
 

@@ -110,15 +110,12 @@ function endOfElements(bytes: Uint8Array, left: number): number {
 class ObjectText {
   readonly #codec: MessageCodec<object>;
   /** The encoded plain fields that are not converted yet. They are decoded together. */
-  readonly #plain: Uint8Array[];
+  readonly #plain: Uint8Array[] = [];
   #openList: string | undefined;
-  #separator: string;
+  #separator = "";
 
   constructor(codec: MessageCodec<object>) {
     this.#codec = codec;
-    this.#plain = [];
-    this.#openList = undefined;
-    this.#separator = "";
   }
 
   addPlain(field: Uint8Array): void {

@@ -76,13 +76,13 @@ export class JsonInput {
   readonly #caller: QueuedCaller;
   readonly #announcedBytes: number;
   readonly #charge: Charge;
-  readonly #scanner: JsonScanner;
-  readonly #buffer: GrowingBytes;
+  readonly #scanner = new JsonScanner();
+  readonly #buffer = new GrowingBytes();
   /** The number of bytes in the buffer that have been scanned. */
-  #scanned: number;
+  #scanned = 0;
   /** The number of bytes processed since this input last yielded to the event loop. */
-  #sliceBytes: number;
-  #final: boolean;
+  #sliceBytes = 0;
+  #final = false;
 
   constructor(source: JsonSource, codec: MessageCodec<object>, options: JsonInputOptions) {
     this.#source = source.chunks[Symbol.asyncIterator]();
@@ -94,11 +94,6 @@ export class JsonInput {
     this.#conversions = options.conversions;
     this.#caller = source.caller;
     this.#charge = source.charge;
-    this.#scanner = new JsonScanner();
-    this.#buffer = new GrowingBytes();
-    this.#scanned = 0;
-    this.#sliceBytes = 0;
-    this.#final = false;
   }
 
   async next(): Promise<InputResult> {

@@ -49,22 +49,13 @@ export type ScanResult =
   | { readonly kind: "error"; readonly reason: string };
 
 export class JsonScanner {
-  #state: State;
-  readonly #enclosing: number[];
+  #state: State = State.Value;
+  readonly #enclosing: number[] = [];
   /** The offset at which the current value starts, or -1 if none has started. */
-  #start: number;
-  #literal: string;
-  #literalAt: number;
-  #hexLeft: number;
-
-  constructor() {
-    this.#state = State.Value;
-    this.#enclosing = [];
-    this.#start = -1;
-    this.#literal = "";
-    this.#literalAt = 0;
-    this.#hexLeft = 0;
-  }
+  #start = -1;
+  #literal = "";
+  #literalAt = 0;
+  #hexLeft = 0;
 
   /** The memory used by the stack of open arrays and objects. */
   get heldBytes(): number {

@@ -144,7 +144,7 @@ class WebSocketExchange implements HttpExchange {
   readonly charge: Charge;
   /** Unused: the handshake response has already sent the only HTTP headers. */
   commonHeaders = {};
-  cancelled: boolean;
+  cancelled = false;
   onCancel: (() => void) | undefined;
   readonly #request: UpgradeRequest;
   readonly #authorization: string | undefined;
@@ -153,38 +153,29 @@ class WebSocketExchange implements HttpExchange {
   /** The payload of the latest ping whose pong has not been sent yet. */
   #ping: Uint8Array | undefined;
   readonly #webSocket: WebSocket;
-  readonly #queue: Fifo<Uint8Array>;
-  #queuedBytes: number;
+  readonly #queue = new Fifo<Uint8Array>();
+  #queuedBytes = 0;
   /**
    * "idle" until the first message arrives, then "asked". "dismissed" means that the server started to shut down while
    * the connection was idle, so no request is served.
    */
-  #state: "idle" | "asked" | "dismissed";
-  #inputEnded: boolean;
+  #state: "idle" | "asked" | "dismissed" = "idle";
+  #inputEnded = false;
   #wake: (() => void) | undefined;
   readonly #lines: LineFramer;
-  #ended: boolean;
+  #ended = false;
 
   constructor(request: UpgradeRequest, webSocket: WebSocket, options: WebSocketOptions) {
     this.path = request.path;
     this.query = request.query;
     this.connection = request.connection;
     this.charge = request.charge;
-    this.cancelled = false;
-    this.onCancel = undefined;
     this.#request = request;
     this.#authorization = authorizationOf(request);
     this.#socket = request.socket;
     this.#drained = new Drained(request.socket);
-    this.#ping = undefined;
     this.#webSocket = webSocket;
-    this.#queue = new Fifo();
-    this.#queuedBytes = 0;
-    this.#state = "idle";
-    this.#inputEnded = false;
-    this.#wake = undefined;
     this.#lines = new LineFramer((fragment, fin) => webSocket.send(fragment, { binary: false, fin }));
-    this.#ended = false;
     // Copy each payload, because it is a view that would keep a whole socket read in memory.
     webSocket.on("message", (payload: Buffer) => this.#onMessage(new Uint8Array(payload)));
     webSocket.on("ping", (payload) => this.#onPing(new Uint8Array(payload)));

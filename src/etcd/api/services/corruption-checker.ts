@@ -58,18 +58,15 @@ export class CorruptionChecker {
   readonly #requests: PeerRequests;
   /** Computes the local hash at a revision, or at the current one for 0. Rejects with EtcdError. */
   readonly #localHash: (revision: number) => Promise<HashKv>;
-  readonly #timers: Timer[];
+  readonly #timers: Timer[] = [];
   /** The newest compaction revision at which all members had the same hash. */
-  #checkedRevision: number;
-  #isStopped: boolean;
+  #checkedRevision = 0;
+  #isStopped = false;
 
   constructor(member: CorruptionHost, requests: PeerRequests, localHash: (revision: number) => Promise<HashKv>) {
     this.#member = member;
     this.#requests = requests;
     this.#localHash = localHash;
-    this.#timers = [];
-    this.#checkedRevision = 0;
-    this.#isStopped = false;
   }
 
   /** Starts the periodic checks that are enabled in the configuration. */

@@ -26,7 +26,7 @@ export class ForwardedRenewals {
   readonly #clock: Clock;
   readonly #batches: RequestQueue<Renewal>;
   readonly #singles: RequestQueue<Renewal>;
-  #withoutBatchesUntilMs: number;
+  #withoutBatchesUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(peerUrls: readonly string[], requests: LeaseRequests, clock: Clock) {
     this.peerUrls = peerUrls;
@@ -36,7 +36,6 @@ export class ForwardedRenewals {
     this.#singles = new RequestQueue(clock, SINGLES, async ([only]) =>
       only!.settle(await requests.renewLease(peerUrls, only!.id)),
     );
-    this.#withoutBatchesUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /**

@@ -49,14 +49,14 @@ export class GateServer implements CallGate {
   readonly #member: GateHost;
   readonly #authenticator: Authenticator;
   readonly #timer: Timer;
-  #withoutLeader: number;
+  #withoutLeader = 0;
   /**
    * The number of consecutive election timeouts in which a full disk kept this follower from applying committed
    * entries.
    */
-  #stuckTimeouts: number;
+  #stuckTimeouts = 0;
   /** The applied index at the previous timer tick. */
-  #appliedIndex: number;
+  #appliedIndex = 0;
 
   constructor(member: GateHost, authenticator: Authenticator) {
     this.#member = member;
@@ -81,9 +81,6 @@ export class GateServer implements CallGate {
       slow: ({ method, connection }, request, response, tookMs) =>
         member.slowRequests.unary(method, request, { response, tookMs, remoteAddress: connection.remoteAddress }),
     };
-    this.#withoutLeader = 0;
-    this.#stuckTimeouts = 0;
-    this.#appliedIndex = 0;
     this.#timer = member.clock.setRepeating(member.config.electionTicks * member.config.heartbeatIntervalMs, () => {
       this.#withoutLeader = member.leader === NONE ? this.#withoutLeader + 1 : 0;
       this.#stuckTimeouts = this.#isStuck() ? this.#stuckTimeouts + 1 : 0;

@@ -44,7 +44,7 @@ export class LeaseReads {
   readonly #member: LeaseReadHost;
   readonly #attachedKeys: AttachedKeys;
   readonly #timesOf: (leaderUrls: readonly string[]) => ForwardedTimes;
-  readonly #lists: Semaphore;
+  readonly #lists = new Semaphore({ activeMax: LISTS_AT_ONCE });
 
   constructor(
     member: LeaseReadHost,
@@ -54,7 +54,6 @@ export class LeaseReads {
     this.#member = member;
     this.#attachedKeys = attachedKeys;
     this.#timesOf = timesOf;
-    this.#lists = new Semaphore({ activeMax: LISTS_AT_ONCE });
   }
 
   async checkedTimeToLive(

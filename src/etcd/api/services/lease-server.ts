@@ -68,7 +68,7 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #revocations: CommittedRevocations;
   /** The queues for the leader to which a request was most recently forwarded. */
   #forwarded: Forwarded | undefined;
-  #waitingRenewals: number;
+  #waitingRenewals = 0;
 
   constructor(member: LeaseHost, peerRequests: PeerRequests) {
     this.#member = member;
@@ -76,8 +76,6 @@ export class MemberLeaseServer implements LeaseServer {
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
     this.#reads = new LeaseReads(member, this.#attachedKeys, (peerUrls) => this.#forwardedTo(peerUrls).times);
     this.#revocations = new CommittedRevocations(member);
-    this.#forwarded = undefined;
-    this.#waitingRenewals = 0;
   }
 
   header(): ResponseHeader {
@@ -318,16 +316,13 @@ type RevocationHost = Pick<MemberHost, "appliedIndex" | "node">;
  */
 export class CommittedRevocations {
   readonly #member: RevocationHost;
-  readonly #reader: RaftRequestReader;
+  readonly #reader = new RaftRequestReader();
   /** Maps a lease ID to the Raft index of its latest revocation. */
-  readonly #indexes: Map<bigint, number>;
-  #lastReadIndex: number;
+  readonly #indexes = new Map<bigint, number>();
+  #lastReadIndex = 0;
 
   constructor(member: RevocationHost) {
     this.#member = member;
-    this.#reader = new RaftRequestReader();
-    this.#indexes = new Map();
-    this.#lastReadIndex = 0;
   }
 
   has(id: bigint): boolean {

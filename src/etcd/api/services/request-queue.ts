@@ -34,17 +34,14 @@ export class RequestQueue<Q extends Query<never>> {
   readonly #clock: Clock;
   readonly #limits: QueueLimits;
   readonly #send: (queries: readonly Q[]) => Promise<void>;
-  readonly #waiting: Fifo<Q>;
-  #requests: number;
+  readonly #waiting = new Fifo<Q>();
+  #requests = 0;
   #growth: Timer | undefined;
 
   constructor(clock: Clock, limits: QueueLimits, send: (queries: readonly Q[]) => Promise<void>) {
     this.#clock = clock;
     this.#limits = limits;
     this.#send = send;
-    this.#waiting = new Fifo();
-    this.#requests = 0;
-    this.#growth = undefined;
   }
 
   add(query: Q): void {

@@ -33,20 +33,17 @@ function batchOf(reader: Pick<BackendReader, "get">): number {
 class Lives {
   readonly #seed: number;
   readonly #random: SeededRandom;
-  readonly #clock: SimulatedClock;
+  readonly #clock = new SimulatedClock();
   #disk: SimulatedDisk;
   /** The database contents after each batch. */
-  readonly #contents: Content[];
+  readonly #contents: Content[] = [new Map()];
   /** The last batch that is known to be durable. */
-  #durable: number;
+  #durable = 0;
 
   constructor(seed: number) {
     this.#seed = seed;
     this.#random = new SeededRandom(seed);
-    this.#clock = new SimulatedClock();
     this.#disk = new SimulatedDisk({ clock: this.#clock, random: this.#random });
-    this.#contents = [new Map()];
-    this.#durable = 0;
   }
 
   async run(lives: number): Promise<void> {

@@ -69,20 +69,18 @@ interface Range {
 
 class Run {
   readonly random: Prng;
-  readonly disk: MemoryDisk;
+  readonly disk: MemoryDisk = new MemoryDisk();
   readonly label: string;
   readonly pageSize: number;
   twin: MemoryBackend;
   backend!: BoltBackend;
-  revision: number;
+  revision = 0;
 
   constructor(seed: number) {
     this.random = new Prng(seed);
-    this.disk = new MemoryDisk();
     this.label = `seed ${seed}`;
     this.pageSize = this.random.pick([1024, 1024, 4096, 16384]);
     this.twin = new MemoryBackend();
-    this.revision = 0;
   }
 
   options(): BackendOptions {

@@ -46,11 +46,11 @@ export class BoltBackend implements Backend {
   readonly #log: Logger;
   readonly #writes: GroupCommit;
   readonly #defragmenter: Defragmenter;
-  readonly #snapshots: Set<BoltSnapshot>;
+  readonly #snapshots = new Set<BoltSnapshot>();
   /** True once another file is about to be renamed over this database. See {@link retire}. */
-  #retired: boolean;
+  #retired = false;
   /** True if the backend is closed, but its file stays open for readers that existed when it was retired. */
-  #isKeptOpenForReaders: boolean;
+  #isKeptOpenForReaders = false;
   #closing: Promise<void> | undefined;
 
   private constructor(file: BoltFile, options: BackendOptions) {
@@ -64,10 +64,6 @@ export class BoltBackend implements Backend {
       this.#listenForDamage();
       this.#closeIfUnused(old);
     });
-    this.#snapshots = new Set();
-    this.#retired = false;
-    this.#isKeptOpenForReaders = false;
-    this.#closing = undefined;
     this.#listenForDamage();
   }
 

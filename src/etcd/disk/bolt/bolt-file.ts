@@ -79,13 +79,13 @@ export class BoltFile {
   #fileBytes: number;
   /** Whether commits fsync. False while the file is a copy under construction that nothing relies on yet. */
   sync: boolean;
-  #committing: boolean;
+  #committing = false;
   /** The time at which the running commit last made progress. */
-  #lastProgressMs: number;
+  #lastProgressMs = 0;
   /** True if both meta pages point to the newest tree. */
-  #isInBothMetaPages: boolean;
+  #isInBothMetaPages = false;
   /** True if the tree that the older meta page points to, in the OS cache or on disk, may be partly overwritten. */
-  #isOlderTreeSuspect: boolean;
+  #isOlderTreeSuspect = true;
   /** The damage that was found in one meta page when the file was opened, if any. */
   readonly damagedMeta: FoundMeta["damage"];
   /** Set only if the file was opened with a saved page map. */
@@ -113,10 +113,6 @@ export class BoltFile {
     this.dataBytes = this.#countDataBytes();
     this.#fileBytes = init.fileBytes;
     this.sync = init.sync;
-    this.#committing = false;
-    this.#lastProgressMs = 0;
-    this.#isInBothMetaPages = false;
-    this.#isOlderTreeSuspect = true;
     this.damagedMeta = init.damagedMeta;
     this.#prefetch = init.prefetch;
   }

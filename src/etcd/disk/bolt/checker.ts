@@ -45,26 +45,19 @@ interface KeyBounds {
 class TooManyProblems extends Error {}
 
 class Checker {
-  readonly problems: string[];
-  pagesReachable: number;
+  readonly problems: string[] = [];
+  pagesReachable = 0;
   readonly #file: File;
   readonly #clock: Clock;
-  readonly #windows: Map<number, Uint8Array>;
-  #pageSize: number;
-  #pageCount: number;
-  #reachable: Uint8Array;
-  #slicePages: number;
+  readonly #windows = new Map<number, Uint8Array>();
+  #pageSize = 0;
+  #pageCount = 0;
+  #reachable: Uint8Array = new Uint8Array(0);
+  #slicePages = 0;
 
   constructor(file: File, clock: Clock) {
-    this.problems = [];
-    this.pagesReachable = 0;
     this.#file = file;
     this.#clock = clock;
-    this.#windows = new Map();
-    this.#pageSize = 0;
-    this.#pageCount = 0;
-    this.#reachable = new Uint8Array(0);
-    this.#slicePages = 0;
   }
 
   async run(free: FreePages | undefined): Promise<void> {

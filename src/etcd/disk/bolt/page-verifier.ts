@@ -36,29 +36,23 @@ export class PageVerifier {
    * page's record of the root page's checksum was damaged or missing, and the checksum had to be recovered
    * (`seal-recovery.ts`). Set it before {@link learn}.
    */
-  isCoverageInDoubt: boolean;
+  isCoverageInDoubt = false;
   readonly #file: PageSource;
   readonly #pageSize: number;
   #bounds: NodeBounds;
   /** Each node's checksum, indexed by the number of its first page. The entries of free pages are stale. */
   #checksums: Uint32Array;
   /** True if every page in use has a checksum. Otherwise only the pages that this process wrote have one. */
-  #isCovered: boolean;
-  #isLearning: boolean;
+  #isCovered = false;
+  #isLearning = false;
   #damage: BoltDamagedError | undefined;
   #suspect: ByteRange | undefined;
 
   constructor(file: PageSource, size: { readonly pageSize: number; readonly pageCount: number }) {
-    this.listener = undefined;
-    this.isCoverageInDoubt = false;
     this.#file = file;
     this.#pageSize = size.pageSize;
     this.#bounds = { pageCount: size.pageCount, inline: false };
     this.#checksums = new Uint32Array(size.pageCount);
-    this.#isCovered = false;
-    this.#isLearning = false;
-    this.#damage = undefined;
-    this.#suspect = undefined;
   }
 
   /** The number of pages in the file. */

@@ -21,7 +21,7 @@ export class BoltPinnedReader implements PinnedReader {
   readonly #onRelease: (() => void) | undefined;
   /** An immutable copy of uncommitted writes, which override the transaction's data. */
   readonly buffered: WriteBuffer | undefined;
-  #released: boolean;
+  #released = false;
 
   constructor(file: BoltFile, clock: Clock, options?: { onRelease: () => void; buffered: WriteBuffer | undefined }) {
     this.file = file;
@@ -30,7 +30,6 @@ export class BoltPinnedReader implements PinnedReader {
     this.#lookup = new TreeLookup(file.pager);
     this.#onRelease = options?.onRelease;
     this.buffered = options?.buffered;
-    this.#released = false;
   }
 
   /** Bytes up to the high-water mark of the transaction: the size of its snapshot. */

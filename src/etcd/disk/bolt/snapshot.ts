@@ -26,30 +26,22 @@ export class BoltSnapshot {
    * Allocates the buffer for each chunk; by default a new one. A replacement may reuse a chunk's memory once the next
    * chunk is requested.
    */
-  allocate: (bytes: number) => Uint8Array;
+  allocate: (bytes: number) => Uint8Array = (bytes) => new Uint8Array(bytes);
   /** The size of the chunks after the meta pages, a multiple of the page size. The last chunk may be smaller. */
-  chunkBytes: number;
+  chunkBytes: number = SNAPSHOT_CHUNK_BYTES;
   readonly #onClose: () => void;
   #check: StreamCheck | undefined;
-  #at: number;
-  #hasFailed: boolean;
-  #closed: boolean;
+  #at = 0;
+  #hasFailed = false;
+  #closed = false;
   #cancellation: Error | undefined;
   /** True while {@link chunks} is suspended at a `yield`, so that no read is in flight. */
-  #isWaiting: boolean;
+  #isWaiting = false;
 
   constructor(reader: BoltPinnedReader, onClose: () => void) {
     this.reader = reader;
-    this.allocate = (bytes) => new Uint8Array(bytes);
-    this.chunkBytes = SNAPSHOT_CHUNK_BYTES;
     this.#onClose = onClose;
     this.sizeBytes = reader.sizeBytes;
-    this.#check = undefined;
-    this.#at = 0;
-    this.#hasFailed = false;
-    this.#closed = false;
-    this.#cancellation = undefined;
-    this.#isWaiting = false;
   }
 
   /** True once {@link chunks} has reached the end of the file, or a read has failed. */

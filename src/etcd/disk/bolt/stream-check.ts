@@ -21,7 +21,6 @@ export class StreamCheck {
   private constructor(pager: Pager, starts: Uint8Array) {
     this.#pager = pager;
     this.#starts = starts;
-    this.#node = undefined;
   }
 
   /**

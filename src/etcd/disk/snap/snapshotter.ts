@@ -54,7 +54,7 @@ export class Snapshotter {
   readonly #directory: string;
   readonly #observer: SnapshotObserver | undefined;
   readonly #clock: Clock | undefined;
-  #temporaryFiles: number;
+  #temporaryFiles = 0;
 
   constructor(options: SnapshotterOptions) {
     this.#fileSystem = options.fileSystem;
@@ -62,7 +62,6 @@ export class Snapshotter {
     this.#directory = options.directory;
     this.#observer = options.observer;
     this.#clock = options.clock;
-    this.#temporaryFiles = 0;
   }
 
   /** Saves a snapshot durably. Does nothing for the empty snapshot (index 0). Rejects with FileError. */

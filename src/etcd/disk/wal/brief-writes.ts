@@ -19,16 +19,13 @@ const WEIGHT = 1 / 16;
 
 export class BriefWrites {
   readonly #clock: Clock;
-  #averageMs: number;
-  #endedMs: number;
+  #averageMs: number = BRIEF_MS;
+  #endedMs = Number.NEGATIVE_INFINITY;
   /** The number of I/O events that the event loop had handled when the last write finished. */
-  #events: number;
+  #events = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#averageMs = BRIEF_MS;
-    this.#endedMs = Number.NEGATIVE_INFINITY;
-    this.#events = 0;
   }
 
   /**

@@ -11,15 +11,13 @@ export class DiskFullRetry {
   readonly #log: Logger;
   /** A description of the data being written, for log messages. */
   readonly #what: string;
-  #isEnded: boolean;
-  #waiting: number;
+  #isEnded = false;
+  #waiting = 0;
 
   constructor(clock: Clock, log: Logger, what: string) {
     this.#pauses = new Pauses(clock);
     this.#log = log;
     this.#what = what;
-    this.#isEnded = false;
-    this.#waiting = 0;
   }
 
   /** True while a write that ran out of space is being retried. */

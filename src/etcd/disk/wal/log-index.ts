@@ -42,24 +42,15 @@ interface SnapshotRecord extends EntryId {
 
 export class LogIndex {
   /** All spans and snapshot records in write order, including entries that were later replaced. */
-  #written: (Span | SnapshotRecord)[];
+  #written: (Span | SnapshotRecord)[] = [];
   /** The last span of `#written`, if the next entry may extend it. */
   #open: Span | undefined;
-  #spans: Span[];
+  #spans: Span[] = [];
   /** For each span, the total size of all earlier spans. */
-  #bytesBefore: number[];
+  #bytesBefore: number[] = [];
   /** The snapshot that precedes the first entry of the log. */
   #base: EntryId | undefined;
-  #isCut: boolean;
-
-  constructor() {
-    this.#written = [];
-    this.#open = undefined;
-    this.#spans = [];
-    this.#bytesBefore = [];
-    this.#base = undefined;
-    this.#isCut = false;
-  }
+  #isCut = false;
 
   /** The spans of the Raft log, oldest first. */
   get spans(): readonly Readonly<Span>[] {

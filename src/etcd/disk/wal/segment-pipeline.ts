@@ -33,27 +33,19 @@ export interface PipelineOptions {
 
 export class SegmentPipeline {
   readonly #options: PipelineOptions;
-  #count: number;
+  #count = 0;
   #ready: PreparedSegment | undefined;
   #preparing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #failure: FileError | undefined;
   /** The number of consecutive failed attempts. */
-  #failures: number;
-  #closed: boolean;
+  #failures = 0;
+  #closed = false;
   /** True while the preparation of the first segment is waiting for `nextSegmentAfterMs`. */
-  #isDeferred: boolean;
+  #isDeferred = true;
 
   constructor(options: PipelineOptions) {
     this.#options = options;
-    this.#count = 0;
-    this.#ready = undefined;
-    this.#preparing = undefined;
-    this.#timer = undefined;
-    this.#failure = undefined;
-    this.#failures = 0;
-    this.#closed = false;
-    this.#isDeferred = true;
     this.#prepareAfter(options.nextSegmentAfterMs ?? 0);
   }
 

@@ -77,9 +77,9 @@ export class SegmentWriter {
    * zeros, which a reader treats as corruption.
    */
   #mayHaveTornBytes: boolean;
-  readonly #zeros: Uint8Array;
-  readonly #lastBlock: LastBlock;
-  #bytesWritten: number;
+  readonly #zeros: Uint8Array = new Uint8Array(ZEROS_AHEAD_BYTES + BLOCK_BYTES);
+  readonly #lastBlock = new LastBlock();
+  #bytesWritten = 0;
   readonly #brief: BriefWrites;
   readonly #spaceWait: DiskFullRetry;
   /** Set while {@link hold} has paused writes. Resolves when they may resume. */
@@ -88,7 +88,7 @@ export class SegmentWriter {
    * True once {@link endWaits} has aborted a write that was paused or waiting for free space. It stays true, because
    * closing the WAL calls `endWaits` again, possibly while that write is still in progress.
    */
-  #abortedWait: boolean;
+  #abortedWait = false;
 
   /** `tail.isNew` is true if only zeros follow the records of the last segment. */
   constructor(options: WalOptions, segments: Segment[], tail: { readonly offset: number; readonly isNew: boolean }) {
@@ -97,13 +97,8 @@ export class SegmentWriter {
     this.#tailEnd = tail.offset;
     this.#filledTo = tail.offset;
     this.#mayHaveTornBytes = !tail.isNew;
-    this.#zeros = new Uint8Array(ZEROS_AHEAD_BYTES + BLOCK_BYTES);
-    this.#lastBlock = new LastBlock();
-    this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
     this.#spaceWait = new DiskFullRetry(options.clock, options.log, "WAL records");
-    this.#release = undefined;
-    this.#abortedWait = false;
     if (options.failsWhenFull === true) this.#spaceWait.end();
   }
 
@@ -310,14 +305,9 @@ export class SegmentWriter {
  *   ^ block            ^ offset        ^ block       ^ end   ^ block
  */
 class LastBlock {
-  readonly #bytes: Uint8Array;
+  readonly #bytes: Uint8Array = new Uint8Array(BLOCK_BYTES);
   /** False while the WAL still ends in the block where it ended at startup, whose earlier bytes were never copied. */
-  #isKnown: boolean;
-
-  constructor() {
-    this.#bytes = new Uint8Array(BLOCK_BYTES);
-    this.#isKnown = false;
-  }
+  #isKnown = false;
 
   /**
    * Returns the bytes from the block boundary up to `offset`, which must be the end of the last batch or the start of a

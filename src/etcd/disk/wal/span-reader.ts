@@ -15,14 +15,9 @@ import { WalDamagedError } from "./wal-problem.ts";
 
 /** Builds the {@link LogIndex} of the records that `readSegments()` visits. */
 export class IndexCollector implements RecordVisitor {
-  readonly index: LogIndex;
+  readonly index: LogIndex = new LogIndex();
   /** The running CRC at the beginning of the first segment. */
   firstCrc: number | undefined;
-
-  constructor() {
-    this.index = new LogIndex();
-    this.firstCrc = undefined;
-  }
 
   record(type: number, bytes: Uint8Array, start: number, end: number, at: RecordPlace): RecordProblem | undefined {
     if (type === RecordType.Entry) {

@@ -17,14 +17,13 @@ export class SyncMarker {
   readonly #encoder: RecordEncoder;
   readonly #isEnabled: boolean;
   #key: number;
-  #nextOffset: number;
+  #nextOffset: number = BLOCK_BYTES;
 
   /** `key` identifies the sync marks of the segment being continued. It is 0 if the segment has no key yet. */
   constructor(encoder: RecordEncoder, key: number, { noSync }: Pick<WalOptions, "noSync">) {
     this.#encoder = encoder;
     this.#isEnabled = noSync !== true;
     this.#key = key;
-    this.#nextOffset = BLOCK_BYTES;
   }
 
   /** Call just before the first record of a new segment is encoded. */

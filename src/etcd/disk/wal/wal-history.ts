@@ -34,18 +34,16 @@ export interface IndexStart {
 }
 
 export class WalHistory {
-  readonly index: LogIndex;
+  readonly index: LogIndex = new LogIndex();
   readonly #options: Pick<WalOptions, "fileSystem" | "directory">;
   /** Where the indexed records start. Undefined once no older records can be indexed. */
   #start: IndexStart | undefined;
   /** The newest segment that was purged. */
-  #purgedPath: string;
+  #purgedPath = "";
 
   constructor(options: Pick<WalOptions, "fileSystem" | "directory">, start: IndexStart | undefined) {
-    this.index = new LogIndex();
     this.#options = options;
     this.#start = start;
-    this.#purgedPath = "";
   }
 
   /** Whether {@link extend} may find older entries. */

@@ -155,28 +155,20 @@ export class ContentsCollector implements RecordVisitor {
   /** The term of the entry at `#start.index`, if that entry was among the records read. */
   #startTerm: number | undefined;
   /** The locations of the entries. Only those after `#start` and up to `#endIndex` belong to the log. */
-  readonly #index: LogIndex;
+  readonly #index = new LogIndex();
   #endIndex: number;
-  #changes: Entry[];
+  #changes: Entry[] = [];
   #metadata: Uint8Array | undefined;
   #hardState: HardState | undefined;
-  #lastIndex: number;
-  #replacedBytes: number;
-  #matched: boolean;
+  #lastIndex = 0;
+  #replacedBytes = 0;
+  #matched = false;
   #isWriteMarked: boolean;
   #isTermMarked: boolean;
 
   constructor(start: WalStart) {
     this.#start = start;
-    this.#startTerm = undefined;
-    this.#index = new LogIndex();
     this.#endIndex = start.index;
-    this.#changes = [];
-    this.#metadata = undefined;
-    this.#hardState = undefined;
-    this.#lastIndex = 0;
-    this.#replacedBytes = 0;
-    this.#matched = false;
     this.#isWriteMarked = this.#isTermMarked = false;
   }
 
@@ -320,20 +312,13 @@ export class ContentsCollector implements RecordVisitor {
  * the snapshot, or its record may be in a segment that startup does not read.
  */
 export class SnapshotCollector implements RecordVisitor {
-  snapshots: WalSnapshot[];
+  snapshots: WalSnapshot[] = [];
   /** The commit index of the last hard state. */
   commit: number | undefined;
   /** The lowest index of all entries seen. */
-  lowestIndex: number;
+  lowestIndex: number = Number.POSITIVE_INFINITY;
   /** An upper bound on the indexes in `snapshots`. */
-  #snapshotIndexMax: number;
-
-  constructor() {
-    this.snapshots = [];
-    this.commit = undefined;
-    this.lowestIndex = Number.POSITIVE_INFINITY;
-    this.#snapshotIndexMax = 0;
-  }
+  #snapshotIndexMax = 0;
 
   record(type: number, bytes: Uint8Array, start: number, end: number, _: RecordPlace): RecordProblem | undefined {
     if (type === RecordType.Entry) {

@@ -63,17 +63,17 @@ export class Wal {
   /** The offset in `#target` of the encoder's first byte. */
   #offset: number;
   /** The size of the header records (CRC, metadata, hard state) that rotation put at the start of `#target`. */
-  #headBytes: number;
-  #queue: Chunk[];
+  #headBytes = 0;
+  #queue: Chunk[] = [];
   #spare: Uint8Array | undefined;
   #hardState: HardState | undefined;
   #lastIndex: number;
   /** Settles when the next batch is durable. Undefined if no caller is waiting for that batch. */
   #nextBatch: PromiseWithResolvers<void> | undefined;
-  #writing: boolean;
-  #isRotationDue: boolean;
+  #writing = false;
+  #isRotationDue = false;
   #failure: WalWriteError | undefined;
-  #closed: boolean;
+  #closed = false;
 
   private constructor(options: WalOptions, { segments, tail, metadata, hardState, lastIndex }: OpenedLog) {
     this.#options = options;
@@ -84,16 +84,8 @@ export class Wal {
     this.#target = segments.at(-1)!;
     this.history = new WalHistory(options, tail.isNew ? undefined : { ...tail, path: this.#target.path });
     this.#offset = tail.offset;
-    this.#headBytes = 0;
-    this.#queue = [];
-    this.#spare = undefined;
     this.#hardState = hardState;
     this.#lastIndex = lastIndex;
-    this.#nextBatch = undefined;
-    this.#writing = false;
-    this.#isRotationDue = false;
-    this.#failure = undefined;
-    this.#closed = false;
     this.#pipeline = new SegmentPipeline({ ...options, segmentBytes: options.segmentBytes ?? SEGMENT_BYTES });
   }
 

@@ -95,9 +95,9 @@ export class ApplyLoop {
   readonly #pending: PendingRequests;
   readonly #requestPrefix: number;
   readonly #writeStepsMs: number;
-  readonly #reader: RaftRequestReader;
-  readonly #context: EntryContext;
-  readonly #jobs: Job[];
+  readonly #reader = new RaftRequestReader();
+  readonly #context: EntryContext = { index: 0, nowMs: 0 };
+  readonly #jobs: Job[] = [];
   readonly #ownLogEnd: LogPosition;
   #state: MemberState;
   #confChanges: ConfChanges;
@@ -114,16 +114,16 @@ export class ApplyLoop {
    * True if this time slice has met a v2 API request. etcd 3.7 panics on those, so a snapshot is forced that covers the
    * entry.
    */
-  #sawV2: boolean;
-  #hasWarnedOfV2: boolean;
+  #sawV2 = false;
+  #hasWarnedOfV2 = false;
   /** When the last request finished applying. */
-  #appliedMs: number;
+  #appliedMs = 0;
   /** When the first step started, for an entry that is applied in several steps. */
   #firstStepMs: number | undefined;
   /** The timer for the next check of a database whose commits are lagging. */
   #pause: Timer | undefined;
-  #busy: boolean;
-  #stopped: boolean;
+  #busy = false;
+  #stopped = false;
 
   constructor(options: {
     clock: Clock;
@@ -150,9 +150,6 @@ export class ApplyLoop {
     this.#pending = options.pending;
     this.#requestPrefix = Number(options.state.memberId & 0xffffn);
     this.#writeStepsMs = options.writeStepsMs;
-    this.#reader = new RaftRequestReader();
-    this.#context = { index: 0, nowMs: 0 };
-    this.#jobs = [];
     this.#ownLogEnd = options.ownLogEnd ?? { index: 0, term: 0 };
     this.#state = options.state;
     this.#confChanges = new ConfChanges(options.state, options.applied.confState, options.effects);
@@ -160,13 +157,6 @@ export class ApplyLoop {
     this.#appliedTerm = options.applied.term;
     this.#consistentIndex = options.consistentIndex;
     this.#claimed = options.claimed;
-    this.#sawV2 = false;
-    this.#hasWarnedOfV2 = false;
-    this.#appliedMs = 0;
-    this.#firstStepMs = undefined;
-    this.#pause = undefined;
-    this.#busy = false;
-    this.#stopped = false;
   }
 
   get appliedIndex(): number {

@@ -82,7 +82,7 @@ export class ReplayedDatabase {
   readonly #lessor: ReplayLessor;
   readonly #alarms: AlarmStore;
   readonly #applier: Applier;
-  readonly #request: RaftRequestReader;
+  readonly #request = new RaftRequestReader();
   readonly #skipCompactions: boolean;
   readonly #cluster: RaftCluster;
   readonly #isSameCluster: boolean;
@@ -113,7 +113,6 @@ export class ReplayedDatabase {
       keysPerStep: KEYS_PER_STEP,
       header: new ResponseHeaderEncoder({ clusterId: 0n, memberId: 0n }, term),
     });
-    this.#request = new RaftRequestReader();
     this.#skipCompactions = options.skipCompactions === true;
     this.#cluster = cluster;
     this.#isSameCluster = options.learnersMax !== undefined;

@@ -29,24 +29,20 @@ export class AutoCompaction {
   readonly #target: CompactionTarget;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #samples: number[];
+  readonly #samples: number[] = [];
   #timer: Timer | undefined;
-  #lastRevision: number;
+  #lastRevision = 0;
   #lastSuccessMs: number;
   #waitMs: number;
-  #running: boolean;
+  #running = false;
 
   constructor(options: { policy: AutoCompactionPolicy; target: CompactionTarget; clock: Clock; logger: Logger }) {
     this.#policy = options.policy;
     this.#target = options.target;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#samples = [];
-    this.#timer = undefined;
-    this.#lastRevision = 0;
     this.#lastSuccessMs = options.clock.now();
     this.#waitMs = options.policy.mode === "periodic" ? options.policy.retentionMs : 0;
-    this.#running = false;
   }
 
   start(): void {

@@ -59,11 +59,10 @@ type LeaseExpiryHost = Pick<
 export class LeaseExpiry {
   readonly #member: LeaseExpiryHost;
   /** Expired leases whose revocation waits for a pending grant of the same ID, with that grant's term and index. */
-  readonly #spared: WeakMap<Lease, { readonly term: number; readonly index: number }>;
+  readonly #spared = new WeakMap<Lease, { readonly term: number; readonly index: number }>();
 
   constructor(member: LeaseExpiryHost) {
     this.#member = member;
-    this.#spared = new WeakMap();
   }
 
   tick(): void {
@@ -192,17 +191,13 @@ export class LeaseExpiry {
  */
 export class PendingRegrants {
   readonly #node: RawNode;
-  readonly #reader: RaftRequestReader;
-  readonly #revoked: Set<bigint>;
-  readonly #grantIndexes: Map<bigint, number>;
-  #lastReadIndex: number;
+  readonly #reader = new RaftRequestReader();
+  readonly #revoked = new Set<bigint>();
+  readonly #grantIndexes = new Map<bigint, number>();
+  #lastReadIndex = 0;
 
   constructor(node: RawNode) {
     this.#node = node;
-    this.#reader = new RaftRequestReader();
-    this.#revoked = new Set();
-    this.#grantIndexes = new Map();
-    this.#lastReadIndex = 0;
   }
 
   /**

@@ -10,14 +10,12 @@ import type { DatabaseTransfer } from "../../state/catch-up/catch-up-tracker.ts"
 export class CountedTransfer implements DatabaseTransfer {
   readonly startMs: number;
   readonly totalBytes: number | undefined;
-  bytes: number;
-  isComplete: boolean;
+  bytes = 0;
+  isComplete = false;
 
   constructor(startMs: number, totalBytes: number | undefined) {
     this.startMs = startMs;
     this.totalBytes = totalBytes;
-    this.bytes = 0;
-    this.isComplete = false;
   }
 
   async *count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
@@ -34,23 +32,16 @@ export class CatchUpMetrics {
    * The highest commit index seen in an append. Heartbeats are not used, because the leader caps their commit index at
    * this member's match index.
    */
-  leaderCommitIndex: number;
+  leaderCommitIndex = 0;
   /** The followers that have responded to a heartbeat since the last sample. */
-  readonly responders: Set<bigint>;
+  readonly responders: Set<bigint> = new Set();
   /** The databases that this member sends, by follower. */
-  readonly sending: Map<bigint, DatabaseTransfer>;
+  readonly sending: Map<bigint, DatabaseTransfer> = new Map();
   /**
    * The progress of the members that are catching up. A leader lists its lagging followers, and a follower lists only
    * itself.
    */
-  readonly members: Map<bigint, CatchUp>;
-
-  constructor() {
-    this.leaderCommitIndex = 0;
-    this.responders = new Set();
-    this.sending = new Map();
-    this.members = new Map();
-  }
+  readonly members: Map<bigint, CatchUp> = new Map();
 
   received({ type, from, commit }: Message): void {
     if (type === MessageType.MsgApp) this.leaderCommitIndex = Math.max(this.leaderCommitIndex, commit);

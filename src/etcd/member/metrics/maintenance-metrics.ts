@@ -26,30 +26,21 @@ export interface RootLogin {
 
 export class MaintenanceMetrics {
   readonly actions: Map<MaintenanceAction, number>;
-  failures: number;
-  hashChecks: number;
-  hasHashMismatch: boolean;
+  failures = 0;
+  hashChecks = 0;
+  hasHashMismatch = false;
   /** For each risk that was checked, whether it is present. */
-  readonly rejoinRisks: Map<RejoinRisk, boolean>;
-  isAuthEnabled: () => boolean;
-  rootLogin: () => RootLogin | undefined;
-  admitsClientsAsPeers: () => boolean;
+  readonly rejoinRisks: Map<RejoinRisk, boolean> = new Map([["initial-cluster", false]]);
+  isAuthEnabled: () => boolean = () => false;
+  rootLogin: () => RootLogin | undefined = () => undefined;
+  admitsClientsAsPeers: () => boolean = () => false;
   /** Returns the member's configured peer URLs if the cluster has registered the default peer URL for it instead. */
-  unregisteredPeerUrls: () => string | undefined;
+  unregisteredPeerUrls: () => string | undefined = () => undefined;
   /** Returns the names in --initial-cluster that have never been members of the cluster. */
-  absentMembers: () => readonly string[];
+  absentMembers: () => readonly string[] = () => [];
 
   constructor() {
     this.actions = new Map(ACTIONS.map((action) => [action, 0]));
-    this.failures = 0;
-    this.hashChecks = 0;
-    this.hasHashMismatch = false;
-    this.rejoinRisks = new Map([["initial-cluster", false]]);
-    this.isAuthEnabled = () => false;
-    this.rootLogin = () => undefined;
-    this.admitsClientsAsPeers = () => false;
-    this.unregisteredPeerUrls = () => undefined;
-    this.absentMembers = () => [];
   }
 
   count(action: MaintenanceAction): void {

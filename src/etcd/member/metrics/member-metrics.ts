@@ -14,79 +14,48 @@ const SECONDS = exponentialBounds(0.001, 2, 14);
 const APPLY_SECONDS = exponentialBounds(0.0001, 2, 20);
 
 export class MemberMetrics {
-  leaderChangesSeen: number;
-  hasLeader: boolean;
-  isLeader: boolean;
-  slowApplies: number;
-  leasesExpired: number;
-  heartbeatSendFailures: number;
-  snapshotApplyInProgress: number;
-  learnerPromotions: number;
+  leaderChangesSeen = 0;
+  hasLeader = false;
+  isLeader = false;
+  slowApplies = 0;
+  leasesExpired = 0;
+  heartbeatSendFailures = 0;
+  snapshotApplyInProgress = 0;
+  learnerPromotions = 0;
   /** True if the member has lost its backup settings. */
-  hasBackupEnded: boolean;
-  readonly maintenance: MaintenanceMetrics;
-  readonly catchUp: CatchUpMetrics;
-  readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number };
-  readonly walSyncSeconds: Histogram;
-  readonly waits: RecentWaits;
-  readonly pace: BackgroundPace;
-  readonly backendCommitSeconds: Histogram;
-  readonly backendSpillSeconds: Histogram;
-  readonly backendRebalanceSeconds: Histogram;
-  readonly backendWriteSeconds: Histogram;
-  readonly backendDefragSeconds: Histogram;
-  readonly backendSnapshotSeconds: Histogram;
-  readonly hashSeconds: Histogram;
-  readonly hashRevSeconds: Histogram;
-  readonly snapSaveSeconds: Histogram;
-  readonly snapSyncSeconds: Histogram;
+  hasBackupEnded = false;
+  readonly maintenance: MaintenanceMetrics = new MaintenanceMetrics();
+  readonly catchUp: CatchUpMetrics = new CatchUpMetrics();
+  readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number } = {
+    scrubs: 0,
+    scrubbedBytes: 0,
+    walServedBytes: 0,
+    walKeptBytes: 0,
+  };
+  readonly walSyncSeconds: Histogram = new Histogram(SECONDS);
+  readonly waits: RecentWaits = new RecentWaits();
+  readonly pace: BackgroundPace = new BackgroundPace();
+  readonly backendCommitSeconds: Histogram = new Histogram(SECONDS);
+  readonly backendSpillSeconds: Histogram = new Histogram(SECONDS);
+  readonly backendRebalanceSeconds: Histogram = new Histogram(SECONDS);
+  readonly backendWriteSeconds: Histogram = new Histogram(SECONDS);
+  readonly backendDefragSeconds: Histogram = new Histogram(exponentialBounds(0.1, 2, 13));
+  readonly backendSnapshotSeconds: Histogram = new Histogram(exponentialBounds(0.01, 2, 17));
+  readonly hashSeconds: Histogram = new Histogram(exponentialBounds(0.01, 2, 15));
+  readonly hashRevSeconds: Histogram = new Histogram(exponentialBounds(0.01, 2, 15));
+  readonly snapSaveSeconds: Histogram = new Histogram(SECONDS);
+  readonly snapSyncSeconds: Histogram = new Histogram(SECONDS);
   /** Request latencies by the name of the request type, such as "Put". */
-  readonly requestSeconds: OutcomeHistograms<string>;
+  readonly requestSeconds: OutcomeHistograms<string> = new OutcomeHistograms(SECONDS);
   /** Apply durations by the request's field number in InternalRaftRequest. */
-  readonly applySeconds: OutcomeHistograms<number>;
+  readonly applySeconds: OutcomeHistograms<number> = new OutcomeHistograms(APPLY_SECONDS);
   /** The time that successful range requests spent in the store. */
-  readonly rangeSeconds: Histogram;
+  readonly rangeSeconds: Histogram = new Histogram(APPLY_SECONDS);
   /** The time that failed range requests spent in the store. */
-  readonly failedRangeSeconds: Histogram;
-  readonly snapMarshalSeconds: Histogram;
-  readonly snapDatabaseSaveSeconds: Histogram;
-  readonly snapDatabaseSyncSeconds: Histogram;
+  readonly failedRangeSeconds: Histogram = new Histogram(APPLY_SECONDS);
+  readonly snapMarshalSeconds: Histogram = new Histogram(SECONDS);
+  readonly snapDatabaseSaveSeconds: Histogram = new Histogram(exponentialBounds(0.1, 2, 10));
+  readonly snapDatabaseSyncSeconds: Histogram = new Histogram(SECONDS);
   /** The number of learner promotions that were rejected or failed on this leader, by reason. */
-  readonly learnerPromotionFailures: Map<string, number>;
-
-  constructor() {
-    this.leaderChangesSeen = 0;
-    this.hasLeader = false;
-    this.isLeader = false;
-    this.slowApplies = 0;
-    this.leasesExpired = 0;
-    this.heartbeatSendFailures = 0;
-    this.snapshotApplyInProgress = 0;
-    this.learnerPromotions = 0;
-    this.hasBackupEnded = false;
-    this.maintenance = new MaintenanceMetrics();
-    this.catchUp = new CatchUpMetrics();
-    this.disk = { scrubs: 0, scrubbedBytes: 0, walServedBytes: 0, walKeptBytes: 0 };
-    this.walSyncSeconds = new Histogram(SECONDS);
-    this.waits = new RecentWaits();
-    this.pace = new BackgroundPace();
-    this.backendCommitSeconds = new Histogram(SECONDS);
-    this.backendSpillSeconds = new Histogram(SECONDS);
-    this.backendRebalanceSeconds = new Histogram(SECONDS);
-    this.backendWriteSeconds = new Histogram(SECONDS);
-    this.backendDefragSeconds = new Histogram(exponentialBounds(0.1, 2, 13));
-    this.backendSnapshotSeconds = new Histogram(exponentialBounds(0.01, 2, 17));
-    this.hashSeconds = new Histogram(exponentialBounds(0.01, 2, 15));
-    this.hashRevSeconds = new Histogram(exponentialBounds(0.01, 2, 15));
-    this.snapSaveSeconds = new Histogram(SECONDS);
-    this.snapSyncSeconds = new Histogram(SECONDS);
-    this.requestSeconds = new OutcomeHistograms(SECONDS);
-    this.applySeconds = new OutcomeHistograms(APPLY_SECONDS);
-    this.rangeSeconds = new Histogram(APPLY_SECONDS);
-    this.failedRangeSeconds = new Histogram(APPLY_SECONDS);
-    this.snapMarshalSeconds = new Histogram(SECONDS);
-    this.snapDatabaseSaveSeconds = new Histogram(exponentialBounds(0.1, 2, 10));
-    this.snapDatabaseSyncSeconds = new Histogram(SECONDS);
-    this.learnerPromotionFailures = new Map();
-  }
+  readonly learnerPromotionFailures: Map<string, number> = new Map();
 }

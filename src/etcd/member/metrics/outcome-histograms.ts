@@ -3,13 +3,11 @@ import { Histogram } from "../../../base/histogram.ts";
 
 export class OutcomeHistograms<Kind> {
   readonly #bounds: readonly number[];
-  readonly #succeeded: Map<Kind, Histogram>;
-  readonly #failed: Map<Kind, Histogram>;
+  readonly #succeeded = new Map<Kind, Histogram>();
+  readonly #failed = new Map<Kind, Histogram>();
 
   constructor(bounds: readonly number[]) {
     this.#bounds = bounds;
-    this.#succeeded = new Map();
-    this.#failed = new Map();
   }
 
   observe(kind: Kind, success: boolean, value: number): void {

@@ -34,11 +34,10 @@ interface CopyParts {
 export class DatabaseCopies {
   readonly #parts: CopyParts;
   /** The transfers in progress, by the receiver's member ID. */
-  readonly #transfers: Map<bigint, HttpExchange>;
+  readonly #transfers = new Map<bigint, HttpExchange>();
 
   constructor(parts: CopyParts) {
     this.#parts = parts;
-    this.#transfers = new Map();
   }
 
   stop(): void {

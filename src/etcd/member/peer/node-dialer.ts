@@ -56,7 +56,7 @@ const LONG_REQUEST_KEEPALIVE_MS = 15_000;
 export class NodeDialer implements PeerDialer {
   readonly #options: NodeDialerOptions;
   readonly #plain: HttpAgent;
-  readonly #input: InputBuffer;
+  readonly #input = new InputBuffer();
   readonly #source: DialSource | undefined;
   #secure: HttpsAgent | undefined;
   #material: DialTls | undefined;
@@ -64,11 +64,8 @@ export class NodeDialer implements PeerDialer {
   constructor(options: NodeDialerOptions) {
     this.#options = options;
     this.#plain = new HttpAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS });
-    this.#input = new InputBuffer();
     const { localAddress } = options;
     this.#source = localAddress === undefined ? undefined : { localAddress, family: isIP(localAddress) };
-    this.#secure = undefined;
-    this.#material = undefined;
   }
 
   dial(request: DialRequest): Dialed {
@@ -181,8 +178,6 @@ class NodeExchange implements Dialed {
     open: (onResponse: (response: IncomingMessage) => void) => ClientRequest,
     options: NodeDialerOptions,
   ) {
-    this.#request = undefined;
-    this.#reason = undefined;
     this.response = new Promise((resolve, reject) => {
       let hasResponse = false;
       const fail = (cause: unknown): void => {

@@ -55,25 +55,20 @@ const FORMER_MS = 3600_000;
 export class PeerNetwork {
   readonly metrics: PeerMetrics;
   readonly #options: PeerNetworkOptions;
-  readonly #peers: Map<bigint, Peer>;
-  readonly #remotes: Map<bigint, Pipeline>;
-  readonly #unreachable: Set<bigint>;
-  readonly #urls: Map<bigint, readonly string[]>;
-  #former: readonly { readonly url: string; readonly removedMs: number }[];
+  readonly #peers = new Map<bigint, Peer>();
+  readonly #remotes = new Map<bigint, Pipeline>();
+  readonly #unreachable = new Set<bigint>();
+  readonly #urls = new Map<bigint, readonly string[]>();
+  #former: readonly { readonly url: string; readonly removedMs: number }[] = [];
   readonly #raft: RaftHandler;
   readonly #peerParts: PeerParts;
   #receiveReport: PeerParts["onReport"] = undefined;
-  #stopped: boolean;
+  #stopped = false;
 
   constructor(options: PeerNetworkOptions) {
     const { local, server, dialer, clock, logger, timeouts = DEFAULT_TIMEOUTS } = options;
     this.metrics = options.metrics ?? new PeerMetrics();
     this.#options = options;
-    this.#peers = new Map();
-    this.#remotes = new Map();
-    this.#unreachable = new Set();
-    this.#urls = new Map();
-    this.#former = [];
     this.#raft = new RaftHandler({
       local,
       clock,
@@ -97,7 +92,6 @@ export class PeerNetwork {
       onUnreachable: (id) => this.#reportUnreachable(id),
       onRemoved: () => this.#onRemoved(),
     };
-    this.#stopped = false;
   }
 
   /** Serves a request on a peer URL. */

@@ -19,8 +19,6 @@ export class PeerSearch {
 
   constructor(clock: Clock) {
     this.#pauses = new Pauses(clock);
-    this.#searcher = undefined;
-    this.#refusal = undefined;
   }
 
   /** The error of the last dial. Undefined while the peer is believed to be reachable. */

@@ -28,7 +28,6 @@ export class PeerStatus {
     this.#id = id;
     this.#counters = parts.counters;
     this.#isStreaming = parts.isStreaming ?? (() => false);
-    this.#sinceMs = undefined;
   }
 
   /** The clock time at which the peer became active. Undefined while it is inactive. */

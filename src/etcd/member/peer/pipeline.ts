@@ -37,15 +37,12 @@ export interface PipelineLink extends PeerLink {
 
 export class Pipeline {
   readonly #link: PipelineLink;
-  readonly #posts: Set<Dialed>;
-  #queue: Message[];
-  #stopped: boolean;
+  readonly #posts = new Set<Dialed>();
+  #queue: Message[] = [];
+  #stopped = false;
 
   constructor(link: PipelineLink) {
     this.#link = link;
-    this.#posts = new Set();
-    this.#queue = [];
-    this.#stopped = false;
     link.logger.info("started HTTP pipelining with remote peer", this.#fields());
   }
 

@@ -38,26 +38,18 @@ export class Prober {
   readonly #probing: Timer;
   readonly #large: LargeProbe;
   #healthCheck: Timer;
-  #pinned: number;
+  #pinned = 0;
   #dialed: Dialed | undefined;
-  #healthy: boolean;
+  #healthy = false;
   #error: string | undefined;
   #step: string | undefined;
-  #roundTripMs: number;
-  #clockDriftMs: number;
-  #stopped: boolean;
+  #roundTripMs = 0;
+  #clockDriftMs = 0;
+  #stopped = false;
 
   constructor(parts: ProberParts) {
     this.#parts = parts;
     this.#large = new LargeProbe(parts);
-    this.#pinned = 0;
-    this.#dialed = undefined;
-    this.#healthy = false;
-    this.#error = undefined;
-    this.#step = undefined;
-    this.#roundTripMs = 0;
-    this.#clockDriftMs = 0;
-    this.#stopped = false;
     this.#probing = parts.clock.setRepeating(PROBE_INTERVAL_MS, () => void this.#probe());
     // Schedule the first health check soon, so that problems are logged early.
     this.#healthCheck = parts.clock.setTimer(UNHEALTHY_CHECK_INTERVAL_MS, () => this.#checkHealth());

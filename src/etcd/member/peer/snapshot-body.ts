@@ -17,13 +17,11 @@ export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 
 export class SnapshotBody {
   readonly #chunks: AsyncIterator<Uint8Array>;
-  readonly #queue: ByteQueue;
-  messageBytes: number;
+  readonly #queue = new ByteQueue();
+  messageBytes = 0;
 
   constructor(chunks: AsyncIterable<Uint8Array>) {
     this.#chunks = chunks[Symbol.asyncIterator]();
-    this.#queue = new ByteQueue();
-    this.messageBytes = 0;
   }
 
   async message(): Promise<DecodedMessage> {

@@ -33,14 +33,12 @@ export interface SnapshotReceiverParts {
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   /** The snapshot requests in progress. */
-  readonly #exchanges: Set<HttpExchange>;
+  readonly #exchanges = new Set<HttpExchange>();
   /** The number of transfers aborted for stalling since the last successful one. */
-  #stalls: number;
+  #stalls = 0;
 
   constructor(parts: SnapshotReceiverParts) {
     this.#parts = parts;
-    this.#exchanges = new Set();
-    this.#stalls = 0;
   }
 
   /** Aborts all incoming snapshots. */

@@ -32,13 +32,11 @@ export interface SnapshotDatabase {
 
 export class SnapshotSender {
   readonly #link: PeerLink;
-  readonly #posts: Set<Dialed>;
-  #stopped: boolean;
+  readonly #posts = new Set<Dialed>();
+  #stopped = false;
 
   constructor(link: PeerLink) {
     this.#link = link;
-    this.#posts = new Set();
-    this.#stopped = false;
   }
 
   /** Resolves to true once the receiver has stored the snapshot. Never rejects. */

@@ -50,17 +50,11 @@ export class StreamExchange implements Dialed, DialResponse {
   #reason: string | undefined;
   #failure: Error | undefined;
   /** Body chunks that arrived before `stream()` was called. */
-  #early: Uint8Array[];
+  #early: Uint8Array[] = [];
   #onChunk: ((chunk: Uint8Array) => void) | undefined;
   #onEnd: ((error: DialError | undefined) => void) | undefined;
 
   constructor(target: StreamTarget, { clock, input, dialTimeoutMs }: StreamExchangeParts) {
-    this.#head = undefined;
-    this.#reason = undefined;
-    this.#failure = undefined;
-    this.#early = [];
-    this.#onChunk = undefined;
-    this.#onEnd = undefined;
     const { promise, resolve, reject } = Promise.withResolvers<DialResponse>();
     this.response = promise;
     // Avoid an unhandled rejection: a caller that aborts might not await the response.

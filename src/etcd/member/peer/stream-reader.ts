@@ -39,13 +39,11 @@ export interface StreamReaderLink extends PeerLink {
 export class StreamReader {
   readonly #link: StreamReaderLink;
   #dialed: Dialed | undefined;
-  #stopped: boolean;
+  #stopped = false;
 
   /** Starts dialing immediately. */
   constructor(link: StreamReaderLink) {
     this.#link = link;
-    this.#dialed = undefined;
-    this.#stopped = false;
     link.logger.info("started stream reader with remote peer", this.#fields());
     void this.#run();
   }

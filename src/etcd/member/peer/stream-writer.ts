@@ -56,26 +56,18 @@ export class StreamWriter {
    * connection may never release it.
    */
   #memory: ReusedBuffer = new ReusedBuffer(PART_BYTES_MIN);
-  #queue: Message[];
-  #queuedBytes: number;
-  #writing: boolean;
-  #writeStartMs: number;
+  #queue: Message[] = [];
+  #queuedBytes = 0;
+  #writing = false;
+  #writeStartMs = 0;
   /** The bytes of the current batch that have not been passed to the connection yet. */
-  #rest: Uint8Array;
-  #burstBytes: number;
-  #stopped: boolean;
+  #rest: Uint8Array = EMPTY_BYTES;
+  #burstBytes = 0;
+  #stopped = false;
 
   constructor(link: StreamWriterLink) {
     this.#link = link;
-    this.#exchange = undefined;
     this.#encoder = link.kind.createEncoder();
-    this.#queue = [];
-    this.#queuedBytes = 0;
-    this.#writing = false;
-    this.#writeStartMs = 0;
-    this.#rest = EMPTY_BYTES;
-    this.#burstBytes = 0;
-    this.#stopped = false;
     this.#heartbeat = link.clock.setRepeating(CONNECTION_TIMEOUT_MS / 3, () => this.#onHeartbeat());
     link.logger.info("started stream writer with remote peer", this.#fields());
   }

@@ -3,14 +3,12 @@ import { assert } from "../../../base/assert.ts";
 
 export class UrlPicker {
   #urls: readonly string[];
-  #picked: number;
+  #picked = 0;
   #streaming: string | undefined;
 
   constructor(urls: readonly string[]) {
     assert(urls.length > 0, "a peer has at least one URL");
     this.#urls = urls;
-    this.#picked = 0;
-    this.#streaming = undefined;
   }
 
   /**

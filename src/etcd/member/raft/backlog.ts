@@ -21,7 +21,7 @@ export class Backlog {
   readonly #bytesMax: number;
   readonly #hasWork: () => boolean;
   readonly #borrower: { readonly borrowedBytes: number };
-  #bytes: number;
+  #bytes = 0;
 
   /**
    * `hasWork` returns true while entries are being written, committed entries wait to be applied, or this leader waits
@@ -35,7 +35,6 @@ export class Backlog {
     this.#bytesMax = bytesMax;
     this.#hasWork = hasWork;
     this.#borrower = borrower;
-    this.#bytes = 0;
   }
 
   /** Counts entries that are about to be appended to the log. */

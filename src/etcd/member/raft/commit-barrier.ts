@@ -27,15 +27,13 @@ export class CommitBarrier {
   readonly #node: RawNode;
   readonly #owner: CommitBarrierOwner;
   readonly #clock: Clock;
-  readonly #held: Message[];
-  #isClosed: boolean;
+  readonly #held: Message[] = [];
+  #isClosed = false;
 
   constructor(options: { node: RawNode; clock: Clock }, owner: CommitBarrierOwner) {
     this.#node = options.node;
     this.#clock = options.clock;
     this.#owner = owner;
-    this.#held = [];
-    this.#isClosed = false;
   }
 
   get isClosed(): boolean {

@@ -34,12 +34,10 @@ export interface ElectionTicksMember {
 export class ElectionTickAdvance {
   readonly #member: ElectionTicksMember;
   #timer: Timer | undefined;
-  #polls: number;
+  #polls = 0;
 
   constructor(member: ElectionTicksMember) {
     this.#member = member;
-    this.#timer = undefined;
-    this.#polls = 0;
   }
 
   /**

@@ -32,18 +32,15 @@ export class FastElection {
   readonly #driver: RaftDriver;
   readonly #electionMs: number;
   /** When the election timeout ends that this member last skipped. */
-  #timeoutEndMs: number;
+  #timeoutEndMs = Number.NEGATIVE_INFINITY;
   #nextTurn: Timer | undefined;
   /** True if this member has given up its current pre-vote for a voter with a lower ID. */
-  #hasYielded: boolean;
+  #hasYielded = false;
 
   constructor(member: FastElectionHost, driver: RaftDriver) {
     this.#member = member;
     this.#driver = driver;
     this.#electionMs = member.config.electionTicks * member.config.heartbeatIntervalMs;
-    this.#timeoutEndMs = Number.NEGATIVE_INFINITY;
-    this.#nextTurn = undefined;
-    this.#hasYielded = false;
   }
 
   /**

@@ -26,14 +26,12 @@ interface Held {
 
 export class HeldProposals {
   readonly #bytesMax: number;
-  #held: Held[];
-  #bytes: number;
+  #held: Held[] = [];
+  #bytes = 0;
 
   /** While more than `bytesMax` bytes are buffered, new proposals are dropped, as Raft would drop them. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
-    this.#held = [];
-    this.#bytes = 0;
   }
 
   get isEmpty(): boolean {

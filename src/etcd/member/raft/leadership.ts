@@ -36,34 +36,28 @@ export type LeadershipHost = Pick<
 export class Leadership {
   readonly #member: LeadershipHost;
   readonly #driver: RaftDriver;
-  #leader: bigint;
+  #leader: bigint = NONE;
   /** When this member last became leader. */
-  #sinceMs: number;
+  #sinceMs = Number.NEGATIVE_INFINITY;
   /**
    * The times of the recent ticks, oldest first. Covers two election timeouts, which is how long Raft lets a leader
    * continue without a quorum. The first element may instead be the time at which a quorum last confirmed the
    * leadership.
    */
-  #ticksMs: number[];
+  #ticksMs: number[] = [Number.NEGATIVE_INFINITY];
   /** The ticks since this member last postponed Raft's quorum check. */
-  #ticksSincePostponed: number;
+  #ticksSincePostponed = Number.POSITIVE_INFINITY;
   /**
    * True while this leader waits for a quorum to confirm its leadership, after its process was paused for an election
    * timeout.
    */
-  #isConfirming: boolean;
+  #isConfirming = false;
   /** When the last leadership check after a pause finished. */
-  #confirmedMs: number;
+  #confirmedMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: LeadershipHost, driver: RaftDriver) {
     this.#member = member;
     this.#driver = driver;
-    this.#leader = NONE;
-    this.#sinceMs = Number.NEGATIVE_INFINITY;
-    this.#ticksMs = [Number.NEGATIVE_INFINITY];
-    this.#ticksSincePostponed = Number.POSITIVE_INFINITY;
-    this.#isConfirming = false;
-    this.#confirmedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The ID of the leader, or NONE if no leader is known. */

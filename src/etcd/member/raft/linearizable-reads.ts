@@ -40,7 +40,6 @@ export class LinearizableReads {
     this.#appliedIndex = options.appliedIndex;
     this.#ids = options.ids;
     this.#rounds = new ReadIndexRounds({ timeoutMs: options.timeoutMs, nextId: () => options.ids.next() });
-    this.#stopped = undefined;
   }
 
   get counters(): ReadIndexCounters {

@@ -21,8 +21,6 @@ export class LogGate implements CommitGate {
   constructor(log: { readonly isWaitingForSpace?: boolean }, spareBytes: number) {
     this.spareBytes = spareBytes;
     this.#log = log;
-    this.#database = undefined;
-    this.#pending = undefined;
   }
 
   get pending(): Promise<unknown> | undefined {

@@ -101,12 +101,12 @@ export class LogWrites {
   readonly #clock: Clock;
   readonly #consumer: LogConsumer;
   readonly #owner: LogWritesOwner;
-  #stopped: boolean;
+  #stopped = false;
   #lastHardState: HardState;
   /** The writes that are not durable yet, oldest first. */
-  readonly #unfinished: UnfinishedWrite[];
+  readonly #unfinished: UnfinishedWrite[] = [];
   /** When the oldest unfinished write reached the head of the queue. */
-  #progressMs: number;
+  #progressMs = 0;
   /** The unfinished write of a received snapshot. Later log writes wait for it. */
   #snapshotWrite: Promise<void> | undefined;
   /** The installation of the newest durable snapshot, while it is in progress. */
@@ -120,12 +120,7 @@ export class LogWrites {
     this.#clock = options.clock;
     this.#consumer = options.consumer;
     this.#owner = owner;
-    this.#stopped = false;
     this.#lastHardState = options.hardState;
-    this.#unfinished = [];
-    this.#progressMs = 0;
-    this.#snapshotWrite = undefined;
-    this.#installation = undefined;
   }
 
   get isWriting(): boolean {

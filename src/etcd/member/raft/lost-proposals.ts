@@ -23,11 +23,10 @@ interface LostProposalsParts {
 
 export class LostProposals {
   readonly #parts: LostProposalsParts;
-  #appliedTerm: number;
+  #appliedTerm = 0;
 
   constructor(parts: LostProposalsParts) {
     this.#parts = parts;
-    this.#appliedTerm = 0;
   }
 
   /** Call after entries or a snapshot were applied, with the term of the last entry. */

@@ -72,7 +72,7 @@ export class MemberRaft {
   readonly #soleVoter: SoleVoter;
   readonly #electionTicks: ElectionTickAdvance;
   readonly #step: (message: Message) => void;
-  readonly #snapshotRetries: SnapshotRetries;
+  readonly #snapshotRetries = new SnapshotRetries();
   #unknownCandidate: bigint | undefined = undefined;
   #heartbeat: Timer | undefined;
 
@@ -83,7 +83,6 @@ export class MemberRaft {
     const appliedIndex = (): number => member.appliedIndex;
     this.#member = member;
     this.#decisions = decisions;
-    this.#heartbeat = undefined;
     this.ids = new RequestIdGenerator(memberId, clock.wallNow());
     this.#catchUp = new WalCatchUp(member, parts, () => this.driver.resumeReplication());
     this.snapshotFiles = new SnapshotFiles({
@@ -135,7 +134,6 @@ export class MemberRaft {
     this.#soleVoter = new SoleVoter({ memberId, driver, logger });
     this.#electionTicks = electionTicksOf(member, driver);
     this.#step = holdingTimeoutNow(driver, clock, config.electionTicks * config.heartbeatIntervalMs);
-    this.#snapshotRetries = new SnapshotRetries();
   }
 
   start(): void {
@@ -269,13 +267,12 @@ class SoleVoter {
   readonly #memberId: bigint;
   readonly #driver: RaftDriver;
   readonly #logger: Logger;
-  #campaigned: boolean;
+  #campaigned = false;
 
   constructor(options: { memberId: bigint; driver: RaftDriver; logger: Logger }) {
     this.#memberId = options.memberId;
     this.#driver = options.driver;
     this.#logger = options.logger;
-    this.#campaigned = false;
   }
 
   /** Call when the member starts, and whenever entries were applied. Campaigns at most once. */
@@ -307,14 +304,9 @@ const PAUSE_MS_MAX = 8000;
  */
 export class SnapshotRetries {
   /** For each follower whose last snapshot failed: the pause after its next failure. */
-  readonly #pausesMs: Map<bigint, number>;
+  readonly #pausesMs = new Map<bigint, number>();
   /** By follower: the clock time at which to report the failure to Raft. */
-  readonly #dueMs: Map<bigint, number>;
-
-  constructor() {
-    this.#pausesMs = new Map();
-    this.#dueMs = new Map();
-  }
+  readonly #dueMs = new Map<bigint, number>();
 
   /**
    * Cancels a pending failure report, because Raft is already sending another snapshot (in a later term, for example).

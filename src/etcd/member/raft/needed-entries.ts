@@ -11,22 +11,15 @@ export class NeededEntries {
   /**
    * By follower: the index of the snapshot that the follower is receiving or has received. Kept until it has caught up.
    */
-  readonly #snapshots: Map<bigint, number>;
+  readonly #snapshots = new Map<bigint, number>();
   /**
    * The needed index according to the previous leader. It is assumed for followers that have not yet responded to this
    * leader.
    */
-  #inheritedIndex: number;
-  #index: number;
+  #inheritedIndex = 0;
+  #index = 0;
   /** The first index in the WAL. A member that needs earlier entries gets a snapshot anyway, and is not counted. */
-  #firstIndexOnDisk: number;
-
-  constructor() {
-    this.#snapshots = new Map();
-    this.#inheritedIndex = 0;
-    this.#index = 0;
-    this.#firstIndexOnDisk = 0;
-  }
+  #firstIndexOnDisk = 0;
 
   /**
    * The index up to which every member has the log, ignoring members that lag too far to be served from the WAL. 0 if

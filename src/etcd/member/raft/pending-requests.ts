@@ -60,7 +60,7 @@ export interface PendingSlot {
 const oldestFirst = (a: PendingSlot, b: PendingSlot): number => a.startMs - b.startMs || a.id - b.id;
 
 export class PendingRequests {
-  readonly #slots: IdTable<PendingSlot>;
+  readonly #slots = new IdTable<PendingSlot>();
   readonly timeoutMs: number;
   readonly #seconds: OutcomeHistograms<string>;
   #closedWith: EtcdError | undefined;
@@ -70,10 +70,8 @@ export class PendingRequests {
    * too, because in a cluster without a leader all requests fail that way.
    */
   constructor(timeoutMs: number, seconds: OutcomeHistograms<string>) {
-    this.#slots = new IdTable();
     this.timeoutMs = timeoutMs;
     this.#seconds = seconds;
-    this.#closedWith = undefined;
   }
 
   get size(): number {

@@ -39,21 +39,18 @@ export interface ProposalOwner {
 export class ProposalQueue {
   readonly #node: RawNode;
   readonly #owner: ProposalOwner;
-  #proposals: { readonly entry: Entry; readonly suffix: number }[];
-  #changes: { readonly change: ConfChange; readonly suffix: number }[];
+  #proposals: { readonly entry: Entry; readonly suffix: number }[] = [];
+  #changes: { readonly change: ConfChange; readonly suffix: number }[] = [];
   /** The proposals that other members have forwarded. */
   readonly #held: HeldProposals;
   /** Forwarded membership changes wait for this many more ticks. Only ticks with a known leader count. */
-  #pauseTicks: number;
+  #pauseTicks = 0;
 
   /** `heldBytesMax` limits the memory for proposals that other members have forwarded. */
   constructor(node: RawNode, owner: ProposalOwner, heldBytesMax: number) {
     this.#node = node;
     this.#owner = owner;
-    this.#proposals = [];
-    this.#changes = [];
     this.#held = new HeldProposals(heldBytesMax);
-    this.#pauseTicks = 0;
   }
 
   get isEmpty(): boolean {

@@ -56,22 +56,17 @@ export class ProposalWindow {
   /**
    * The waiting proposals by connection, in round-robin order. Each queue is non-empty, with the oldest proposal first.
    */
-  readonly #waiting: Map<unknown, WindowedProposal[]>;
-  #waitingBytes: number;
-  #inFlight: { readonly suffix: number; readonly bytes: number; readonly sinceMs: number }[];
-  #inFlightBytes: number;
+  readonly #waiting = new Map<unknown, WindowedProposal[]>();
+  #waitingBytes = 0;
+  #inFlight: { readonly suffix: number; readonly bytes: number; readonly sinceMs: number }[] = [];
+  #inFlightBytes = 0;
   /** How long the most recently finished proposal was in flight. */
-  #tookMs: number;
+  #tookMs = 0;
 
   constructor(limits: WindowLimits, owner: ProposalWindowOwner, baseDelay?: { readonly ms: number }) {
     this.#size = new WindowSize(limits.proposalWindowBytes, baseDelay);
     this.#waitingBytesMax = limits.waitingProposalBytes;
     this.#owner = owner;
-    this.#waiting = new Map();
-    this.#waitingBytes = 0;
-    this.#inFlight = [];
-    this.#inFlightBytes = 0;
-    this.#tookMs = 0;
   }
 
   get isEmpty(): boolean {

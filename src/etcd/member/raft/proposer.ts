@@ -48,11 +48,11 @@ export class Proposer {
   /** Returns an error if the member currently rejects requests of this type. Field 0 stands for a membership change. */
   readonly #refusal: (field: number) => EtcdError | undefined;
   readonly #windowBytes: number;
-  readonly #baseDelay: BaseDelay;
+  readonly #baseDelay = new BaseDelay();
   readonly #mediumWrites: ProposalWindow;
   readonly #largeWrites: ProposalWindow;
   /** The number of proposals that were cancelled, were dropped or timed out. */
-  failed: number;
+  failed = 0;
 
   constructor(options: {
     driver: RaftDriver;
@@ -79,10 +79,8 @@ export class Proposer {
       cancelIfUnwanted: (suffix) => this.cancelIfUnwanted(suffix),
     };
     this.#windowBytes = options.windowLimits.proposalWindowBytes;
-    this.#baseDelay = new BaseDelay();
     this.#mediumWrites = new ProposalWindow(options.windowLimits, owner, this.#baseDelay);
     this.#largeWrites = new ProposalWindow(options.windowLimits, owner, this.#baseDelay);
-    this.failed = 0;
   }
 
   /** The number of pending requests. */

@@ -75,17 +75,17 @@ export class RaftDriver {
   readonly #transport: RaftTransport;
   readonly #consumer: RaftConsumer;
   readonly #proposals: ProposalQueue;
-  readonly #outbox: RaftOutbox;
-  readonly #receipts: Receipts;
+  readonly #outbox = new RaftOutbox();
+  readonly #receipts = new Receipts();
   readonly #splitVote: SplitVote;
   readonly #barrier: CommitBarrier;
-  #scheduled: boolean;
+  #scheduled = false;
   /**
    * True while `#onTurn` runs. It checks Raft for a new Ready before it returns, so no further run needs scheduling.
    */
-  #turning: boolean;
-  #stopped: boolean;
-  #leader: bigint;
+  #turning = false;
+  #stopped = false;
+  #leader: bigint = NONE;
   #lastTickMs: number;
   /** The newest MsgStorageAppendResp that was passed to Raft. */
   #lastStorageResponse: Message | undefined;
@@ -123,8 +123,6 @@ export class RaftDriver {
     this.#transport = options.transport;
     this.#consumer = options.consumer;
     this.#proposals = new ProposalQueue(options.node, options.consumer, options.backlogBytes / 2);
-    this.#outbox = new RaftOutbox();
-    this.#receipts = new Receipts();
     this.#splitVote = new SplitVote(options.node);
     this.#barrier = new CommitBarrier(options, {
       sync: () => (this.#stopped ? Promise.resolve() : options.log.sync()),
@@ -136,13 +134,7 @@ export class RaftDriver {
         if (!this.#stopped) this.#fail(error);
       },
     });
-    this.#scheduled = false;
-    this.#turning = false;
-    this.#stopped = false;
-    this.#leader = NONE;
     this.#lastTickMs = options.clock.now();
-    this.#lastStorageResponse = undefined;
-    this.#appliedAhead = undefined;
   }
 
   get node(): RawNode {

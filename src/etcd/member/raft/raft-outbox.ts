@@ -17,17 +17,11 @@ import { type Message, MessageType } from "../../raft/types.ts";
 const JOINED_BYTES_MAX = 1024 * 1024;
 
 export class RaftOutbox {
-  #messages: Message[];
+  #messages: Message[] = [];
   /** The newest acknowledgement to each member. */
-  readonly #acknowledged: Map<bigint, Message>;
+  readonly #acknowledged = new Map<bigint, Message>();
   /** The members for which a repeat of the newest acknowledgement is deferred. */
-  readonly #repeats: Set<bigint>;
-
-  constructor() {
-    this.#messages = [];
-    this.#acknowledged = new Map();
-    this.#repeats = new Set();
-  }
+  readonly #repeats = new Set<bigint>();
 
   /** True when `take` has something to send. */
   get isReady(): boolean {

@@ -34,30 +34,22 @@ export interface ReadIndexCounters {
 export class ReadIndexRounds {
   readonly #timeoutMs: number;
   readonly #nextId: () => number;
-  readonly counters: ReadIndexCounters;
+  readonly counters: ReadIndexCounters = { slowReadIndexes: 0, readIndexesFailed: 0 };
   /** Reads that wait for the next round. */
-  #queued: WaitingRead[];
+  #queued: WaitingRead[] = [];
   /** The reads of the current round. */
-  #current: WaitingRead[];
-  #requestIds: Set<number>;
+  #current: WaitingRead[] = [];
+  #requestIds = new Set<number>();
   /** True if a ReadIndex request must be sent or resent. */
-  #mustSend: boolean;
-  #startMs: number;
-  #sentMs: number;
+  #mustSend = false;
+  #startMs = 0;
+  #sentMs = 0;
   /** The index that must be applied before the round finishes, or -1 until Raft has responded. */
-  #confirmedIndex: number;
+  #confirmedIndex = -1;
 
   constructor(options: { timeoutMs: number; nextId: () => number }) {
     this.#timeoutMs = options.timeoutMs;
     this.#nextId = options.nextId;
-    this.counters = { slowReadIndexes: 0, readIndexesFailed: 0 };
-    this.#queued = [];
-    this.#current = [];
-    this.#requestIds = new Set();
-    this.#mustSend = false;
-    this.#startMs = 0;
-    this.#sentMs = 0;
-    this.#confirmedIndex = -1;
   }
 
   get idle(): boolean {

@@ -13,11 +13,7 @@ export const RECEIPT_STALL_MS = 50;
 
 export class Receipts {
   /** A loss is reported once per tick, because each report makes the leader send the entries again. */
-  #hasReportedLoss: boolean;
-
-  constructor() {
-    this.#hasReportedLoss = false;
-  }
+  #hasReportedLoss = false;
 
   tick(): void {
     this.#hasReportedLoss = false;

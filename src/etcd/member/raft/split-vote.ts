@@ -13,14 +13,12 @@ import { type Message, MessageType } from "../../raft/types.ts";
 
 export class SplitVote {
   readonly #node: RawNode;
-  #hasCampaignedAgain: boolean;
+  #hasCampaignedAgain = false;
   /** The number of ticks in this leaderless period at which a local WAL write was in progress. */
-  #writeTicks: number;
+  #writeTicks = 0;
 
   constructor(node: RawNode) {
     this.#node = node;
-    this.#hasCampaignedAgain = false;
-    this.#writeTicks = 0;
   }
 
   leaderKnown(): void {

@@ -16,12 +16,12 @@ type CatchUpHost = Pick<MemberHost, "damage" | "node" | "state">;
 type Parts = Pick<MemberParts, "raft" | "config" | "logger" | "metrics" | "fileSystem" | "dirs">;
 
 export class WalCatchUp {
-  readonly needed: NeededEntries;
+  readonly needed: NeededEntries = new NeededEntries();
   readonly entries: WalEntries;
   readonly #member: CatchUpHost;
   readonly #parts: Parts;
   /** The peak size of the database since the last time that no member lagged. */
-  #peakBytes: number;
+  #peakBytes = 0;
   #trustAtLastTick: DatabaseTrust = "trusted";
 
   /** `loaded` is called when a WAL read has finished, so that Raft can resume replication to the waiting follower. */
@@ -29,8 +29,6 @@ export class WalCatchUp {
     const { raft, config, logger, metrics } = parts;
     this.#member = member;
     this.#parts = parts;
-    this.#peakBytes = 0;
-    this.needed = new NeededEntries();
     this.entries = new WalEntries({
       history: raft.wal.history,
       storage: raft.storage,

@@ -55,20 +55,15 @@ interface Cursor {
 export class WalEntries implements OlderEntries {
   readonly inflightBytesMax: number = INFLIGHT_BYTES_MAX;
   readonly #parts: WalEntriesParts;
-  readonly #cursors: Map<bigint, Cursor>;
-  readonly #reads: Set<Promise<void>>;
+  readonly #cursors = new Map<bigint, Cursor>();
+  readonly #reads = new Set<Promise<void>>();
   /** The index of the last entry that could not be read. */
-  #unreadableIndex: number;
-  #isSearching: boolean;
-  #isClosed: boolean;
+  #unreadableIndex = 0;
+  #isSearching = false;
+  #isClosed = false;
 
   constructor(parts: WalEntriesParts) {
     this.#parts = parts;
-    this.#cursors = new Map();
-    this.#reads = new Set();
-    this.#unreadableIndex = 0;
-    this.#isSearching = false;
-    this.#isClosed = false;
   }
 
   termBefore(follower: bigint, next: number): number | "loading" | "snapshot" {

@@ -40,25 +40,25 @@ export class WindowSize {
   readonly #bytesMin: number;
   readonly #baseDelay: { readonly ms: number };
   /** The size that the window has grown to, or 0 while it has its minimum size. */
-  #grownBytes: number;
+  #grownBytes = 0;
   /** The throughput of the last round. */
-  #bytesPerMs: number;
+  #bytesPerMs = Number.POSITIVE_INFINITY;
   /** The lowest mean latency of any round since the window last had its minimum size. */
-  #baseMs: number;
-  #rounds: number;
+  #baseMs = 0;
+  #rounds = 0;
   /**
    * The current measurement round. A round lasts until one window's worth of bytes has been proposed and has finished.
    */
-  #round: { readonly startMs: number; bytes: number; proposals: number; sumMs: number };
+  #round: { readonly startMs: number; bytes: number; proposals: number; sumMs: number } = {
+    startMs: Number.NEGATIVE_INFINITY,
+    bytes: 0,
+    proposals: 0,
+    sumMs: 0,
+  };
 
   constructor(bytesMin: number, baseDelay: { readonly ms: number } = { ms: 0 }) {
     this.#bytesMin = bytesMin;
     this.#baseDelay = baseDelay;
-    this.#grownBytes = 0;
-    this.#bytesPerMs = Number.POSITIVE_INFINITY;
-    this.#baseMs = 0;
-    this.#rounds = 0;
-    this.#round = { startMs: Number.NEGATIVE_INFINITY, bytes: 0, proposals: 0, sumMs: 0 };
   }
 
   get bytes(): number {

@@ -29,7 +29,6 @@ export class IndexLoader implements PageMapSource {
   readonly #watchedPrefixes: readonly string[];
 
   constructor(environment: Environment, watchedPrefixes: readonly string[]) {
-    this.store = undefined;
     this.prefetchBytesMax = environment.config.memoryBytes;
     this.#environment = environment;
     this.#watchedPrefixes = watchedPrefixes;

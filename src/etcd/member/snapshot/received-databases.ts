@@ -31,11 +31,10 @@ export interface ReceivedDatabasesParts {
 export class ReceivedDatabases {
   readonly #parts: ReceivedDatabasesParts;
   /** The transfers in progress, each keyed by a promise that resolves when the transfer finishes or fails. */
-  readonly #transfers: Map<Promise<void>, DatabaseTransfer>;
+  readonly #transfers = new Map<Promise<void>, DatabaseTransfer>();
 
   constructor(parts: ReceivedDatabasesParts) {
     this.#parts = parts;
-    this.#transfers = new Map();
   }
 
   /** Resolves when the transfers in progress have finished or failed. */

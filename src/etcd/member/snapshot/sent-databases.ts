@@ -32,12 +32,11 @@ export class SentDatabases {
   readonly #member: SentDatabasesHost;
   readonly #storage: MemoryStorage;
   /** The members that were asked to take over the leadership since a database was last delivered. */
-  #triedVoters: bigint[];
+  #triedVoters: bigint[] = [];
 
   constructor(member: SentDatabasesHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
-    this.#triedVoters = [];
   }
 
   /**

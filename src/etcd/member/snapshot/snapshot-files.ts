@@ -31,10 +31,10 @@ export class SnapshotFiles {
    * The index of the newest snapshot recorded in the WAL. An older snapshot must not be recorded after it, because a
    * start uses the last record and reads the entries after that.
    */
-  #recordedIndex: number;
+  #recordedIndex = 0;
   readonly #spaceWait: DiskFullRetry;
   /** Resolves when the .snap file of a received snapshot has been written or has failed. Never rejects. */
-  #saving: Promise<void>;
+  #saving = Promise.resolve();
   /** The WAL's last segment as of the last {@link purgeSegments}, or undefined if segments were released since. */
   #purgedTail: File | undefined;
 
@@ -68,10 +68,7 @@ export class SnapshotFiles {
         databaseSync: (seconds) => options.metrics.snapDatabaseSyncSeconds.observe(seconds),
       },
     });
-    this.#recordedIndex = 0;
     this.#spaceWait = new DiskFullRetry(options.clock, options.logger, "a received snapshot");
-    this.#saving = Promise.resolve();
-    this.#purgedTail = undefined;
     this.databases = new ReceivedDatabases({
       ...options,
       snapshotter: this.#snapshotter,

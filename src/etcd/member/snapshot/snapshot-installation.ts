@@ -64,15 +64,13 @@ export class SnapshotInstaller {
   readonly #member: InstallerHost;
   readonly #parts: InstallerParts;
   /** Resolves when the newest installation, and all earlier ones, have finished. */
-  #installed: Promise<void>;
+  #installed = Promise.resolve();
   /** The newest snapshot, until its installation starts. */
   #waiting: Snapshot | undefined;
 
   constructor(member: InstallerHost, parts: InstallerParts) {
     this.#member = member;
     this.#parts = parts;
-    this.#installed = Promise.resolve();
-    this.#waiting = undefined;
   }
 
   /** Resolves when no snapshot is being installed; never rejects. */

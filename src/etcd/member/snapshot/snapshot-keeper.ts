@@ -45,25 +45,25 @@ export class SnapshotKeeper {
   readonly #databases: SentDatabases;
   #diskIndex: number;
   /** The bytes of the entries applied since the last snapshot on disk. A restart has to read those entries again. */
-  #bytesSinceSnapshot: number;
+  #bytesSinceSnapshot = 0;
   #memoryIndex: number;
   /** The memory size of each applied entry that is still in the log, oldest first. */
-  #lengths: number[];
+  #lengths: number[] = [];
   /** The sum of `#lengths`. */
-  #keptBytes: number;
+  #keptBytes = 0;
   /** The bytes of entry data applied since the last compaction of the in-memory log. */
-  #newBytes: number;
+  #newBytes = 0;
   /** The last entry of the last applied batch. */
   #last: Entry | undefined;
   /** True while a snapshot waits for the WAL. */
-  #isWaiting: boolean;
-  #force: boolean;
-  #saving: Promise<void>;
+  #isWaiting = false;
+  #force = false;
+  #saving = Promise.resolve();
   /**
    * At most two snapshots: the one being saved, and the next. A newer snapshot replaces the second, because on a slow
    * disk they would pile up, and a shutdown waits for all of them.
    */
-  readonly #unsaved: Snapshot[];
+  readonly #unsaved: Snapshot[] = [];
 
   constructor(member: SnapshotKeeperHost, storage: MemoryStorage) {
     this.#member = member;
@@ -71,15 +71,6 @@ export class SnapshotKeeper {
     this.#databases = new SentDatabases(member, storage);
     this.#diskIndex = snapshotIndex(storage.snapshot());
     this.#memoryIndex = this.#diskIndex;
-    this.#lengths = [];
-    this.#keptBytes = 0;
-    this.#newBytes = 0;
-    this.#last = undefined;
-    this.#isWaiting = false;
-    this.#force = false;
-    this.#saving = Promise.resolve();
-    this.#unsaved = [];
-    this.#bytesSinceSnapshot = 0;
   }
 
   /** Settles when no snapshot is being saved. */

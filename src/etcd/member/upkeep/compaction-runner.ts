@@ -45,13 +45,13 @@ export class CompactionRunner {
   readonly #freeDiskSpace: () => Promise<boolean>;
   readonly #watchers: LaggingWatchers | undefined;
   /** The histogram etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds. */
-  readonly pauseMs: Histogram;
+  readonly pauseMs: Histogram = new Histogram(exponentialBounds(1, 2, 13));
   /** The histogram etcd_debugging_mvcc_db_compaction_total_duration_milliseconds. */
-  readonly totalMs: Histogram;
+  readonly totalMs: Histogram = new Histogram(exponentialBounds(100, 2, 14));
   /** The histogram etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds. */
-  readonly indexPauseMs: Histogram;
-  keysTotal: number;
-  lastUnixSeconds: number;
+  readonly indexPauseMs: Histogram = new Histogram(exponentialBounds(0.5, 2, 14));
+  keysTotal = 0;
+  lastUnixSeconds = 0;
   /**
    * The compaction pauses while this returns true. It is checked before each key range is scanned, when all deletions
    * so far are committed and no reader is pinned.
@@ -59,16 +59,16 @@ export class CompactionRunner {
   mustWait: () => boolean = () => false;
   /** The number of clients that wait for a compaction to finish. The Compact handler updates it. */
   awaiting: number = 0;
-  #stopped: boolean;
+  #stopped = false;
   /** The current database. Compactions of any other database are aborted. */
   #backend: CompactedBackend | undefined;
   readonly #pauses: Pauses;
-  #running: Promise<void>;
+  #running = Promise.resolve();
   /**
    * The completion promise of each job. The map is weak because a job references its store, which a snapshot may
    * replace.
    */
-  readonly #completions: WeakMap<CompactionJob, Promise<void>>;
+  readonly #completions = new WeakMap<CompactionJob, Promise<void>>();
 
   constructor(options: {
     clock: Clock;
@@ -84,16 +84,7 @@ export class CompactionRunner {
     this.#sleepMs = options.config.compactionSleepIntervalMs;
     this.#freeDiskSpace = options.freeDiskSpace;
     this.#watchers = options.watchers;
-    this.pauseMs = new Histogram(exponentialBounds(1, 2, 13));
-    this.totalMs = new Histogram(exponentialBounds(100, 2, 14));
-    this.indexPauseMs = new Histogram(exponentialBounds(0.5, 2, 14));
-    this.keysTotal = 0;
-    this.lastUnixSeconds = 0;
-    this.#stopped = false;
-    this.#backend = undefined;
     this.#pauses = new Pauses(options.clock);
-    this.#running = Promise.resolve();
-    this.#completions = new WeakMap();
   }
 
   /** Switches to a new database, which aborts the compactions of the previous one. */

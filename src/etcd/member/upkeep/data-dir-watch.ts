@@ -34,23 +34,19 @@ export class DataDirWatch {
    * True once the file system has confirmed that the open WAL file is at its path. Some file systems never can, so a
    * negative result is only trusted after a positive one.
    */
-  #wasLogInPlace: boolean;
+  #wasLogInPlace = false;
   /**
    * Whether the open database was at its path at the last check. Undefined until the file system has confirmed that
    * once.
    */
   #isDatabaseInPlace: boolean | undefined;
-  #isChecking: boolean;
+  #isChecking = false;
 
   constructor({ fileSystem, logger }: { fileSystem: FileSystem; logger: Logger }, databasePath: string) {
-    this.refusal = undefined;
     this.fileSystem = new FencedFileSystem(fileSystem);
     this.#unfenced = fileSystem;
     this.#logger = logger;
     this.#databasePath = databasePath;
-    this.#wasLogInPlace = false;
-    this.#isDatabaseInPlace = undefined;
-    this.#isChecking = false;
   }
 
   /**

@@ -18,14 +18,12 @@ interface DefragmentedMember {
 
 export class Defragmentation {
   readonly #member: DefragmentedMember;
-  readonly #queue: Semaphore;
+  readonly #queue = new Semaphore({ activeMax: 1 });
   /** The number of runs that are in progress or queued. */
-  #runs: number;
+  #runs = 0;
 
   constructor(member: DefragmentedMember) {
     this.#member = member;
-    this.#queue = new Semaphore({ activeMax: 1 });
-    this.#runs = 0;
   }
 
   get isRunning(): boolean {

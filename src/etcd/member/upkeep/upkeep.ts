@@ -6,13 +6,11 @@ import type { Job } from "./job.ts";
 
 export class Upkeep {
   readonly #logger: Logger;
-  readonly #jobs: Job[];
-  #isStarted: boolean;
+  readonly #jobs: Job[] = [];
+  #isStarted = false;
 
   constructor(logger: Logger) {
     this.#logger = logger;
-    this.#jobs = [];
-    this.#isStarted = false;
   }
 
   /** Jobs start in the order in which they were added. `undefined` stands for a job that is switched off. */

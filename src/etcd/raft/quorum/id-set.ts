@@ -3,10 +3,9 @@
  */
 export class IdSet {
   /** The IDs in ascending order, without duplicates. Callers must not modify the array. */
-  readonly ids: bigint[];
+  readonly ids: bigint[] = [];
 
   constructor(ids: Iterable<bigint> = []) {
-    this.ids = [];
     for (const id of ids) this.add(id);
   }
 

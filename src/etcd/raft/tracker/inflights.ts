@@ -5,24 +5,19 @@
 import { assert } from "../../../base/assert.ts";
 
 export class Inflights {
-  #start: number;
-  #count: number;
-  #bytes: number;
+  #start = 0;
+  #count = 0;
+  #bytes = 0;
   readonly #maxCount: number;
   readonly #maxBytes: number;
   /** Last index and byte size of each message in flight. */
-  #indexes: number[];
-  #sizes: number[];
+  #indexes: number[] = [];
+  #sizes: number[] = [];
 
   /** The window holds at most maxCount messages and maxBytes bytes in total (0: no byte limit). */
   constructor(maxCount: number, maxBytes: number) {
-    this.#start = 0;
-    this.#count = 0;
-    this.#bytes = 0;
     this.#maxCount = maxCount;
     this.#maxBytes = maxBytes;
-    this.#indexes = [];
-    this.#sizes = [];
   }
 
   get count(): number {

@@ -12,21 +12,16 @@ import { TrackerConfig } from "./tracker-config.ts";
 
 export class ProgressTracker {
   #config: TrackerConfig;
-  #progress: ProgressMap;
-  #incoming: Progress[];
-  #outgoing: Progress[];
-  readonly #scratch: number[];
-  readonly votes: Map<bigint, boolean>;
+  #progress = new ProgressMap();
+  #incoming: Progress[] = [];
+  #outgoing: Progress[] = [];
+  readonly #scratch: number[] = [];
+  readonly votes: Map<bigint, boolean> = new Map();
   readonly maxInflightCount: number;
   readonly maxInflightBytes: number;
 
   constructor(maxInflightCount: number, maxInflightBytes: number) {
     this.#config = new TrackerConfig();
-    this.#progress = new ProgressMap();
-    this.#incoming = [];
-    this.#outgoing = [];
-    this.#scratch = [];
-    this.votes = new Map();
     this.maxInflightCount = maxInflightCount;
     this.maxInflightBytes = maxInflightBytes;
   }

@@ -29,20 +29,20 @@ export class Progress {
    * Highest index that the follower has reported as received, though perhaps not as durable, or 0. Sending resumes
    * after it. DIVERGES: etcd-io/raft has no such report (ADR 0068).
    */
-  received: number;
+  received = 0;
   /** Next index to send. */
   next: number;
   /**
    * Highest commit index sent to the follower. It is lowered when the follower rejects an append or is probed again.
    */
-  sentCommit: number;
-  state: ProgressState;
+  sentCommit = 0;
+  state: ProgressState = ProgressState.StateProbe;
   /** Index of the snapshot that is being sent, or 0. */
-  pendingSnapshot: number;
+  pendingSnapshot = 0;
   /** True if the follower has responded since the last quorum check. */
   recentActive: boolean;
   /** True while appends are paused until the next heartbeat response or acknowledgement. */
-  appendFlowPaused: boolean;
+  appendFlowPaused = false;
   inflights: Inflights;
   isLearner: boolean;
 
@@ -56,13 +56,8 @@ export class Progress {
   ) {
     this.id = id;
     this.match = match;
-    this.received = 0;
     this.next = next;
-    this.sentCommit = 0;
-    this.state = ProgressState.StateProbe;
-    this.pendingSnapshot = 0;
     this.recentActive = recentActive;
-    this.appendFlowPaused = false;
     this.inflights = inflights;
     this.isLearner = isLearner;
   }

@@ -108,24 +108,22 @@ export interface ApplierParts {
 
 export class Applier {
   readonly #parts: ApplierParts;
-  readonly #result: ApplyResult;
+  readonly #result: ApplyResult = {
+    isUnfinished: false,
+    response: undefined,
+    error: undefined,
+    events: NO_EVENTS,
+    revision: 0,
+    compaction: undefined,
+    forceSnapshot: false,
+  };
   readonly #attachedKeys: AttachedKeys;
   /** The unfinished write, if one spans several turns. The next `apply` call continues it. */
   #write: { readonly steps: WriteInSteps; readonly isWithinQuota: boolean } | undefined;
 
   constructor(parts: ApplierParts) {
     this.#parts = parts;
-    this.#write = undefined;
     this.#attachedKeys = (lease) => parts.lessor.lookup(lease)?.keys;
-    this.#result = {
-      isUnfinished: false,
-      response: undefined,
-      error: undefined,
-      events: NO_EVENTS,
-      revision: 0,
-      compaction: undefined,
-      forceSnapshot: false,
-    };
   }
 
   /**

@@ -18,11 +18,10 @@ export type Refusal = EtcdErrorName | undefined;
 export class AccessChecks {
   #records: AuthRecords;
   /** Each user's permitted ranges, built on first use. Any change to users or roles clears this cache. */
-  readonly #ranges: Map<string, PermittedRanges>;
+  readonly #ranges = new Map<string, PermittedRanges>();
 
   constructor(records: AuthRecords) {
     this.#records = records;
-    this.#ranges = new Map();
   }
 
   /** The auth store calls this whenever it has changed or replaced its records. */

@@ -58,7 +58,7 @@ export class AuthStore {
   readonly access: AccessChecks;
   readonly #tokens: TokenKeeper;
   #records: AuthRecords;
-  #withdrawals: number;
+  #withdrawals = 0;
 
   /**
    * Loads the records from the backend. A database without an auth revision gets revision 1, written in the caller's
@@ -68,7 +68,6 @@ export class AuthStore {
     this.#tokens = tokens;
     this.#records = new AuthRecords(backend);
     this.access = new AccessChecks(this.#records);
-    this.#withdrawals = 0;
     if (this.enabled) tokens.enable();
     if (this.revision === 0) this.#commit();
   }

@@ -70,15 +70,9 @@ interface Episode {
 
 export class CatchUpTracker {
   /** The commit indexes of the latest samples, oldest first. */
-  readonly #commits: number[];
+  readonly #commits: number[] = [];
   #episode: Episode | undefined;
   #current: CatchUp | undefined;
-
-  constructor() {
-    this.#commits = [];
-    this.#episode = undefined;
-    this.#current = undefined;
-  }
 
   /** The member's catch-up progress, or undefined if it is not catching up. */
   get current(): CatchUp | undefined {

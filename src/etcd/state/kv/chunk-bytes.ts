@@ -12,19 +12,15 @@ const TAG_AND_LENGTH_BYTES_MAX = 6;
 
 export class ChunkBytes {
   /** Number of KeyValues added. */
-  count: number;
+  count = 0;
   /** Total size of the KeyValues, including their tags and lengths. */
-  bytes: number;
+  bytes = 0;
   readonly #memory: SpareMemory;
-  readonly #blocks: Uint8Array[];
-  readonly #head: Uint8Array;
+  readonly #blocks: Uint8Array[] = [];
+  readonly #head: Uint8Array = new Uint8Array(TAG_AND_LENGTH_BYTES_MAX);
 
   constructor(memory: SpareMemory) {
-    this.count = 0;
-    this.bytes = 0;
     this.#memory = memory;
-    this.#blocks = [];
-    this.#head = new Uint8Array(TAG_AND_LENGTH_BYTES_MAX);
   }
 
   get heldBytes(): number {

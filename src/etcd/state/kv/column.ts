@@ -14,19 +14,17 @@ export const CHUNK_BYTES: number = 8 * CHUNK_LENGTH;
 /** A list of numbers, stored as 64-bit floats or as signed 32-bit integers. */
 export class Column {
   readonly #memory: SpareMemory;
-  readonly #chunks: (Float64Array | Int32Array)[];
+  readonly #chunks: (Float64Array | Int32Array)[] = [];
   readonly #bits: 32 | 64;
   readonly #chunkBits: number;
   readonly #chunkMask: number;
-  #length: number;
+  #length = 0;
 
   constructor(bits: 32 | 64, memory: SpareMemory) {
     this.#memory = memory;
-    this.#chunks = [];
     this.#bits = bits;
     this.#chunkBits = bits === 64 ? CHUNK_BITS : CHUNK_BITS + 1;
     this.#chunkMask = (1 << this.#chunkBits) - 1;
-    this.#length = 0;
   }
 
   get length(): number {

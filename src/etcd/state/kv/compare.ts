@@ -16,26 +16,23 @@ export class Condition implements HitSink {
    * The cost of the last {@link holds} call: one per key examined, or more for a key whose large value was read
    * ({@link KeyEntry.weight}).
    */
-  weight: number;
+  weight = 0;
   readonly #store: Store;
   readonly #compare: Compare;
   readonly #atRevision: number;
   readonly #end: string;
   /** The key at which the next step resumes, or undefined after the last key. */
   #next: string | undefined;
-  #any: boolean;
-  #holds: boolean;
+  #any = false;
+  #holds = true;
 
   constructor(store: Store, compare: Compare, atRevision: number) {
     store.counts.ranges++;
-    this.weight = 0;
     this.#store = store;
     this.#compare = compare;
     this.#atRevision = atRevision;
     this.#end = compare.rangeEnd.length === 0 ? "" : latin1(compare.rangeEnd);
     this.#next = latin1(compare.key);
-    this.#any = false;
-    this.#holds = true;
   }
 
   /** Called by the index for each key in the range. */

@@ -37,7 +37,6 @@ export class ConditionalTxn implements LargeResponse {
     this.#success = planBranch(store, true, request.success, slice);
     this.#failure = planBranch(store, false, request.failure, slice);
     this.#held = store.revision;
-    this.#taken = undefined;
     store.hold(this.#held);
   }
 

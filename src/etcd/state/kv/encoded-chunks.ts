@@ -15,13 +15,8 @@ export type ResponseChunk = Uint8Array | UnreadList;
 
 export class EncodedChunks {
   /** Total bytes added or skipped. */
-  length: number;
-  readonly chunks: ResponseChunk[];
-
-  constructor() {
-    this.length = 0;
-    this.chunks = [];
-  }
+  length = 0;
+  readonly chunks: ResponseChunk[] = [];
 
   /** Appends a chunk, which must not be modified afterwards. */
   add(chunk: ResponseChunk): void {

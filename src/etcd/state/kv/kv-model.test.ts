@@ -58,7 +58,7 @@ class Run {
   readonly random: RandomRequests;
   readonly header: ResponseHeaderEncoder;
   backend: MemoryBackend;
-  leases: MapLeases;
+  leases: MapLeases = new MapLeases();
   store: Store;
   readonly counts: Map<string, number>;
 
@@ -69,7 +69,6 @@ class Run {
     const { clusterId, memberId, raftTerm } = this.model;
     this.header = new ResponseHeaderEncoder({ clusterId, memberId }, raftTerm);
     this.backend = new MemoryBackend();
-    this.leases = new MapLeases();
     this.store = new Store({ backend: this.backend, leases: this.leases, crc32c });
   }
 

@@ -30,7 +30,7 @@ export function metadataBytesMin(keys: number): number {
 /** A hit is addressed by its position `i` in key order. */
 export class LargeRangeHits implements HitSink {
   /** Number of keys in the range, including those that the request filters out. */
-  found: number;
+  found = 0;
   /** True for a keys-only response that is built from the index. It reads no stored values once the sizes are known. */
   readonly isFromIndex: boolean;
   /** Whether any key in the range has a lease (`listsLeasedKeys`). Set it before adding keys, in the same turn. */
@@ -57,7 +57,6 @@ export class LargeRangeHits implements HitSink {
   readonly #columns: readonly Column[];
 
   constructor(store: Store, request: RangeRequest) {
-    this.found = 0;
     this.#store = store;
     this.#request = request;
     this.isFromIndex = request.keysOnly && request.sortTarget !== SortTarget.VALUE;

@@ -54,16 +54,16 @@ export class LargeRange implements LargeResponse {
   #phase: Phase;
   #next: string | undefined;
   #counting: CountCursor | undefined;
-  #count: number;
+  #count = 0;
   #sort: SlicedSort | undefined;
   #valueSort: ValueSort | undefined;
   #order: Uint32Array | undefined;
-  #position: number;
+  #position = 0;
   /** Number of KeyValues in the response. */
-  #kvs: number;
-  #more: boolean;
-  #kvBytes: number;
-  #isHeld: boolean;
+  #kvs = 0;
+  #more = false;
+  #kvBytes = 0;
+  #isHeld = true;
 
   /** Do not call directly: use `planRange`. */
   constructor(store: Store, request: RangeRequest, atRevision: number, slice: RangeSlice = SLICE) {
@@ -79,15 +79,6 @@ export class LargeRange implements LargeResponse {
     this.#phase = request.countOnly ? "count" : "keys";
     this.#next = latin1(request.key);
     this.#counting = request.countOnly ? new CountCursor(this.#next, this.#end, atRevision) : undefined;
-    this.#count = 0;
-    this.#sort = undefined;
-    this.#valueSort = undefined;
-    this.#order = undefined;
-    this.#position = 0;
-    this.#kvs = 0;
-    this.#more = false;
-    this.#kvBytes = 0;
-    this.#isHeld = true;
     store.hold(atRevision);
   }
 

@@ -27,10 +27,10 @@ export class LargeTxn implements LargeResponse {
   /** The size of each RangeResponse, once all are prepared. */
   #sizes: readonly number[] | undefined;
   /** Index of the range that is being prepared or, later, written. */
-  #at: number;
-  #isHeadWritten: boolean;
+  #at = 0;
+  #isHeadWritten = false;
   /** True once the protobuf tags and lengths before the current RangeResponse have been written. */
-  #isFramed: boolean;
+  #isFramed = false;
 
   /** Do not call directly: use `planReadonlyTxn`. Throws FutureRev or Compacted. */
   constructor(store: Store, succeeded: boolean, requests: readonly RangeRequest[], slice?: RangeSlice) {
@@ -39,10 +39,6 @@ export class LargeTxn implements LargeResponse {
     this.#revision = store.revision;
     this.#succeeded = succeeded;
     this.#ranges = requests.map((request, i) => new LargeRange(store, request, revisions[i]!, slice));
-    this.#sizes = undefined;
-    this.#at = 0;
-    this.#isHeadWritten = false;
-    this.#isFramed = false;
   }
 
   get heldBytes(): number {

@@ -18,16 +18,14 @@ export class LargeWriteResponse implements LargeResponse {
   readonly #store: Store;
   readonly #response: EncodedChunks;
   /** Index of the next chunk to send, or of the range result that is being sent. */
-  #at: number;
-  #isHeld: boolean;
+  #at = 0;
+  #isHeld = true;
 
   /** Call in the turn in which the write finished, before the next write is applied. */
   constructor(store: Store, response: EncodedChunks) {
     this.atRevision = response.unreadLists.reduce((min, list) => Math.min(min, list.oldestRevision), store.revision);
     this.#store = store;
     this.#response = response;
-    this.#at = 0;
-    this.#isHeld = true;
     store.hold(this.atRevision);
   }
 

@@ -22,21 +22,18 @@ export class RangeHit {
   /** The stored KeyValue's size, or -1 for an older version, whose size the index does not know. */
   readonly storedBytes: number;
   /** The value. Set only when sorting by value. */
-  value: Uint8Array;
+  value: Uint8Array = EMPTY_BYTES;
   /** The stored KeyValue, if it has already been read. */
   stored: Uint8Array | undefined;
 
   constructor(entry: KeyEntry, found: FoundRevision) {
     this.#block = entry.block;
     this.#slot = entry.slot;
-    this.#key = undefined;
     this.main = found.main;
     this.sub = found.sub;
     this.created = found.created;
     this.version = found.version;
     this.storedBytes = entry.storedBytesOf(found);
-    this.value = EMPTY_BYTES;
-    this.stored = undefined;
   }
 
   get key(): string {

@@ -42,7 +42,7 @@ export class RangeStream {
    * DIVERGES: etcd's chunk has all keys if the request's limit is negative, and thousands of large values if they
    * follow small ones (ADR 0063).
    */
-  heldBytesMax: number;
+  heldBytesMax: number = Number.POSITIVE_INFINITY;
   readonly #request: RangeRequest;
   readonly #slice: RangeSlice;
   readonly #targetBytes: number;
@@ -55,15 +55,15 @@ export class RangeStream {
   #chunkKeys: number;
   readonly #chunk: ChunkBytes;
   readonly #sorts: boolean;
-  readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[];
-  #unsortedBytes: number;
+  readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[] = [];
+  #unsortedBytes = 0;
   /**
    * Set while the keys after the last chunk are being counted. The stream's revision is protected from compaction in
    * `store` during the count.
    */
   #rest: { readonly store: Store; readonly cursor: CountCursor } | undefined;
-  #sent: number;
-  #isDone: boolean;
+  #sent = 0;
+  #isDone = false;
 
   /**
    * The request must have passed `checkRangeStreamRequest`. `targetBytes` is the target chunk size (max-request-bytes).
@@ -73,7 +73,6 @@ export class RangeStream {
     // Each chunk counts as one range in the metrics. This counts the first.
     store.counts.ranges++;
     this.store = store;
-    this.heldBytesMax = Number.POSITIVE_INFINITY;
     this.#request = request;
     this.#slice = slice;
     this.#targetBytes = targetBytes;
@@ -86,11 +85,6 @@ export class RangeStream {
     this.#chunkKeys = request.limit < 0 ? Number.POSITIVE_INFINITY : Math.min(FIRST_CHUNK_KEYS, this.#keysMax);
     this.#chunk = new ChunkBytes(store.chunkMemory);
     this.#sorts = isSorted(request);
-    this.#unsorted = [];
-    this.#unsortedBytes = 0;
-    this.#rest = undefined;
-    this.#sent = 0;
-    this.#isDone = false;
   }
 
   /** True once the last chunk has been returned. */

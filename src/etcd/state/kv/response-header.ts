@@ -13,8 +13,8 @@ import { putBig, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } 
 export class ResponseHeaderEncoder {
   readonly #slab: ByteSlab = new ByteSlab();
   readonly #ids: Uint8Array;
-  #term: Uint8Array;
-  #raftTerm: number;
+  #term: Uint8Array = new Uint8Array(0);
+  #raftTerm = 0;
 
   constructor(ids: { readonly clusterId: bigint; readonly memberId: bigint }, raftTerm: number = 0) {
     const { clusterId, memberId } = ids;
@@ -29,8 +29,6 @@ export class ResponseHeaderEncoder {
       at = putBig(this.#ids, at, clusterId);
       this.#ids[--at] = 0x08;
     }
-    this.#raftTerm = 0;
-    this.#term = new Uint8Array(0);
     this.raftTerm = raftTerm;
   }
 

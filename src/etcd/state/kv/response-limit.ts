@@ -72,11 +72,10 @@ function writeResponseBytesMax(store: Store): number {
  */
 export class ResponseBudget {
   readonly #bytesMax: number;
-  #bytes: number;
+  #bytes = 0;
 
   constructor(store: Store) {
     this.#bytesMax = writeResponseBytesMax(store);
-    this.#bytes = 0;
   }
 
   /**

@@ -45,12 +45,11 @@ class Run {
   /** Number of keys, enough to fill more than one index block. */
   readonly keys: number;
   /** Number of transactions whose compares were evaluated in slices. */
-  conditional: number;
+  conditional = 0;
 
   constructor(random: Prng) {
     this.random = random;
     this.store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
-    this.conditional = 0;
     this.keys = 2 + random.integer(random.pick([10, 80, 600]));
     this.write(() => {
       for (let i = 0; i < this.keys; i++) if (random.chance(0.7)) this.put(i);

@@ -6,7 +6,7 @@ import { type Backend, WAIT_MS_MAX } from "../mvcc/backend.ts";
 
 export class StepBudget {
   /** The weight of the keys processed in this step. The caller adds to it. */
-  weight: number;
+  weight = 0;
   readonly #backend: Backend;
   readonly #keysPerStep: number;
   /** The backend's total disk wait time at the start of the step. */
@@ -14,7 +14,6 @@ export class StepBudget {
 
   /** Starts the first step. */
   constructor(backend: Backend, keysPerStep: number) {
-    this.weight = 0;
     this.#backend = backend;
     this.#keysPerStep = keysPerStep;
     this.#waitedMs = backend.waitedMs;

@@ -50,7 +50,7 @@ export function pathOf(store: Store, request: TxnRequest): TxnPath {
 
 export class TxnPathFinder {
   /** Number of compares evaluated so far. Each counts as a range in the store's metrics. */
-  conditions: number;
+  conditions = 0;
   readonly #store: Store;
   readonly #keysPerStep: number;
   readonly #atRevision: number;
@@ -58,7 +58,6 @@ export class TxnPathFinder {
   readonly #budget: StepBudget;
 
   constructor(store: Store, request: TxnRequest, keysPerStep: number) {
-    this.conditions = 0;
     this.#store = store;
     this.#keysPerStep = keysPerStep;
     this.#atRevision = store.revision;

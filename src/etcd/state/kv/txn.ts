@@ -64,8 +64,6 @@ export class TxnInSteps implements WriteInSteps {
     this.#respond = respond;
     this.#keysPerStep = keysPerStep;
     this.#finder = new TxnPathFinder(store, request, keysPerStep);
-    this.#path = undefined;
-    this.#staged = undefined;
   }
 
   /** Runs one step. Throws FutureRev, Compacted, LeaseNotFound or KeyNotFound before anything is written. */

@@ -7,26 +7,19 @@ import { assert } from "../../../base/assert.ts";
 
 export class DueTimer<T> {
   readonly owner: T;
-  dueMs: number;
+  dueMs = 0;
   /** The heap that contains this timer, which may since have been discarded. */
   heap: DueHeap<T> | undefined;
   /** Index in the heap. */
-  at: number;
+  at = 0;
 
   constructor(owner: T) {
     this.owner = owner;
-    this.dueMs = 0;
-    this.heap = undefined;
-    this.at = 0;
   }
 }
 
 export class DueHeap<T> {
-  readonly #timers: DueTimer<T>[];
-
-  constructor() {
-    this.#timers = [];
-  }
+  readonly #timers: DueTimer<T>[] = [];
 
   get size(): number {
     return this.#timers.length;

@@ -16,17 +16,14 @@ export class ExpirySpread {
   readonly #nowMs: number;
   readonly #extendMs: number;
   readonly #target: number;
-  #baseMs: number;
-  #nextMs: number;
-  #expires: number;
+  #baseMs = 0;
+  #nextMs = Number.NEGATIVE_INFINITY;
+  #expires = 0;
 
   constructor({ nowMs, extendMs, revokesPerSecond }: SpreadOptions) {
     this.#nowMs = nowMs;
     this.#extendMs = extendMs;
     this.#target = Math.floor((3 * revokesPerSecond) / 4);
-    this.#baseMs = 0;
-    this.#nextMs = Number.NEGATIVE_INFINITY;
-    this.#expires = 0;
   }
 
   /** Returns the lease's new expiry time. Leases must be passed in order of expiry. */

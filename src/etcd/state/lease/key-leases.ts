@@ -53,11 +53,10 @@ export class KeyLeases {
 
 class LeaseIds implements BlockValues<LeaseIds> {
   #ids: BigInt64Array;
-  #length: number;
+  #length = 0;
 
   constructor(capacity: number) {
     this.#ids = new BigInt64Array(capacity);
-    this.#length = 0;
   }
 
   get heldBytes(): number {

@@ -31,12 +31,11 @@ export class CheckpointClearing {
 
 export class LeaseCheckpoints {
   readonly #intervalMs: number;
-  #timers: DueHeap<Lease>;
+  #timers = new DueHeap<Lease>();
 
   /** An interval of Infinity disables checkpoints. */
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs;
-    this.#timers = new DueHeap();
   }
 
   /** DIVERGES: a lease has a single checkpoint timer. etcd adds another timer on each call. */

@@ -39,12 +39,12 @@ export class Lease {
   /** The remaining TTL at the last checkpoint, or 0 if there is none and the full TTL applies. */
   remainingTtlSeconds: number;
   /** The number of checkpoints that this member has proposed for the lease. */
-  proposedCheckpoints: number;
+  proposedCheckpoints = 0;
   /** How many of the proposed checkpoints an applied `CheckpointClearing` has cancelled. */
-  clearedCheckpoints: number;
+  clearedCheckpoints = 0;
   /** The `PrimaryTerm.number` at the time when `#expiryMs` was set. */
-  #expiryTerm: number;
-  #expiryMs: number;
+  #expiryTerm = -1;
+  #expiryMs = 0;
   readonly expiryTimer: DueTimer<Lease>;
   checkpointTimer: DueTimer<Lease> | undefined;
   /** The attached keys. Undefined until the first key is attached. */
@@ -56,14 +56,7 @@ export class Lease {
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.remainingTtlSeconds = remainingTtlSeconds;
-    this.proposedCheckpoints = 0;
-    this.clearedCheckpoints = 0;
-    this.#expiryTerm = -1;
-    this.#expiryMs = 0;
     this.expiryTimer = new DueTimer<Lease>(this);
-    this.checkpointTimer = undefined;
-    this.keys = undefined;
-    this.waiters = undefined;
   }
 
   get expiryMs(): number {

@@ -69,49 +69,36 @@ export class Lessor implements LeaseHooks {
   readonly checkpoints: LeaseCheckpoints;
   readonly #backend: Backend;
   readonly #minTtlSeconds: number;
-  readonly #leases: Map<bigint, Lease>;
+  readonly #leases = new Map<bigint, Lease>();
   /** The number of leases with each TTL. */
-  readonly #countOfTtl: Map<number, number>;
+  readonly #countOfTtl = new Map<number, number>();
   readonly #leaseOfKey: KeyLeases;
   /**
    * Keys, by lease ID, that an unfinished multi-step deletion has already detached. Readers still see them. Permission
    * checks already ignore them, because the deletion is committed.
    */
-  readonly #pendingDetached: Map<bigint, KeySet>;
+  readonly #pendingDetached = new Map<bigint, KeySet>();
   /** The expiry timers of the leases. After a promotion, {@link #ordering} adds them in slices. */
-  #expiries: DueHeap<Lease>;
+  #expiries = new DueHeap<Lease>();
   /** Expired leases whose revocation a renewal is waiting for. */
-  readonly #awaited: Set<Lease>;
-  readonly #term: PrimaryTerm;
-  #primary: boolean;
+  readonly #awaited = new Set<Lease>();
+  readonly #term = new PrimaryTerm();
+  #primary = false;
   /** The unfinished job that schedules the expiry timers after a promotion. */
   #ordering: Generator<void, void, void> | undefined;
   /** Until this time, the previous leader may still have been renewing leases. */
-  #overlapEndMs: number;
-  #idChecksum: bigint;
-  #grantedTotal: number;
-  #revokedTotal: number;
-  #renewedTotal: number;
+  #overlapEndMs = Number.NEGATIVE_INFINITY;
+  #idChecksum = 0n;
+  #grantedTotal = 0;
+  #revokedTotal = 0;
+  #renewedTotal = 0;
 
   /** Creates a lessor without leases. If the backend has leases, run {@link load} before anything else. */
   constructor(options: LessorOptions) {
     this.checkpoints = new LeaseCheckpoints(options.checkpointIntervalMs ?? Number.POSITIVE_INFINITY);
     this.#backend = options.backend;
     this.#minTtlSeconds = options.minTtlSeconds;
-    this.#leases = new Map();
-    this.#countOfTtl = new Map();
     this.#leaseOfKey = new KeyLeases();
-    this.#pendingDetached = new Map();
-    this.#expiries = new DueHeap();
-    this.#awaited = new Set();
-    this.#term = new PrimaryTerm();
-    this.#primary = false;
-    this.#ordering = undefined;
-    this.#overlapEndMs = Number.NEGATIVE_INFINITY;
-    this.#idChecksum = 0n;
-    this.#grantedTotal = 0;
-    this.#revokedTotal = 0;
-    this.#renewedTotal = 0;
   }
 
   /** Reads the leases from the backend in slices. Restoring the store then attaches their keys. */

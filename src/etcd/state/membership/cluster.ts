@@ -66,10 +66,10 @@ export class RaftCluster {
   readonly clusterId: bigint;
   readonly learnersMax: number;
   readonly #backend: Backend;
-  #members: Map<bigint, Member>;
-  #removed: Set<bigint>;
+  #members = new Map<bigint, Member>();
+  #removed = new Set<bigint>();
   #version: Version | undefined;
-  #downgrade: DowngradeInfo;
+  #downgrade: DowngradeInfo = NO_DOWNGRADE;
   readonly #serverVersion: Version;
   /** The cached result of `snapshotData()`. Every change clears it. */
   #snapshotData: Uint8Array | undefined;
@@ -80,12 +80,7 @@ export class RaftCluster {
     this.clusterId = options.clusterId;
     this.learnersMax = options.learnersMax ?? LEARNERS_MAX_DEFAULT;
     this.#backend = options.backend;
-    this.#members = new Map();
-    this.#removed = new Set();
-    this.#version = undefined;
-    this.#downgrade = NO_DOWNGRADE;
     this.#serverVersion = options.serverVersion ?? SERVER_VERSION;
-    this.#snapshotData = undefined;
   }
 
   /**

@@ -53,19 +53,15 @@ interface V2Node {
 /** A minimal v2 store, enough to serialize a newly filled one: two namespaces, writes of new keys, and counters. */
 class V2Store {
   readonly #root: V2Node;
-  readonly #events: JsonObject[];
-  #index: number;
-  #creates: number;
-  #sets: number;
+  readonly #events: JsonObject[] = [];
+  #index = 0;
+  #creates = 0;
+  #sets = 0;
 
   constructor() {
     this.#root = directory("/", 0);
     this.#root.children.set("0", directory("/0", 0));
     this.#root.children.set("1", directory("/1", 0));
-    this.#events = [];
-    this.#index = 0;
-    this.#creates = 0;
-    this.#sets = 0;
   }
 
   write(action: "create" | "set", path: string, value: string): void {

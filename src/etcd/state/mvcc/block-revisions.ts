@@ -40,23 +40,18 @@ export interface KeyRevision {
 export class BlockRevisions implements BlockValues<BlockRevisions> {
   readonly #newest: NumberRows;
   #older: OlderRevisions | undefined;
-  #live: number;
+  #live = 0;
   /** No key in this block was created or deleted after this revision. */
-  #changedAt: number;
+  #changedAt = 0;
   /**
    * Caches the last key count at a past revision, because all pages of a list request the same one. The initial value
    * is valid: no key exists at revision 0.
    */
-  #pastCount: number;
-  #pastRevision: number;
+  #pastCount = 0;
+  #pastRevision = 0;
 
   constructor(capacity: number) {
     this.#newest = new NumberRows({ columns: NEWEST_COLUMNS, capacity, rowsMax: BLOCK_KEYS_MAX });
-    this.#older = undefined;
-    this.#live = 0;
-    this.#changedAt = 0;
-    this.#pastCount = 0;
-    this.#pastRevision = 0;
   }
 
   get heldBytes(): number {

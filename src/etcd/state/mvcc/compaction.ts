@@ -77,20 +77,20 @@ export class CompactionJob {
     history: undefined,
     fates: undefined,
   };
-  #indexKey: string | undefined;
-  #indexStarted: boolean;
+  #indexKey: string | undefined = "";
+  #indexStarted = false;
   /** The number of entries seen since the last deletion batch. */
-  #batchEntries: number;
+  #batchEntries = 0;
   /** The backend keys of the entries that the next deletion batch removes. */
-  readonly #keysToDelete: Uint8Array[];
-  #deleted: number;
+  readonly #keysToDelete: Uint8Array[] = [];
+  #deleted = 0;
   /** Bytes scanned since {@link beginSpan}, counted from the first entry that is to be deleted. */
-  #spanBytes: number;
+  #spanBytes = 0;
   /**
    * True once the scan has seen a put that survives this compaction. Until then the hash is ambiguous
    * (`KeyValueHash.isAmbiguous`).
    */
-  #keepsAny: boolean;
+  #keepsAny = false;
   #hash: KeyValueHash | undefined;
 
   /** Do not call directly: use `Store.scheduleCompaction`. */
@@ -98,14 +98,6 @@ export class CompactionJob {
     this.#store = store;
     this.#plan = plan;
     this.#hasher = new KeyValueHasher(crc32c);
-    this.#indexKey = "";
-    this.#indexStarted = false;
-    this.#batchEntries = 0;
-    this.#keysToDelete = [];
-    this.#deleted = 0;
-    this.#spanBytes = 0;
-    this.#keepsAny = false;
-    this.#hash = undefined;
   }
 
   /** The target revision. It may be raised until the job starts running. */

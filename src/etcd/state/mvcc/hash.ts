@@ -120,7 +120,7 @@ export class HashJob {
    * filter and finds out whether a compaction at the hashed revision would keep any key.
    */
   #searchFrom: string | undefined;
-  #keepsAny: boolean;
+  #keepsAny = false;
 
   /** Do not call directly: use `Store.startHash`. */
   constructor(store: HashedStore, crc32c: Crc32c, target: HashTarget) {
@@ -132,7 +132,6 @@ export class HashJob {
     this.#searchFrom = target.compactRevision > 0 ? "" : undefined;
     const isCompacted = target.compactRevision > 0 && store.compaction === undefined;
     this.#history = isCompacted ? new HistoryFilter(store.index.size) : undefined;
-    this.#keepsAny = false;
     store.hold(target.compactRevision);
   }
 

@@ -32,8 +32,8 @@ export interface BlockShape {
 /** Keys are latin1 strings. `Values` is the type of the data that the table's user stores per slot. */
 export class KeyBlock<Values = unknown> {
   readonly prefixLength: number;
-  #size: number;
-  #usedSlots: number;
+  #size = 0;
+  #usedSlots = 0;
   #order: Int32Array;
   #offsets: Int32Array;
   #bytes: DataView;
@@ -41,8 +41,6 @@ export class KeyBlock<Values = unknown> {
 
   constructor({ prefix, slots, suffixBytes }: BlockShape, values: Values) {
     this.prefixLength = prefix.length;
-    this.#size = 0;
-    this.#usedSlots = 0;
     [this.#order, this.#offsets, this.#bytes] = allocate(slots, prefix.length + suffixBytes);
     this.#values = values;
     this.#offsets[0] = prefix.length;

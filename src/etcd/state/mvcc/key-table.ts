@@ -49,27 +49,21 @@ interface Run<Values> {
 export class KeyTable<Values extends BlockValues<Values>> {
   readonly #newValues: (capacity: number) => Values;
   readonly #blocks: KeyBlock<Values>[];
-  readonly #bounds: string[];
-  #size: number;
+  readonly #bounds: string[] = [""];
+  #size = 0;
   /**
    * Caches the last key searched for, with its block and `KeyBlock.search` result. One write seeks its key several
    * times.
    */
   #sought: string | undefined;
-  #at: number;
-  #found: number;
+  #at = 0;
+  #found = ~0;
   /** True if the last two searches ended in the same block. The next search then tries that block first. */
-  #isSequential: boolean;
+  #isSequential = false;
 
   constructor(newValues: (capacity: number) => Values) {
     this.#newValues = newValues;
     this.#blocks = [this.#emptyBlock()];
-    this.#bounds = [""];
-    this.#size = 0;
-    this.#sought = undefined;
-    this.#at = 0;
-    this.#found = ~0;
-    this.#isSequential = false;
   }
 
   get size(): number {

@@ -35,8 +35,8 @@ export class RevisionBatch {
   readonly #starts: Int32Array;
   /** The 53-bit sort key of the row at each position of the sorted order. */
   readonly #ranks: Float64Array;
-  #size: number;
-  #usedBytes: number;
+  #size = 0;
+  #usedBytes = 0;
 
   /** `capacity` is the number of revisions, at most {@link BATCH_REVISIONS_MAX}. Each takes 116 bytes. */
   constructor(capacity: number) {
@@ -45,8 +45,6 @@ export class RevisionBatch {
     this.#view = new DataView(this.#bytes.buffer);
     this.#starts = new Int32Array(capacity);
     this.#ranks = new Float64Array(capacity);
-    this.#size = 0;
-    this.#usedBytes = 0;
   }
 
   /** Copies a revision. False if there is no space for it. */

@@ -54,11 +54,10 @@ export class SavedStore {
    * Buffered key-to-lease records. They cannot be attached yet, because the leases are in the backend, which is not
    * open.
    */
-  readonly #leaseChunks: Uint8Array[];
+  readonly #leaseChunks: Uint8Array[] = [];
 
   private constructor(state: StoreState) {
     this.#state = state;
-    this.#leaseChunks = [];
   }
 
   /** Reads the records of {@link writeStore}. Throws UnusableIndexError. */

@@ -17,7 +17,6 @@ export class StagedRun<Result> {
   constructor(store: Store, work: (write: StagedWrite) => Steps<Result>) {
     this.#write = new StagedWrite(store);
     this.#steps = work(this.#write);
-    this.#lastStep = undefined;
   }
 
   /** Runs one step. Returns true after the last step. */

@@ -3,28 +3,19 @@
  * server/storage/mvcc/metrics_txn.go).
  */
 export class StoreCounts {
-  puts: number;
+  puts = 0;
   /** Key and value bytes of all puts. */
-  putBytes: number;
+  putBytes = 0;
   /** Number of delete operations. Each may remove many keys or none. */
-  deletes: number;
+  deletes = 0;
   /** Number of reads, including transaction compares and reads of previous values by writes. */
-  ranges: number;
+  ranges = 0;
   /**
    * Number of transactions with more than one operation. A request's read phase and write phase count
    * separately.
    */
-  txns: number;
-  #operationsBefore: number;
-
-  constructor() {
-    this.puts = 0;
-    this.putBytes = 0;
-    this.deletes = 0;
-    this.ranges = 0;
-    this.txns = 0;
-    this.#operationsBefore = 0;
-  }
+  txns = 0;
+  #operationsBefore = 0;
 
   /** Starts counting a transaction. `counted` is the number of its operations that are already in the counters. */
   begin(counted = 0): void {

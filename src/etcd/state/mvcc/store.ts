@@ -80,12 +80,12 @@ export class Store {
   readonly #lookupKey: Uint8Array = revisionKey(0, 0);
   #revision: number;
   #compactRevision: number;
-  #writing: boolean;
-  #events: WatchEvent[];
+  #writing = false;
+  #events: WatchEvent[] = [];
   /** The unfinished compactions: at most one running and one waiting. */
-  #compactions: CompactionJob[];
+  #compactions: CompactionJob[] = [];
   /** The number of holds on each revision (see {@link hold}). */
-  readonly #holds: Map<number, number>;
+  readonly #holds = new Map<number, number>();
 
   /** A store over an empty backend, or over one whose entries `state` was restored from. */
   constructor(parts: StoreParts, state: StoreState = { index: new KeyIndex(), revision: 1, compactRevision: -1 }) {
@@ -97,10 +97,6 @@ export class Store {
     this.#crc32c = parts.crc32c;
     this.#revision = state.revision;
     this.#compactRevision = state.compactRevision;
-    this.#writing = false;
-    this.#events = [];
-    this.#compactions = [];
-    this.#holds = new Map();
   }
 
   /** Revision of the last finished transaction. */

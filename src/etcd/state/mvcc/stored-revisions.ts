@@ -6,13 +6,8 @@ import type { StoredEntry } from "./stored-entry.ts";
 export class StoredRevisions {
   /** The parsed KeyValue of the last entry added. */
   readonly kv: KeyValueReader = new KeyValueReader();
-  main: number;
-  sub: number;
-
-  constructor() {
-    this.main = 1;
-    this.sub = -1;
-  }
+  main = 1;
+  sub = -1;
 
   /**
    * Returns false if the entry's key is not a revision, its value is not a KeyValue, or it is out of order. An entry at

@@ -7,14 +7,12 @@ const SAMPLES_PER_RETENTION = 100;
 
 export class RevisionAges {
   readonly #retentionMs: number;
-  readonly #samples: { readonly atMs: number; readonly revision: number }[];
+  readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
   /** A revision that was current at least one retention period ago; 0 until that much time has been sampled. */
-  expiredRevision: number;
+  expiredRevision = 0;
 
   constructor(retentionMs: number) {
     this.#retentionMs = retentionMs;
-    this.#samples = [];
-    this.expiredRevision = 0;
   }
 
   sample(nowMs: number, revision: number): void {

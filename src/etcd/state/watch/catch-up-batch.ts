@@ -42,41 +42,31 @@ export class CatchUpBatch implements EventVisitor {
   readonly members: Set<Watcher>;
   readonly position: EventPosition;
   /** Bytes of the events collected for a partly scanned revision. An event shared by several watchers counts once. */
-  gatheredBytes: number;
+  gatheredBytes = 0;
   readonly #source: EventSource;
-  readonly #index: WatcherIndex;
+  readonly #index = new WatcherIndex();
   /** Watchers that have an open response, which is not queued yet. */
-  #gathering: Watcher[];
+  #gathering: Watcher[] = [];
   /** Watchers whose stream became full. They leave the batch when the slice ends. */
-  readonly #leaving: Watcher[];
-  readonly #groups: WatcherGroup[];
-  #headerRevision: number;
+  readonly #leaving: Watcher[] = [];
+  readonly #groups: WatcherGroup[] = [];
+  #headerRevision = 0;
   /** The oldest revision from which the current slice may read previous values. */
-  #floor: number;
-  #visitedRevision: number;
-  #queuedEvents: number;
+  #floor = 0;
+  #visitedRevision = 0;
+  #queuedEvents = 0;
   /**
    * Maximum number of changes for the next slice to scan. It starts at the worst case and adapts to the last slice's
    * cost.
    */
   #changesLimit: number;
-  #deliveries: number;
+  #deliveries = 0;
 
   constructor(source: EventSource, watchers: readonly Watcher[]) {
     this.members = new Set(watchers);
     this.position = { revision: this.#oldestNeeded(), subRevision: 0 };
-    this.gatheredBytes = 0;
     this.#source = source;
-    this.#index = new WatcherIndex();
-    this.#gathering = [];
-    this.#leaving = [];
-    this.#groups = [];
-    this.#headerRevision = 0;
-    this.#floor = 0;
-    this.#visitedRevision = 0;
-    this.#queuedEvents = 0;
     this.#changesLimit = Math.max(CHANGES_PER_SLICE_MIN, Math.floor(DELIVERIES_PER_SLICE / watchers.length));
-    this.#deliveries = 0;
     for (const watcher of watchers) {
       watcher.state = WatcherState.CatchingUp;
       watcher.batch = this;

@@ -49,8 +49,6 @@ export class EventBytes {
 
   constructor(event: WatchEvent) {
     this.event = event;
-    this.#plain = undefined;
-    this.#withPrev = undefined;
   }
 
   get isDelete(): boolean {

@@ -42,8 +42,6 @@ export class EventRun {
       else if (key < this.lowestKey) this.lowestKey = key;
     }
     this.#events = events;
-    this.#plain = undefined;
-    this.#withPrev = undefined;
   }
 
   /** Whether the run has been encoded in the bundle's form (with or without prev_kv). */

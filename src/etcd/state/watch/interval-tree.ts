@@ -24,14 +24,12 @@ class Node<T> {
     this.maxEnd = end;
     this.priority = priority;
     this.value = value;
-    this.left = undefined;
-    this.right = undefined;
   }
 }
 
 export class IntervalTree<T> {
   #root: Node<T> | undefined;
-  #size: number;
+  #size = 0;
   /** State of the xorshift generator for node priorities. The sequence only has to be uncorrelated with the keys. */
   #random: number;
 
@@ -40,8 +38,6 @@ export class IntervalTree<T> {
    * priorities, they could choose an insertion order that degrades the tree to a list.
    */
   constructor(secret: number = 0x2545f491) {
-    this.#root = undefined;
-    this.#size = 0;
     this.#random = secret | 1;
   }
 

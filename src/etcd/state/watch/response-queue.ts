@@ -60,35 +60,23 @@ export abstract class ResponseQueue {
    * True while the client is not reading (back-pressure). The owner sets it, and resumes taking responses after
    * clearing it.
    */
-  blocked: boolean;
+  blocked = false;
   readonly #options: QueueOptions;
   /** The queue, as a ring buffer whose size is a power of two. `#count` slots are in use, starting at `#head`. */
-  #ring: (WatchResponse | undefined)[];
-  #head: number;
-  #count: number;
-  #queuedResponses: number;
-  #queuedBytes: number;
-  #queuedEvents: number;
-  #replyBytes: number;
-  #barriers: number;
-  #signaled: boolean;
+  #ring: (WatchResponse | undefined)[] = filledArray(RING_SLOTS_MIN, undefined);
+  #head = 0;
+  #count = 0;
+  #queuedResponses = 0;
+  #queuedBytes = 0;
+  #queuedEvents = 0;
+  #replyBytes = 0;
+  #barriers = 0;
+  #signaled = false;
   #newestCharged: EncodedEvent | undefined;
-  #closed: boolean;
+  #closed = false;
 
   constructor(options: QueueOptions) {
-    this.blocked = false;
     this.#options = options;
-    this.#ring = filledArray(RING_SLOTS_MIN, undefined);
-    this.#head = 0;
-    this.#count = 0;
-    this.#queuedResponses = 0;
-    this.#queuedBytes = 0;
-    this.#queuedEvents = 0;
-    this.#replyBytes = 0;
-    this.#barriers = 0;
-    this.#signaled = false;
-    this.#newestCharged = undefined;
-    this.#closed = false;
   }
 
   protected abstract onReady(): void;

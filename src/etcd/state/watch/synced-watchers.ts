@@ -33,30 +33,30 @@ export class SyncedWatchers {
   readonly #looksMax: number;
   readonly #revisionBytesMax: () => number;
   /** Work counted against `looksMax` in the current turn. */
-  #looks: number;
+  #looks = 0;
   /**
    * The matching groups of all changes being notified, concatenated. The groups of change `e` start at
    * `#groupsFrom[e]`.
    */
-  readonly #groups: WatcherGroup[];
-  readonly #groupsFrom: number[];
+  readonly #groups: WatcherGroup[] = [];
+  readonly #groupsFrom: number[] = [0];
   /** Bundles that must read the current transaction later from the store, usually because their stream is full. */
-  readonly #lagging: WatcherBundle[];
+  readonly #lagging: WatcherBundle[] = [];
   /** Watchers removed from the index to limit the work. They become unsynced when the next transaction is notified. */
-  readonly #evicted: Set<Watcher>;
+  readonly #evicted = new Set<Watcher>();
   /**
    * The changes of the next transaction that were encoded in advance ("prepared"), in order. Each run is consecutive
    * changes that match the same watchers (`event-run.ts`).
    */
-  #prepared: EventRun[];
+  #prepared: EventRun[] = [];
   /** The work that queueing the prepared runs will take, counted against `looksMax`. */
-  #preparedLooks: number;
+  #preparedLooks = 0;
   /** Total size of the prepared runs' encoded events. */
-  #preparedBytes: number;
+  #preparedBytes = 0;
   /** True if the prepared runs' encoded events exceeded the memory limit and were dropped. */
-  #isOverfull: boolean;
+  #isOverfull = false;
   /** Number of events queued by the current {@link notify} call. */
-  #queuedEvents: number;
+  #queuedEvents = 0;
 
   /**
    * `fellBehind` is called with each watcher that becomes unsynced. The watcher has received every change below its
@@ -72,16 +72,6 @@ export class SyncedWatchers {
     this.#fellBehind = fellBehind;
     this.#looksMax = looksMax;
     this.#revisionBytesMax = revisionBytesMax;
-    this.#looks = 0;
-    this.#groups = [];
-    this.#groupsFrom = [0];
-    this.#lagging = [];
-    this.#evicted = new Set();
-    this.#prepared = [];
-    this.#preparedLooks = 0;
-    this.#preparedBytes = 0;
-    this.#isOverfull = false;
-    this.#queuedEvents = 0;
   }
 
   /** `nextRevision` is the revision of the next change. */

@@ -64,42 +64,32 @@ export interface UnsyncedWatchersOwner {
 
 export class UnsyncedWatchers {
   /** Number of unsynced watchers. */
-  count: number;
+  count = 0;
   /** A progress counter: slices run, plus responses sent on streams that have waiting watchers. */
-  steps: number;
+  steps = 0;
   readonly #source: EventSource;
   readonly #owner: UnsyncedWatchersOwner;
   /**
    * Watchers that were synced and then fell behind. A compaction cancels them only when it starts deleting changes that
    * they need.
    */
-  readonly #formerlySynced: Set<Watcher>;
+  readonly #formerlySynced = new Set<Watcher>();
   /** The "eligible" streams: those that have waiting watchers and free space in their queue. */
-  readonly #eligible: Set<WatchStream>;
+  readonly #eligible = new Set<WatchStream>();
   /** The streams that became eligible, or gained a waiting watcher, since the last slice. */
-  readonly #newlyEligible: Set<WatchStream>;
+  readonly #newlyEligible = new Set<WatchStream>();
   /** Running batches, keyed by the distance class in which they started. The first entry runs the next slice. */
-  readonly #batches: Map<number, CatchUpBatch>;
+  readonly #batches = new Map<number, CatchUpBatch>();
   /** Distance classes in which a watcher is waiting for the running batch to finish. */
-  readonly #awaited: Set<number>;
+  readonly #awaited = new Set<number>();
   /** Slices left until all eligible streams are searched for new batches. */
-  #slicesLeft: number;
-  #signaled: boolean;
-  #scanBacklog: number;
+  #slicesLeft = 0;
+  #signaled = false;
+  #scanBacklog = 0;
 
   constructor(source: EventSource, owner: UnsyncedWatchersOwner) {
-    this.count = 0;
-    this.steps = 0;
     this.#source = source;
     this.#owner = owner;
-    this.#formerlySynced = new Set();
-    this.#eligible = new Set();
-    this.#newlyEligible = new Set();
-    this.#batches = new Map();
-    this.#awaited = new Set();
-    this.#slicesLeft = 0;
-    this.#signaled = false;
-    this.#scanBacklog = 0;
   }
 
   /** Whether {@link catchUp} has something to do now. */

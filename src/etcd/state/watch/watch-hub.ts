@@ -120,16 +120,16 @@ export interface WatchHubOptions {
 export class WatchHub {
   readonly #source: EventSource;
   readonly #streamOptions: QueueOptions;
-  readonly #streams: TransientSet<WatchStream>;
+  readonly #streams = new TransientSet<WatchStream>();
   readonly #synced: SyncedWatchers;
   readonly #unsynced: UnsyncedWatchers;
   #revision: number;
   /** Watchers of closed streams that are still in the index. */
-  readonly #leaving: Watcher[];
-  #nextSerial: number;
-  #watcherCount: number;
-  #pendingEvents: number;
-  #eventsTotal: number;
+  readonly #leaving: Watcher[] = [];
+  #nextSerial = 0;
+  #watcherCount = 0;
+  #pendingEvents = 0;
+  #eventsTotal = 0;
 
   constructor(source: EventSource, options?: WatchHubOptions) {
     this.#source = source;
@@ -140,7 +140,6 @@ export class WatchHub {
       joinFrom: options?.joinFrom ?? JOIN_FROM,
       total: { bytes: 0, events: 0 },
     };
-    this.#streams = new TransientSet();
     const revisionBytesMax = options?.revisionBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.addFormerlySynced(watcher), {
       secret: options?.secret,
@@ -162,11 +161,6 @@ export class WatchHub {
       },
     });
     this.#revision = source.revision;
-    this.#leaving = [];
-    this.#nextSerial = 0;
-    this.#watcherCount = 0;
-    this.#pendingEvents = 0;
-    this.#eventsTotal = 0;
   }
 
   /** Revision of the last transaction notified. */

@@ -33,61 +33,46 @@ export class WatchResponse {
   /** Revision in the response header. It is 0 in a response that reports a compaction, as in etcd. */
   headerRevision: number;
   /** The revision of the last event in a catch-up response. It is 0 in the others, where the header has it. */
-  lastEventRevision: number;
+  lastEventRevision = 0;
   /** True for a progress notification that is dropped if the responses before it have told its watcher as much. */
-  isDroppable: boolean;
-  created: boolean;
-  canceled: boolean;
-  compactRevision: number;
-  cancelReason: string;
+  isDroppable = false;
+  created = false;
+  canceled = false;
+  compactRevision = 0;
+  cancelReason = "";
   /** The watcher that receives the events. Undefined in control responses, which have no events. */
   watcher: Recipient | undefined;
   /** Each element is one encoded event or a buffer of several. */
   readonly events: EncodedEvent[];
-  eventCount: number;
+  eventCount = 0;
   /** Bytes of all encoded events. */
-  eventsBytes: number;
+  eventsBytes = 0;
   /** What this response counts against the stream's queue limits. */
-  chargedBytes: number;
-  chargedEvents: number;
+  chargedBytes = 0;
+  chargedEvents = 0;
   /**
    * The bundle (watchers with the same stream, range and options) that this response was queued for, until its first
    * message is taken.
    */
   bundle: RecipientBundle | undefined;
   /** The watchers that receive this response, one after another. Empty if only `watcher` receives it. */
-  recipients: readonly Recipient[];
+  recipients: readonly Recipient[] = NO_RECIPIENTS;
   /** Number of recipients that have received this response. */
-  deliveredCount: number;
+  deliveredCount = 0;
   /**
    * The stream's barrier count when this response was queued. A barrier is a control or catch-up response, which later
    * events must not overtake. Later revisions are merged into this response only while the count is unchanged (see
    * `response-queue.ts`).
    */
-  barriers: number;
+  barriers = 0;
   /** All events in one buffer. `response-bytes.ts` builds it for the first recipient, and reuses it for the others. */
   body: Uint8Array | undefined;
 
   constructor(watchId: number, headerRevision: number, watcher: Recipient | undefined, events: EncodedEvent[]) {
     this.watchId = watchId;
     this.headerRevision = headerRevision;
-    this.lastEventRevision = 0;
-    this.isDroppable = false;
-    this.created = false;
-    this.canceled = false;
-    this.compactRevision = 0;
-    this.cancelReason = "";
     this.watcher = watcher;
     this.events = events;
-    this.eventCount = 0;
-    this.eventsBytes = 0;
-    this.chargedBytes = 0;
-    this.chargedEvents = 0;
-    this.bundle = undefined;
-    this.recipients = NO_RECIPIENTS;
-    this.deliveredCount = 0;
-    this.barriers = 0;
-    this.body = undefined;
   }
 }
 

@@ -41,8 +41,8 @@ export class WatcherBundle extends WatchOptions {
    */
   tail: WatchResponse | undefined;
   /** The bundle's index in `group.bundles`. */
-  slot: number;
-  #watchers: Watcher[];
+  slot = -1;
+  #watchers: Watcher[] = [];
 
   constructor(group: WatcherGroup, like: Watcher, key: number, minRevision: number) {
     super(optionBits(like));
@@ -50,9 +50,6 @@ export class WatcherBundle extends WatchOptions {
     this.stream = like.stream;
     this.key = key;
     this.minRevision = minRevision;
-    this.tail = undefined;
-    this.slot = -1;
-    this.#watchers = [];
   }
 
   /**
@@ -123,14 +120,12 @@ export class WatcherBundle extends WatchOptions {
 export class WatcherGroup {
   readonly key: string;
   readonly end: string | undefined;
-  bundles: WatcherBundle[];
+  bundles: WatcherBundle[] = [];
   #byKey: Map<number, WatcherBundle> | undefined;
 
   constructor(key: string, end: string | undefined) {
     this.key = key;
     this.end = end;
-    this.bundles = [];
-    this.#byKey = undefined;
   }
 
   /** `nextRevision` is the revision of the next change that will be looked up in the index. */

@@ -9,18 +9,15 @@ import type { Watcher } from "./watcher.ts";
 import { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 
 export class WatcherIndex {
-  readonly byKey: Map<string, WatcherGroup>;
+  readonly byKey: Map<string, WatcherGroup> = new Map();
   readonly ranges: IntervalTree<WatcherGroup>;
   /** If set, newly created groups are appended to this array. */
   newGroups: WatcherGroup[] | undefined;
-  #size: number;
+  #size = 0;
 
   /** `secret` is the random seed of the {@link IntervalTree}. */
   constructor(secret?: number) {
-    this.byKey = new Map();
     this.ranges = new IntervalTree(secret);
-    this.newGroups = undefined;
-    this.#size = 0;
   }
 
   /** Number of watchers. */

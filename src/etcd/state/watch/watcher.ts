@@ -116,7 +116,7 @@ export class Watcher extends WatchOptions {
   key: string;
   end: string | undefined;
   readonly startRevision: number;
-  state: WatcherState;
+  state: WatcherState = WatcherState.Waiting;
   /**
    * Changes below this revision are already delivered or not wanted. While the watcher is synced, the value is not
    * updated and only marks a future start revision.
@@ -127,10 +127,10 @@ export class Watcher extends WatchOptions {
    */
   bundle: Bundle | undefined;
   /** The watcher's position in `bundle`. The bundle sets both fields. */
-  slot: number;
+  slot = -1;
   /** The "open" response, which a catch-up is building for this watcher. It is not queued yet. */
   open: WatchResponse | undefined;
-  openLastRevision: number;
+  openLastRevision = 0;
   /** The batch in which the watcher is catching up (`catch-up-batch.ts`). */
   batch: { remove(watcher: Watcher): void } | undefined;
   #nextRevision: number;
@@ -144,13 +144,7 @@ export class Watcher extends WatchOptions {
     this.key = spec.key;
     this.end = spec.end;
     this.startRevision = spec.startRevision;
-    this.state = WatcherState.Waiting;
     this.minRevision = minRevision;
-    this.bundle = undefined;
-    this.slot = -1;
-    this.open = undefined;
-    this.openLastRevision = 0;
-    this.batch = undefined;
     this.#nextRevision = minRevision;
     this.#progressCount = stream.progressCount;
     if (spec.startRevision === 0) this.flags |= Flag.AfterCreation;
@@ -250,30 +244,25 @@ export class WatchStream extends ResponseQueue {
   /** A number that is unique among the hub's streams. */
   readonly serial: number;
   /** This stream's watchers by ID, including compacted ones. Only the hub changes it. */
-  readonly watchers: Map<number, Watcher>;
+  readonly watchers: Map<number, Watcher> = new Map();
   /** Approximate memory used by `watchers`. Only the hub changes it. */
-  watcherBytes: number;
+  watcherBytes = 0;
   /** Unsynced watchers that are waiting for queue space or a catch-up batch. Only the hub changes it. */
-  readonly waiting: Set<Watcher>;
+  readonly waiting: Set<Watcher> = new Set();
   /** Watchers that are unsynced, or that were created with a future start revision. Only the hub changes it. */
-  readonly notCurrent: Set<Watcher>;
+  readonly notCurrent: Set<Watcher> = new Set();
   readonly signals: WatchSignals;
   /** How many progress notifications for the whole stream were taken, and the last one's revision. */
   progressCount: number = 0;
   progressRevision: number = 0;
   /** True if its queue was full when its watchers were to be told their progress. */
   owesProgress: boolean = false;
-  #nextId: number;
+  #nextId = 0;
 
   constructor(serial: number, signals: WatchSignals, options: QueueOptions) {
     super(options);
     this.serial = serial;
-    this.watchers = new Map();
-    this.watcherBytes = 0;
-    this.waiting = new Set();
-    this.notCurrent = new Set();
     this.signals = signals;
-    this.#nextId = 0;
   }
 
   /** Returns the next unused watch ID, counting up from the last one assigned. */

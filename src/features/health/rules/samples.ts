@@ -1,11 +1,10 @@
 /** The latest values of a measurement. Samples from before the first one count as 0. */
 export class Samples {
   readonly #values: Float64Array;
-  #next: number;
+  #next = 0;
 
   constructor(count: number) {
     this.#values = new Float64Array(count);
-    this.#next = 0;
   }
 
   add(value: number): void {

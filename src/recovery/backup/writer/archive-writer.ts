@@ -114,8 +114,6 @@ export class StoreWriter implements ArchiveWriter {
     this.#archive = new Archive(store);
     this.#encrypter = encrypter;
     this.#yieldTurn = yieldTurn;
-    this.#soleWriter = undefined;
-    this.#base = undefined;
   }
 
   async histories(clusterId: bigint, kind: HistoryKind): Promise<string[]> {

@@ -107,16 +107,10 @@ async function databaseStatus(
 
 /** Counts the keys that exist after the last entry. Entries must be added in revision order. */
 export class LiveKeys {
-  revision: number;
+  revision = 0;
   /** Not a Set, which is limited to 2^24 entries and searches very long strings linearly. */
-  readonly #keys: KeyMap<true>;
-  readonly #kv: KeyValueReader;
-
-  constructor() {
-    this.revision = 0;
-    this.#keys = new KeyMap();
-    this.#kv = new KeyValueReader();
-  }
+  readonly #keys = new KeyMap<true>();
+  readonly #kv = new KeyValueReader();
 
   get count(): number {
     return this.#keys.size;

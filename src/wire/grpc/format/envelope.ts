@@ -68,12 +68,12 @@ export class MessageReader {
   /**
    * How many bytes of the 5-byte prefix have arrived. `#format` and `#messageBytes` hold the values parsed from them.
    */
-  #prefixHave: number;
-  #format: number;
-  #messageBytes: number;
+  #prefixHave = 0;
+  #format = 0;
+  #messageBytes = 0;
   #buffer: Uint8Array | undefined;
-  #have: number;
-  #stopped: boolean;
+  #have = 0;
+  #stopped = false;
 
   /**
    * `growth`: the buffer of a partial message may be this multiple of the bytes received, up to the declared length.
@@ -81,12 +81,6 @@ export class MessageReader {
   constructor(messageBytesMax: number, { growth = GROWTH }: { readonly growth?: number } = {}) {
     this.#messageBytesMax = messageBytesMax;
     this.#growth = growth;
-    this.#prefixHave = 0;
-    this.#format = 0;
-    this.#messageBytes = 0;
-    this.#buffer = undefined;
-    this.#have = 0;
-    this.#stopped = false;
   }
 
   /** True while a message is partly received. */

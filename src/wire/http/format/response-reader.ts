@@ -35,17 +35,14 @@ type State = (typeof State)[keyof typeof State];
 
 export class ResponseReader {
   readonly #consumer: ResponseConsumer;
-  #state: State;
+  #state: State = State.head;
   /** How many bytes remain of the body, or of the current chunk of a chunked body. */
-  #left: number;
+  #left = 0;
   /** The buffered start of an incomplete response head or line. */
-  #partial: Uint8Array;
+  #partial: Uint8Array = EMPTY_BYTES;
 
   constructor(consumer: ResponseConsumer) {
     this.#consumer = consumer;
-    this.#state = State.head;
-    this.#left = 0;
-    this.#partial = EMPTY_BYTES;
   }
 
   /** True once the response is complete. Further input is ignored. */

@@ -17,20 +17,16 @@ export interface FrameSink {
 export class FrameReader {
   readonly #sink: FrameSink;
   readonly #maxPayloadBytes: number;
-  #partial: Uint8Array;
+  #partial: Uint8Array = new Uint8Array(FRAME_HEADER_BYTES);
   /** How many bytes of the partial frame have arrived. It is 0 at a frame boundary. */
-  #have: number;
+  #have = 0;
   /** The total length of the partial frame, including its header. It is 9 until the header is complete. */
-  #need: number;
-  #stopped: boolean;
+  #need: number = FRAME_HEADER_BYTES;
+  #stopped = false;
 
   constructor(sink: FrameSink, maxPayloadBytes: number) {
     this.#sink = sink;
     this.#maxPayloadBytes = maxPayloadBytes;
-    this.#partial = new Uint8Array(FRAME_HEADER_BYTES);
-    this.#have = 0;
-    this.#need = FRAME_HEADER_BYTES;
-    this.#stopped = false;
   }
 
   /** True while a frame is partly received. */

@@ -33,34 +33,25 @@ export type HpackResult = (typeof HpackResult)[keyof typeof HpackResult];
 
 export class HpackDecoder {
   /** Incremented whenever the dynamic table changes. */
-  generation: number;
+  generation = 0;
   readonly #tableBytesLimit: number;
   #tableBytesMax: number;
-  #tableBytes: number;
+  #tableBytes = 0;
   /** The dynamic table as a ring buffer. The newest entry is at `#newest`, and older entries precede it. */
-  #names: string[];
-  #values: string[];
-  #newest: number;
-  #count: number;
-  #scratch: Uint8Array;
+  #names: string[] = filledArray(RING_SLOTS_MIN, "");
+  #values: string[] = filledArray(RING_SLOTS_MIN, "");
+  #newest = 0;
+  #count = 0;
+  #scratch: Uint8Array = new Uint8Array(256);
   /** The read position. Like `#text`, it is a field so that decoding allocates no result objects. */
-  #at: number;
+  #at = 0;
   /** The last decoded string. */
-  #text: string;
+  #text = "";
 
   /** `tableBytesLimit`: the SETTINGS_HEADER_TABLE_SIZE that was announced to the encoder. */
   constructor(tableBytesLimit: number) {
-    this.generation = 0;
     this.#tableBytesLimit = tableBytesLimit;
     this.#tableBytesMax = tableBytesLimit;
-    this.#tableBytes = 0;
-    this.#names = filledArray(RING_SLOTS_MIN, "");
-    this.#values = filledArray(RING_SLOTS_MIN, "");
-    this.#newest = 0;
-    this.#count = 0;
-    this.#scratch = new Uint8Array(256);
-    this.#at = 0;
-    this.#text = "";
   }
 
   /** Bytes in the dynamic table, as section 4.1 counts them. */

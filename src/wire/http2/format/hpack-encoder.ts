@@ -14,16 +14,14 @@ import { huffmanEncode, huffmanLength } from "./huffman.ts";
 export class PreparedBlock {
   readonly fields: readonly string[];
   /** The cached encoding. It is valid while `generation` equals the encoder's generation. */
-  bytes: Uint8Array;
-  generation: number;
+  bytes: Uint8Array = new Uint8Array(0);
+  generation = -1;
   readonly #shared: Interned<Uint8Array> | undefined;
 
   /** `shared` deduplicates cached encodings across encoders, most of which produce the same bytes. */
   constructor(fields: readonly string[], shared?: Interned<Uint8Array>) {
     this.fields = fields;
     this.#shared = shared;
-    this.bytes = new Uint8Array(0);
-    this.generation = -1;
   }
 
   keep(bytes: Uint8Array, generation: number): void {
@@ -57,10 +55,10 @@ interface TableEntry {
 
 export class HpackEncoder {
   /** Incremented whenever the dynamic table changes. */
-  generation: number;
+  generation = 0;
   readonly #tableBytesLimit: number;
   #tableBytesMax: number;
-  #tableBytes: number;
+  #tableBytes = 0;
   /**
    * The smallest table size since the last block, to be sent as a size update in the next block. It is -1 if no update
    * is pending.
@@ -72,23 +70,17 @@ export class HpackEncoder {
    * The dynamic table, oldest entry first, starting at `#head`. It is searched linearly, as it rarely has more than ten
    * entries.
    */
-  #entries: TableEntry[];
-  #head: number;
-  #out: Uint8Array;
-  #at: number;
+  #entries: TableEntry[] = [];
+  #head = 0;
+  #out: Uint8Array = new Uint8Array(256);
+  #at = 0;
 
   /** `tableBytesLimit`: this side's limit on the dynamic table size, even if the peer allows more. */
   constructor(tableBytesLimit: number) {
-    this.generation = 0;
     this.#tableBytesLimit = tableBytesLimit;
     this.#tableBytesMax = Math.min(4096, tableBytesLimit);
-    this.#tableBytes = 0;
     this.#announceMin = this.#tableBytesMax < 4096 ? this.#tableBytesMax : -1;
     this.#announceLast = this.#tableBytesMax;
-    this.#entries = [];
-    this.#head = 0;
-    this.#out = new Uint8Array(256);
-    this.#at = 0;
   }
 
   /** Applies a change of the peer's SETTINGS_HEADER_TABLE_SIZE (section 4.2). */

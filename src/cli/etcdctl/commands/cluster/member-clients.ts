@@ -12,16 +12,13 @@ import { clock } from "../../connection/session.ts";
 export class MemberClients {
   /** The time at which the last MemberRemove request finished, successfully or not. */
   lastRemovalMs: number | undefined;
-  removals: number;
+  removals = 0;
   readonly #options: FlagClientOptions;
-  readonly #clients: Map<string, EtcdClient>;
+  readonly #clients = new Map<string, EtcdClient>();
   #listEndpoints: readonly string[];
 
   constructor(options: FlagClientOptions) {
-    this.lastRemovalMs = undefined;
-    this.removals = 0;
     this.#options = options;
-    this.#clients = new Map();
     this.#listEndpoints = options.endpoints;
   }
 

@@ -51,7 +51,7 @@ export class Contender {
   readonly #watches: WatchStream;
   readonly #stop: Promise<void>;
   /** The create revision of this contender's key; 0 before {@link join}. */
-  createRevision: number;
+  createRevision = 0;
   header: ResponseHeader | undefined;
 
   constructor(connection: Connection, name: string, { lease, ttlMs }: LeaseSession, stop: Promise<void>) {
@@ -62,8 +62,6 @@ export class Contender {
     this.key = `${this.#prefix}${lease.toString(16)}`;
     this.#watches = new WatchStream(connection);
     this.#stop = stop;
-    this.createRevision = 0;
-    this.header = undefined;
   }
 
   /** Creates this contender's key unless it exists. Returns true if the contender is first in the queue. */

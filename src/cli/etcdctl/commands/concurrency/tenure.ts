@@ -21,7 +21,7 @@ export class Tenure {
   readonly #connection: Connection;
   readonly #lease: bigint;
   readonly #end: () => void;
-  #isOver: boolean;
+  #isOver = false;
 
   /**
    * The contender (this process's entry in the wait queue, see concurrency.ts) must already hold the lock or the
@@ -32,7 +32,6 @@ export class Tenure {
     this.#connection = connection;
     this.#lease = lease;
     this.#end = resolve;
-    this.#isOver = false;
     this.lost = Promise.race([expired.then(() => "expired" as const), this.#keyDeleted(contender, ended)]);
   }
 

@@ -126,14 +126,12 @@ class PrintingListener {
   readonly #onFinished: (error: Error | undefined) => void;
   #last: WatchResult | undefined;
   /** Settles when the per-event program has run for all events received so far. */
-  #runs: Promise<void>;
+  #runs = Promise.resolve();
 
   constructor(printer: WatchPrinter, command: readonly string[], onFinished: (error: Error | undefined) => void) {
     this.#printer = printer;
     this.#command = command;
     this.#onFinished = onFinished;
-    this.#last = undefined;
-    this.#runs = Promise.resolve();
   }
 
   onResult(result: WatchResult): void {

@@ -52,19 +52,14 @@ export async function requireEmpty(connection: Connection, prefix: string, quote
 /** The latency statistics, in seconds, and the error counts of one check. */
 export class LoadReport {
   readonly #startMs: number;
-  readonly errors: Map<string, number>;
-  #count: number;
-  #sum: number;
-  #squares: number;
-  slowest: number;
+  readonly errors: Map<string, number> = new Map();
+  #count = 0;
+  #sum = 0;
+  #squares = 0;
+  slowest = 0;
 
   constructor() {
     this.#startMs = clock.now();
-    this.errors = new Map();
-    this.#count = 0;
-    this.#sum = 0;
-    this.#squares = 0;
-    this.slowest = 0;
   }
 
   add(seconds: number): void {

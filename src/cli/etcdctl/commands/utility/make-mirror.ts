@@ -114,13 +114,12 @@ class Mirror {
   readonly #to: Connection;
   readonly #options: MirrorOptions;
   /** The number of keys mirrored so far. */
-  total: number;
+  total = 0;
 
   constructor(from: Connection, to: Connection, options: MirrorOptions) {
     this.#from = from;
     this.#to = to;
     this.#options = options;
-    this.total = 0;
   }
 
   /** Mirrors until an error occurs or the watch is canceled. Resolves to the watch's cancel reason. */

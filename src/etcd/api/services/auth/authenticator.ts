@@ -54,7 +54,7 @@ export class Authenticator {
   readonly #passwords: PasswordHasher;
   readonly #verified: VerifiedCredentials;
   /** The password checks in progress. Concurrent checks of the same credentials share one result. */
-  readonly #checks: SharedJobs<boolean>;
+  readonly #checks = new SharedJobs<boolean>();
   readonly #logger: Logger;
   readonly #server: LoginServer;
   readonly #clientCertAuth: boolean;
@@ -65,7 +65,6 @@ export class Authenticator {
     this.#tokens = options.tokens;
     this.#passwords = options.passwords;
     this.#verified = new VerifiedCredentials((length) => options.random.bytes(length));
-    this.#checks = new SharedJobs();
     this.#logger = options.logger;
     this.#server = options.server;
     this.#clientCertAuth = options.clientCertAuth;

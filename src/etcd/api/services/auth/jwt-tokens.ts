@@ -52,8 +52,8 @@ export class JwtTokens implements TokenProvider {
   readonly #clock: Clock;
   readonly #logger: Logger;
   /** The cache of verified tokens, in order of verification. When it is full, the oldest is evicted. */
-  readonly #verified: Map<string, Verified>;
-  readonly #verifications: Semaphore;
+  readonly #verified = new Map<string, Verified>();
+  readonly #verifications = new Semaphore({ activeMax: VERIFICATIONS_MAX });
 
   private constructor(method: string, keys: JwtKeys, ttlMs: number, clock: Clock, logger: Logger) {
     this.#method = method;
@@ -61,8 +61,6 @@ export class JwtTokens implements TokenProvider {
     this.#ttlMs = ttlMs;
     this.#clock = clock;
     this.#logger = logger;
-    this.#verified = new Map();
-    this.#verifications = new Semaphore({ activeMax: VERIFICATIONS_MAX });
   }
 
   /**

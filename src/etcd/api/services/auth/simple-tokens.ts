@@ -61,11 +61,11 @@ export class SimpleTokens implements TokenProvider {
   readonly #appliedIndex: AppliedIndex;
   readonly #ttlMs: number;
   readonly #tokensMax: number;
-  readonly #tokens: Map<string, Token>;
-  readonly #byUser: Map<string, Set<Token>>;
+  readonly #tokens = new Map<string, Token>();
+  readonly #byUser = new Map<string, Set<Token>>();
   /** Maps a second of the monotonic clock to the tokens that may expire in that second. */
-  readonly #buckets: Map<number, Token[]>;
-  #nextSecond: number;
+  readonly #buckets = new Map<number, Token[]>();
+  #nextSecond = 0;
   #sweep: Timer | undefined;
 
   constructor(options: SimpleTokensOptions) {
@@ -75,11 +75,6 @@ export class SimpleTokens implements TokenProvider {
     const ttlMs = options.ttlMs ?? 0;
     this.#ttlMs = ttlMs > 0 ? ttlMs : SIMPLE_TOKEN_TTL_MS;
     this.#tokensMax = options.tokensMax ?? Number.POSITIVE_INFINITY;
-    this.#tokens = new Map();
-    this.#byUser = new Map();
-    this.#buckets = new Map();
-    this.#nextSecond = 0;
-    this.#sweep = undefined;
   }
 
   /** The number of valid tokens. */

@@ -11,13 +11,11 @@ const SECRET_BYTES = 32;
 
 export class VerifiedCredentials {
   readonly #secret: Uint8Array;
-  readonly #digests: Map<string, Uint8Array>;
-  #revision: number;
+  readonly #digests = new Map<string, Uint8Array>();
+  #revision = 0;
 
   constructor(randomBytes: (length: number) => Uint8Array) {
     this.#secret = randomBytes(SECRET_BYTES);
-    this.#digests = new Map();
-    this.#revision = 0;
   }
 
   /** Returns the HMAC of the three arguments. Each is prefixed with its length, so that the encoding is unambiguous. */

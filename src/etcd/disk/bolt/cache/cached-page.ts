@@ -19,17 +19,15 @@ export class CachedPage extends NodePage {
    */
   slot: number;
   /** The pin count. While it is positive, a commit uses this memory, which must not be evicted or reused. */
-  pins: number;
+  pins = 0;
   /** The cache's number for the turn in which the page was last accessed. */
   turn: number;
-  referenced: boolean;
+  referenced = false;
 
   constructor(owner: PageOwner, id: number, memory: PageMemory, slot: number, turn: number) {
     super(id, memory.bytes, memory.words, memory.at, memory.length);
     this.owner = owner;
     this.slot = slot;
-    this.pins = 0;
     this.turn = turn;
-    this.referenced = false;
   }
 }

@@ -23,12 +23,11 @@ export class ColdPageReader {
   readonly #pager: Pager;
   #window: PageWindow;
   /** Moving average of page lengths. */
-  #pageBytes: number;
+  #pageBytes = STEP_BYTES / 8;
 
   constructor(pager: Pager) {
     this.#pager = pager;
     this.#window = new PageWindow(pager);
-    this.#pageBytes = STEP_BYTES / 8;
   }
 
   /**

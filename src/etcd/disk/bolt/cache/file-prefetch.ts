@@ -28,19 +28,16 @@ export function usedChunks(used: Uint8Array, { pageSize, bytesMax }: { pageSize:
 
 export class FilePrefetch {
   /** True if the prefetch has started and has chunks left to read. */
-  isRunning: boolean;
+  isRunning = false;
   readonly #file: Pick<File, "read">;
   readonly #chunks: readonly number[];
   #reading: Promise<void> | undefined;
-  #isStopped: boolean;
+  #isStopped = false;
 
   /** `chunks` come from {@link allChunks} or {@link usedChunks}. */
   constructor(file: Pick<File, "read">, chunks: readonly number[]) {
-    this.isRunning = false;
     this.#file = file;
     this.#chunks = chunks;
-    this.#reading = undefined;
-    this.#isStopped = false;
   }
 
   /** Starts the prefetch. Does nothing if it was already started or stopped. */

@@ -64,22 +64,22 @@ export class PageCache {
   readonly #frameCount: number;
   readonly #runBytesMax: number;
   readonly #frames: FrameMemory;
-  readonly #slots: (CachedPage | undefined)[];
+  readonly #slots: (CachedPage | undefined)[] = [];
   /** The first frame that has never been used. */
-  #freshFrame: number;
-  readonly #freeFrames: number[];
-  readonly #freeSlots: number[];
-  #hand: number;
-  #runHand: number;
-  #runBytes: number;
-  #turn: number;
+  #freshFrame = 0;
+  readonly #freeFrames: number[] = [];
+  readonly #freeSlots: number[] = [];
+  #hand = 0;
+  #runHand = 0;
+  #runBytes = 0;
+  #turn = 0;
   /** The last turn (as counted by `#turn`) in which no frame could be evicted. */
-  #exhaustedTurn: number;
-  #isTurnEndScheduled: boolean;
-  #retired: CachedPage[];
+  #exhaustedTurn = -1;
+  #isTurnEndScheduled = false;
+  #retired: CachedPage[] = [];
   /** Spare buffers for multi-page nodes, by capacity. */
-  readonly #pool: Map<number, ArrayBuffer[]>;
-  #poolBytes: number;
+  readonly #pool = new Map<number, ArrayBuffer[]>();
+  #poolBytes = 0;
   readonly #probation: ProbationQueue;
   #bypass: CacheBypass | undefined;
 
@@ -89,19 +89,6 @@ export class PageCache {
     this.#frameCount = Math.max(FRAMES_MIN, Math.floor((options.cacheBytes * 0.75) / options.pageSize));
     this.#runBytesMax = Math.max(FRAMES_MIN * options.pageSize, runBudget(options.cacheBytes));
     this.#frames = new FrameMemory(this.#frameCount, options.pageSize);
-    this.#slots = [];
-    this.#freshFrame = 0;
-    this.#freeFrames = [];
-    this.#freeSlots = [];
-    this.#hand = 0;
-    this.#runHand = 0;
-    this.#runBytes = 0;
-    this.#turn = 0;
-    this.#exhaustedTurn = -1;
-    this.#isTurnEndScheduled = false;
-    this.#retired = [];
-    this.#pool = new Map();
-    this.#poolBytes = 0;
     this.probationBytes = options.cacheBytes * PROBATION_SHARE;
     this.repeatedListBytes = options.cacheBytes * REPEATED_LIST_SHARE;
     this.#probation = new ProbationQueue(this.probationBytes, (page) => {
@@ -336,11 +323,10 @@ class CacheBypass {
   readonly #leafBytes: Uint8Array = new Uint8Array(LEAF_BYTES_MAX);
   readonly #leafWords: Uint32Array = wordsOf(this.#leafBytes);
   readonly #values: Uint8Array = new Uint8Array(VALUES_BYTES);
-  #valuesEnd: number;
+  #valuesEnd = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#valuesEnd = 0;
   }
 
   /**

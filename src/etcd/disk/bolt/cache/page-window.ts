@@ -49,33 +49,25 @@ interface Group {
 
 export class PageWindow {
   readonly #pager: Pager;
-  #bytes: Uint8Array;
-  #words: Uint32Array;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #words: Uint32Array = new Uint32Array(0);
   /** Each page's offset in the buffer, or {@link MISREAD} if the page was truncated or has an invalid header. */
-  readonly #offsets: Map<number, number>;
+  readonly #offsets = new Map<number, number>();
   /** Multi-page nodes that did not fit in their group's read and were read separately. */
-  readonly #long: Map<number, NodePage>;
+  readonly #long = new Map<number, NodePage>();
   /** The overflow page counts of nodes that still need such a separate read. */
-  readonly #unread: Map<number, number>;
+  readonly #unread = new Map<number, number>();
   /**
    * Spare buffers for separately read nodes. Allocating one for each node would trigger repeated full garbage
    * collections.
    */
-  readonly #spare: Uint8Array[];
+  readonly #spare: Uint8Array[] = [];
   /** The overflow page count of the last node read. It is the estimate for nodes of unknown length. */
-  #overflow: number;
-  #loading: Promise<unknown>;
+  #overflow = 0;
+  #loading: Promise<unknown> = Promise.resolve();
 
   constructor(pager: Pager) {
     this.#pager = pager;
-    this.#bytes = new Uint8Array(0);
-    this.#words = new Uint32Array(0);
-    this.#offsets = new Map();
-    this.#long = new Map();
-    this.#unread = new Map();
-    this.#spare = [];
-    this.#overflow = 0;
-    this.#loading = Promise.resolve();
   }
 
   /**

@@ -34,23 +34,23 @@ export class Pager implements PageOwner {
   readonly reads: PageReads;
   readonly verifier: PageVerifier;
   /** Reusable buffers for tree walks, which bypass the cache. A compaction starts a new walk every second. */
-  readonly windowMemory: SpareMemory;
+  readonly windowMemory: SpareMemory = new SpareMemory(allocateReadBuffer);
   readonly scatteredReads: ScatteredReads;
-  readonly #table: PageTable;
+  readonly #table = new PageTable();
   readonly #dropBehindQueue: DropBehindQueue;
   readonly #scratchBytes: Uint8Array;
   readonly #scratchWords: Uint32Array;
   /** A view of the first page of the buffer for synchronous reads. */
   readonly #scratchPage: Uint8Array;
   /** The number of the page that follows the last synchronous read. */
-  #nextId: number;
+  #nextId = 0;
   /** The number of pages read from the file, for tests and benchmarks. */
-  pagesRead: number;
+  pagesRead = 0;
   /**
    * Total milliseconds spent in synchronous reads. While the cache fills, most of that is page faults on its fresh
    * memory.
    */
-  waitedMs: number;
+  waitedMs = 0;
 
   constructor(file: File, cache: PageCache, pageCount: number) {
     this.pageSize = cache.pageSize;
@@ -58,17 +58,12 @@ export class Pager implements PageOwner {
     this.file = file;
     this.reads = watchedReads(file, (range) => this.verifier.suspect(range));
     this.verifier = new PageVerifier(this.reads, { pageSize: this.pageSize, pageCount });
-    this.windowMemory = new SpareMemory(allocateReadBuffer);
     this.scatteredReads = new ScatteredReads(this.reads, cache.clock);
-    this.#table = new PageTable();
     this.#table.reserve(pageCount);
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
     this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
     this.#dropBehindQueue = new DropBehindQueue((leaf) => this.#dropBehind(leaf));
-    this.#nextId = 0;
-    this.pagesRead = 0;
-    this.waitedMs = 0;
   }
 
   /** The number of pages in the file. Commits increase it. */

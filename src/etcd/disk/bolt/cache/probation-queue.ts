@@ -13,18 +13,15 @@ import type { CachedPage } from "./cached-page.ts";
 export class ProbationQueue {
   readonly #bytesMax: number;
   readonly #leave: (page: CachedPage) => void;
-  #pages: CachedPage[];
+  #pages: CachedPage[] = [];
   /** The index in `#pages` of the oldest queued page. */
-  #first: number;
-  #bytes: number;
+  #first = 0;
+  #bytes = 0;
 
   /** `leave` is called to evict a page that was not read before another `bytesMax` bytes of pages were added. */
   constructor(bytesMax: number, leave: (page: CachedPage) => void) {
     this.#bytesMax = bytesMax;
     this.#leave = leave;
-    this.#pages = [];
-    this.#first = 0;
-    this.#bytes = 0;
   }
 
   add(page: CachedPage): void {

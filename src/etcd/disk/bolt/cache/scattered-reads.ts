@@ -38,19 +38,14 @@ export class ScatteredReads {
   /** Decides when to yield to the event loop. All walks of the file share this one time budget. */
   readonly #slices: Slices;
   #nextSlice: Promise<void> | undefined;
-  #creditMs: number;
-  #retryAtMs: number;
-  #outliersLeft: number;
+  #creditMs: number = CREDIT_MS_MAX;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+  #outliersLeft = 1;
 
   constructor(file: Pick<File, "read" | "readSync">, clock: Clock) {
-    this.onSlow = undefined;
     this.#file = file;
     this.#clock = clock;
     this.#slices = new Slices(clock);
-    this.#nextSlice = undefined;
-    this.#creditMs = CREDIT_MS_MAX;
-    this.#retryAtMs = Number.NEGATIVE_INFINITY;
-    this.#outliersLeft = 1;
   }
 
   /** Like `File.read`, but may resolve within the current turn. */

@@ -15,7 +15,6 @@ export class EarlySync {
 
   constructor(file: File) {
     this.#file = file;
-    this.#sync = undefined;
   }
 
   /** Starts an fsync of the pages written so far. Does nothing if the previous one is still running. */

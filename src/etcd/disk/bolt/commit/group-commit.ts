@@ -34,12 +34,11 @@ const SLOW_COMMIT_MS = 1000;
 /** Callers that wait for a buffer to become durable. */
 class Waiters {
   readonly promise: Promise<void>;
-  bothMetaPages: boolean;
+  bothMetaPages = false;
   resolve!: () => void;
   reject!: (error: Error) => void;
 
   constructor() {
-    this.bothMetaPages = false;
     this.promise = new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
@@ -49,7 +48,7 @@ class Waiters {
 
 export class GroupCommit {
   /** The number of commits that have changed the file. */
-  count: number;
+  count = 0;
   /** Undefined if the writes come from no WAL, or from one that is durable already. */
   gate: CommitGate | undefined;
   readonly #options: BackendOptions;
@@ -58,31 +57,29 @@ export class GroupCommit {
   readonly #batchBytes: number;
   readonly #onCommitted: (buffer: WriteBuffer) => void;
   #file: BoltFile;
-  #buffer: WriteBuffer;
+  #buffer = new WriteBuffer();
   #committing: WriteBuffer | undefined;
   /** The callers waiting for the commit of `#buffer`. */
   #waiters: Waiters | undefined;
   /** The time at which the commit of `#committing` started. */
-  #committingSinceMs: number;
+  #committingSinceMs = 0;
   /** The running commit loop, if any. Never rejects. */
   #running: Promise<void> | undefined;
-  #wanted: boolean;
-  #batchOpen: boolean;
-  #lastWriteMs: number;
-  #streamSinceMs: number;
+  #wanted = false;
+  #batchOpen = false;
+  #lastWriteMs = Number.NEGATIVE_INFINITY;
+  #streamSinceMs = 0;
   #timer: Timer | undefined;
   /** True while {@link switchFile} replaces the file. No commit starts during that time. */
-  #held: boolean;
-  #outOfSpace: boolean;
+  #held = false;
+  #outOfSpace = false;
   #fatal: BackendFatalError | undefined;
   /** True if `#fatal` is a failure of the WAL, which the WAL's owner reports. */
-  #hasLogFailed: boolean;
-  #closed: boolean;
+  #hasLogFailed = false;
+  #closed = false;
 
   /** `onCommitted` is called with each buffer that has been committed to the file. It must not keep the buffer. */
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
-    this.count = 0;
-    this.gate = undefined;
     this.#options = options;
     const intervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS;
     this.#intervals = { intervalMs, intervalMaxMs: options.batchIntervalMaxMs ?? intervalMs };
@@ -90,21 +87,6 @@ export class GroupCommit {
     this.#batchBytes = options.batchBytes ?? BATCH_BYTES;
     this.#onCommitted = onCommitted;
     this.#file = file;
-    this.#buffer = new WriteBuffer();
-    this.#committing = undefined;
-    this.#committingSinceMs = 0;
-    this.#waiters = undefined;
-    this.#running = undefined;
-    this.#wanted = false;
-    this.#batchOpen = false;
-    this.#lastWriteMs = Number.NEGATIVE_INFINITY;
-    this.#streamSinceMs = 0;
-    this.#timer = undefined;
-    this.#held = false;
-    this.#outOfSpace = false;
-    this.#fatal = undefined;
-    this.#hasLogFailed = false;
-    this.#closed = false;
   }
 
   /** The file with the committed data. {@link switchFile} replaces it. */

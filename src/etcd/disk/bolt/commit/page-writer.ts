@@ -27,17 +27,14 @@ export class PageWriter {
   readonly #pager: Pager;
   readonly #file: File;
   readonly #pageSize: number;
-  #pages: CachedPage[];
-  #waitingBytes: number;
-  #hasWritten: boolean;
+  #pages: CachedPage[] = [];
+  #waitingBytes = 0;
+  #hasWritten = false;
 
   constructor(pager: Pager) {
     this.#pager = pager;
     this.#file = pager.file;
     this.#pageSize = pager.pageSize;
-    this.#pages = [];
-    this.#waitingBytes = 0;
-    this.#hasWritten = false;
   }
 
   /** The size of the pages that are waiting for {@link flush}. */

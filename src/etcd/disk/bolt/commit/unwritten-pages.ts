@@ -39,7 +39,7 @@ class OverlaidFile implements File {
   readonly #pageSize: number;
   #size: number;
   /** The written pages, by page number. */
-  readonly #pages: Map<number, Uint8Array>;
+  readonly #pages = new Map<number, Uint8Array>();
 
   constructor({ file, state, sizeBytes }: BoltPinnedReader) {
     const { meta } = state;
@@ -47,7 +47,6 @@ class OverlaidFile implements File {
     this.#below = file.file;
     this.#pageSize = meta.pageSize;
     this.#size = sizeBytes;
-    this.#pages = new Map();
     // Keep both meta pages in memory, because those on disk may soon point to a later transaction.
     for (const txid of [meta.txid, meta.txid + 1]) {
       const page = new Uint8Array(meta.pageSize);

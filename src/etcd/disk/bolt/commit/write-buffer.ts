@@ -34,13 +34,13 @@ export class BucketBuffer implements TreeOps {
   #keys: OpKey[];
   #values: OpValue[];
   /** The position of the last key that was inserted rather than appended. */
-  #hint: number;
+  #hint = 0;
   /**
    * Ascending keys that are waiting to be inserted together at `#hint`. Inserting a thousand keys one by one in front
    * of a million others took two seconds.
    */
-  readonly #gatheredKeys: Uint8Array[];
-  readonly #gatheredValues: OpValue[];
+  readonly #gatheredKeys: Uint8Array[] = [];
+  readonly #gatheredValues: OpValue[] = [];
 
   /** The runs of appended entries (`entry-runs.ts`), in key order. */
   #runs: EntryRun[];
@@ -50,11 +50,7 @@ export class BucketBuffer implements TreeOps {
   constructor(keys: OpKey[] = [], values: OpValue[] = [], runs: EntryRun[] = []) {
     this.#keys = keys;
     this.#values = values;
-    this.#hint = 0;
-    this.#gatheredKeys = [];
-    this.#gatheredValues = [];
     this.#runs = runs;
-    this.#flattened = undefined;
   }
 
   /** All changed keys in order. Valid until the next change. */
@@ -216,17 +212,11 @@ export class BucketBuffer implements TreeOps {
 }
 
 export class WriteBuffer {
-  readonly buckets: Map<string, BucketBuffer>;
+  readonly buckets: Map<string, BucketBuffer> = new Map();
   /** The number of writes to this buffer. Like etcd's `pending`, it counts a repeated key each time. */
-  writes: number;
+  writes = 0;
   /** Bytes of keys and values. */
-  bytes: number;
-
-  constructor() {
-    this.buckets = new Map();
-    this.writes = 0;
-    this.bytes = 0;
-  }
+  bytes = 0;
 
   get isEmpty(): boolean {
     return this.writes === 0;

@@ -16,21 +16,19 @@ export class WriteTransaction {
   readonly pager: Pager;
   readonly writer: PageWriter;
   /** The page ranges that the new transaction no longer uses, as flat (first page, count) pairs. */
-  readonly freed: number[];
+  readonly freed: number[] = [];
   readonly slices: Slices;
   readonly #txid: number;
   readonly #free: FreePages;
-  readonly #allocated: number[];
+  readonly #allocated: number[] = [];
   readonly #pageCountBefore: number;
 
   constructor(txid: number, pager: Pager, free: FreePages, clock: Clock) {
     this.pager = pager;
     this.writer = new PageWriter(pager);
-    this.freed = [];
     this.slices = new Slices(clock);
     this.#txid = txid;
     this.#free = free;
-    this.#allocated = [];
     this.#pageCountBefore = free.pageCount;
   }
 

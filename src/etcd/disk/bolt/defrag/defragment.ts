@@ -68,23 +68,17 @@ export class DefragmentationCancelledError extends Error {
 export class Defragmentation {
   readonly #options: DefragmentationOptions;
   readonly #source: BoltFile;
-  #temporaryPath: string;
+  #temporaryPath = "";
   #target: BoltFile | undefined;
-  #changed: KeyLog;
-  readonly #pace: CopyPace;
+  #changed = new KeyLog();
+  readonly #pace = new CopyPace();
   /** The size of the new file at its last fsync. */
-  #syncedBytes: number;
-  #cancelled: boolean;
+  #syncedBytes = 0;
+  #cancelled = false;
 
   constructor(options: DefragmentationOptions) {
     this.#options = options;
     this.#source = options.source;
-    this.#temporaryPath = "";
-    this.#target = undefined;
-    this.#changed = new KeyLog();
-    this.#pace = new CopyPace();
-    this.#syncedBytes = 0;
-    this.#cancelled = false;
   }
 
   /** Records the keys of a commit that has become durable in the old file. */

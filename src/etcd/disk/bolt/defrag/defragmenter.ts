@@ -14,7 +14,7 @@ export class Defragmenter {
   readonly #writes: GroupCommit;
   readonly #options: BackendOptions;
   readonly #onReplaced: (old: BoltFile) => void;
-  #stopped: boolean;
+  #stopped = false;
   #defragmentation: Defragmentation | undefined;
   #defragmenting: Promise<void> | undefined;
 
@@ -23,9 +23,6 @@ export class Defragmenter {
     this.#writes = writes;
     this.#options = options;
     this.#onReplaced = onReplaced;
-    this.#stopped = false;
-    this.#defragmentation = undefined;
-    this.#defragmenting = undefined;
   }
 
   get isCopying(): boolean {

@@ -14,20 +14,14 @@ const PREFIX_BYTES = 3;
 const PACKED_KEYS_MAX = 200_000;
 
 export class KeyLog {
-  readonly #buckets: Map<string, PackedKeys>;
+  readonly #buckets = new Map<string, PackedKeys>();
   /**
    * The key lists of very large commits, kept unpacked. Such a list mostly creates its keys on demand
    * (`entry-runs.ts`), so packing it would use more memory.
    */
-  readonly #long: { readonly bucket: string; readonly keys: Sequence<OpKey> }[];
+  readonly #long: { readonly bucket: string; readonly keys: Sequence<OpKey> }[] = [];
   /** The number of recorded keys, including duplicates. */
-  count: number;
-
-  constructor() {
-    this.#buckets = new Map();
-    this.#long = [];
-    this.count = 0;
-  }
+  count = 0;
 
   add(buffer: WriteBuffer): void {
     for (const [name, bucket] of buffer.buckets) {

@@ -35,8 +35,8 @@ export class NodePage {
   /** The page's size in bytes, including its overflow pages. */
   readonly length: number;
   /** The number of elements. Set by {@link readHeader}, or by the code that writes the page. */
-  count: number;
-  isLeaf: boolean;
+  count = 0;
+  isLeaf = true;
 
   constructor(id: number, bytes: Uint8Array, words: Uint32Array, at: number, length: number) {
     this.id = id;
@@ -44,8 +44,6 @@ export class NodePage {
     this.words = words;
     this.at = at;
     this.length = length;
-    this.count = 0;
-    this.isLeaf = true;
   }
 
   /** Sets `count` and `isLeaf` from the page header. */

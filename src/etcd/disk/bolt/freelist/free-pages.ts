@@ -12,18 +12,16 @@ import { PageBitmap } from "./page-bitmap.ts";
 import { PendingPages } from "./pending-pages.ts";
 
 export class FreePages {
-  readonly pending: PendingPages;
+  readonly pending: PendingPages = new PendingPages();
   readonly #free: PageBitmap;
   #pageCount: number;
-  #freeCount: number;
+  #freeCount = 0;
   /** The page after the most recent allocation. */
   #next: number;
 
   constructor(pageCount: number) {
-    this.pending = new PendingPages();
     this.#free = new PageBitmap(pageCount);
     this.#pageCount = pageCount;
-    this.#freeCount = 0;
     this.#next = pageCount;
   }
 

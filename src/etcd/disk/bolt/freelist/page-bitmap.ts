@@ -15,7 +15,7 @@ const WORD_BITS = 32;
 
 export class PageBitmap {
   /** The number of 32-bit words, always a power of two. */
-  #wordCount: number;
+  #wordCount = 0;
   #words: Int32Array;
   #atStart: Int32Array;
   #longest: Int32Array;
@@ -23,7 +23,6 @@ export class PageBitmap {
 
   /** All bits start out clear. */
   constructor(bits: number) {
-    this.#wordCount = 0;
     this.#words = this.#atStart = this.#longest = this.#atEnd = new Int32Array(0);
     this.reserve(bits);
   }

@@ -37,19 +37,12 @@ interface Pinned {
 
 export class PendingPages {
   /** For each page, the ID of the transaction that wrote it, or 0 if the page existed when the file was opened. */
-  #writers: Uint32Array;
+  #writers: Uint32Array = new Uint32Array(0);
   /** Replaced pages that are not in any reader's `kept` list. {@link release} examines these. */
-  #replaced: Replaced[];
+  #replaced: Replaced[] = [];
   /** The pinned transactions, oldest first. */
-  readonly #pinned: Pinned[];
-  #count: number;
-
-  constructor() {
-    this.#writers = new Uint32Array(0);
-    this.#replaced = [];
-    this.#pinned = [];
-    this.#count = 0;
-  }
+  readonly #pinned: Pinned[] = [];
+  #count = 0;
 
   /** The number of pending pages, whether a reader or a meta page needs them. */
   get count(): number {

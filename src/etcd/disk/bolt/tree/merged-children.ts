@@ -20,7 +20,6 @@ export class MergedChildren {
     this.parent.pin(branch);
     this.#writer = writer;
     this.#level = branchLevel - 1;
-    this.#held = undefined;
   }
 
   /** True if no child is being held back. */

@@ -14,31 +14,23 @@ export class NodeContent {
   /** The node's height: 0 for a leaf, otherwise one more than its children. */
   readonly level: number;
   /** For each entry, the page that holds it, or undefined if it is in the commit's changes. */
-  readonly source: (NodePage | undefined)[];
+  readonly source: (NodePage | undefined)[] = [];
   /** For each entry, its index in the source page or in the commit's changes. */
-  readonly index: number[];
+  readonly index: number[] = [];
   /** The page number of each child. Empty for a leaf. */
-  readonly child: number[];
+  readonly child: number[] = [];
   /** For each entry, the size of its key and value. */
-  readonly dataSize: number[];
+  readonly dataSize: number[] = [];
   /** The encoded size of the node, including the header and the element table. */
-  size: number;
+  size: number = PAGE_HEADER_BYTES;
   /** True if the node has lost entries, and so may need rebalancing. */
-  shrunk: boolean;
+  shrunk = false;
   /** The pages that must stay in memory until this node is written. */
-  readonly pinned: CachedPage[];
+  readonly pinned: CachedPage[] = [];
   #firstKeys: FirstKeys | undefined;
 
   constructor(level: number) {
     this.level = level;
-    this.source = [];
-    this.index = [];
-    this.child = [];
-    this.dataSize = [];
-    this.size = PAGE_HEADER_BYTES;
-    this.shrunk = false;
-    this.pinned = [];
-    this.#firstKeys = undefined;
   }
 
   get count(): number {

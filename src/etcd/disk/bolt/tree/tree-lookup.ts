@@ -18,20 +18,14 @@ export class TreeLookup {
   #leaf: CachedPage | undefined;
   #parent: CachedPage | undefined;
   /** Index of the leaf in its parent. */
-  #leafIndex: number;
+  #leafIndex = 0;
   /** Index of the next entry in the leaf. */
-  #next: number;
+  #next = 0;
   /** True if the last two lookups found adjacent entries. */
-  #inOrder: boolean;
+  #inOrder = false;
 
   constructor(pager: Pager) {
     this.#pager = pager;
-    this.#tree = undefined;
-    this.#leaf = undefined;
-    this.#parent = undefined;
-    this.#leafIndex = 0;
-    this.#next = 0;
-    this.#inOrder = false;
   }
 
   /**

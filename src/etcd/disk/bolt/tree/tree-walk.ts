@@ -46,21 +46,18 @@ export class TreeWalk {
   readonly #visitor: WalkVisitor;
   readonly #range: WalkRange;
   /** All read buffers that this walk has created. They are closed when it finishes. */
-  readonly #windows: PageWindow[];
+  readonly #windows: PageWindow[] = [];
   /** The read buffers that no level of the tree is currently using. */
-  readonly #spare: PageWindow[];
+  readonly #spare: PageWindow[] = [];
   /** Moving average of leaf lengths. */
-  #leafBytes: number;
+  // Start with a high estimate, so that the first step reads few pages in case they are large.
+  #leafBytes = AHEAD_BYTES / 8;
 
   constructor(pager: Pager, clock: Clock, visitor: WalkVisitor, range: WalkRange = {}) {
     this.#pager = pager;
     this.#slices = new Slices(clock);
     this.#visitor = visitor;
     this.#range = range;
-    this.#windows = [];
-    this.#spare = [];
-    // Start with a high estimate, so that the first step reads few pages in case they are large.
-    this.#leafBytes = AHEAD_BYTES / 8;
   }
 
   /** Walks the tree. Resolves to false if the visitor stopped the walk. */

@@ -43,39 +43,27 @@ export type DamageReason =
 
 export class RecordDecoder {
   readonly #crc32c: Crc32c;
-  #crc: number;
-  #fileBytes: number;
-  #isLastFile: boolean;
+  #crc = 0;
+  #fileBytes = 0;
+  #isLastFile = false;
   /** The file offset of the next frame. After a failure, that of the invalid frame. */
-  offset: number;
+  offset = 0;
   /** The key that this file's sync marks must contain, or 0 until it is known. `sync-mark.ts` defines sync marks. */
-  markKey: number;
+  markKey = 0;
   /** After `Record`: the record's type and CRC. Its data is `[dataStart, dataEnd)` of the slice. */
-  type: number;
-  recordCrc: number;
-  dataStart: number;
-  dataEnd: number;
+  type = 0;
+  recordCrc = 0;
+  dataStart = 0;
+  dataEnd = 0;
   /** After `Record`: where the next frame starts in the slice. */
-  next: number;
+  next = 0;
   /** After `More`: how many bytes the slice must have from the frame's start. */
-  bytesNeeded: number;
+  bytesNeeded = 0;
   /** After `Damaged` or `Torn`: why the frame is invalid. */
   reason: DamageReason | undefined;
 
   constructor(crc32c: Crc32c) {
     this.#crc32c = crc32c;
-    this.#crc = 0;
-    this.#fileBytes = 0;
-    this.#isLastFile = false;
-    this.offset = 0;
-    this.markKey = 0;
-    this.type = 0;
-    this.recordCrc = 0;
-    this.dataStart = 0;
-    this.dataEnd = 0;
-    this.next = 0;
-    this.bytesNeeded = 0;
-    this.reason = undefined;
   }
 
   /** The running CRC after the last record. */

@@ -45,24 +45,19 @@ export interface EncodedBatch {
 
 export class RecordEncoder {
   readonly #crc32c: Crc32c;
-  #buffer: Uint8Array;
+  #buffer: Uint8Array = new Uint8Array(BUFFER_BYTES_MIN);
   /** The end of the encoded bytes in `#buffer`. */
-  #end: number;
+  #end = 0;
   /** The offset in `#buffer` of the first byte that is not yet in `#parts`. */
-  #partStart: number;
-  #parts: Uint8Array[];
+  #partStart = 0;
+  #parts: Uint8Array[] = [];
   /** The total size of `#parts` in bytes. */
-  #partsLength: number;
+  #partsLength = 0;
   #crc: number;
 
   /** `crc`: the running CRC of the WAL so far. */
   constructor(crc32c: Crc32c, crc: number) {
     this.#crc32c = crc32c;
-    this.#buffer = new Uint8Array(BUFFER_BYTES_MIN);
-    this.#end = 0;
-    this.#partStart = 0;
-    this.#parts = [];
-    this.#partsLength = 0;
     this.#crc = crc;
   }
 

@@ -7,19 +7,12 @@ import { EMPTY_BYTES } from "../../../../base/bytes.ts";
 import { uint64At } from "../../../../base/uint64.ts";
 
 export class ByteQueue {
-  #chunks: Uint8Array[];
+  #chunks: Uint8Array[] = [];
   /** The index of the first chunk with unread bytes. */
-  #first: number;
+  #first = 0;
   /** The read position in the first chunk with unread bytes. */
-  #offset: number;
-  #length: number;
-
-  constructor() {
-    this.#chunks = [];
-    this.#first = 0;
-    this.#offset = 0;
-    this.#length = 0;
-  }
+  #offset = 0;
+  #length = 0;
 
   /** The number of unread bytes. */
   get length(): number {

@@ -37,15 +37,13 @@ export class MessageStreamEncoder implements StreamEncoder {
 }
 
 export class MessageStreamDecoder implements StreamDecoder {
-  readonly #queue: ByteQueue;
+  readonly #queue = new ByteQueue();
   readonly #bytesMax: number;
   /** The length of the message being read, or -1 until its length prefix has arrived. */
-  #size: number;
+  #size = -1;
 
   constructor(bytesMax: number = MESSAGE_BYTES_MAX) {
-    this.#queue = new ByteQueue();
     this.#bytesMax = bytesMax;
-    this.#size = -1;
   }
 
   push(chunk: Uint8Array, out: Message[]): string | undefined {

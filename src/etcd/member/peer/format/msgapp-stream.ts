@@ -48,17 +48,10 @@ const SENT_REPEATS_MAX = 5;
 const RECEIVED_REPEATS_MAX = 50;
 
 export class MsgAppStreamEncoder implements StreamEncoder {
-  #term: number;
-  #index: number;
-  #commit: number;
-  #repeats: number;
-
-  constructor() {
-    this.#term = 0;
-    this.#index = 0;
-    this.#commit = 0;
-    this.#repeats = 0;
-  }
+  #term = 0;
+  #index = 0;
+  #commit = 0;
+  #repeats = 0;
 
   encode(messages: readonly Message[], memory?: ReusedBuffer): Uint8Array {
     // The first pass chooses each message's frame type and adds up the sizes. The second pass writes the bytes.
@@ -129,22 +122,22 @@ type DecoderState = (typeof DecoderState)[keyof typeof DecoderState];
 export class MsgAppStreamDecoder implements StreamDecoder {
   readonly #local: bigint;
   readonly #remote: bigint;
-  readonly #queue: ByteQueue;
-  #term: number;
-  #index: number;
-  #state: DecoderState;
+  readonly #queue = new ByteQueue();
+  #term = 0;
+  #index = 0;
+  #state: DecoderState = DecoderState.frame;
   /** The size in bytes of the entry or message being read. */
-  #size: number;
+  #size = 0;
   /** The entries read so far from the current frame. */
-  #entries: Entry[];
+  #entries: Entry[] = [];
   /** How many entries of the current frame are still to be read. */
-  #missing: number;
+  #missing = 0;
   /** The total size of the current frame's entries so far. */
-  #frameBytes: number;
+  #frameBytes = 0;
   /** The commit index of the last "app entries" frame. */
-  #commit: number;
+  #commit = 0;
   /** How many "app entries" frames in a row had no entries and the same commit index. */
-  #repeats: number;
+  #repeats = 0;
 
   /**
    * "App entries" frames carry no sender or recipient, so the decoder fills in the stream's `remote` and `local` member
@@ -153,16 +146,6 @@ export class MsgAppStreamDecoder implements StreamDecoder {
   constructor(local: bigint, remote: bigint) {
     this.#local = local;
     this.#remote = remote;
-    this.#queue = new ByteQueue();
-    this.#term = 0;
-    this.#index = 0;
-    this.#state = DecoderState.frame;
-    this.#size = 0;
-    this.#entries = [];
-    this.#missing = 0;
-    this.#frameBytes = 0;
-    this.#commit = 0;
-    this.#repeats = 0;
   }
 
   push(chunk: Uint8Array, out: Message[]): string | undefined {
