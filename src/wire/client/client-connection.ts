@@ -22,7 +22,7 @@ import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveOptions, type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
 import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../socket/tls-error-text.ts";
-import { type CallListener, GrpcClientCall } from "./grpc-client-call.ts";
+import { type CallListener, type ClientCallCarrier, GrpcClientCall } from "./grpc-client-call.ts";
 import { ResponseHead } from "./response-head.ts";
 
 /** The events that a connection reports to its owner. */
@@ -39,7 +39,7 @@ export interface ClientConnectionEvents {
 const STREAM_ID_LAST = 0x60000000;
 const PING: Uint8Array = new Uint8Array(8);
 
-export class ClientConnection extends Http2Connection implements KeepaliveTarget {
+export class ClientConnection extends Http2Connection implements ClientCallCarrier, KeepaliveTarget {
   readonly account: undefined = undefined;
   readonly deadlines: Deadlines;
   /** Memory for copies of received messages that fit in one frame. It is a slab: many copies share one allocation. */

@@ -3,16 +3,16 @@
  * the client use grpc-go's messages.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { ProtoError } from "../../base/proto/proto-error.ts";
-import type { DeadlineEntry } from "../grpc/deadlines.ts";
+import type { DeadlineEntry, Deadlines } from "../grpc/deadlines.ts";
 import { ENVELOPE_BYTES, isReassembled, MessageReader, type MessageSink } from "../grpc/format/envelope.ts";
 import { codeOfHttpStatus, codeOfReset } from "../grpc/format/status.ts";
 import { queueMessage, writeMessage } from "../grpc/message-writer.ts";
 import { Http2ErrorCode } from "../http2/format/frame.ts";
 import type { PreparedBlock } from "../http2/format/hpack-encoder.ts";
-import { Http2Stream } from "../http2/http2-stream.ts";
+import { Http2Stream, type StreamCarrier } from "../http2/http2-stream.ts";
 import { WINDOW_BYTES_MAX } from "../socket/limits.ts";
-import type { ClientConnection } from "./client-connection.ts";
 import type { ResponseHead } from "./response-head.ts";
 
 /** The final status of a call. */
@@ -55,6 +55,16 @@ export interface CallListener {
   onEnd(status: CallStatus): void;
 }
 
+/** What a call needs of its connection. */
+export interface ClientCallCarrier extends StreamCarrier {
+  readonly deadlines: Deadlines;
+  readonly messageMemory: ByteSlab;
+  /** The reason why the connection closed. Undefined while it is open. */
+  readonly failure: string | undefined;
+  /** Removes a call that is still waiting for a stream. */
+  withdraw(call: GrpcClientCall): void;
+}
+
 export class GrpcClientCall extends Http2Stream implements MessageSink, DeadlineEntry {
   deadlineMs: number | undefined;
   deadlineSlot: number;
@@ -65,7 +75,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
    * request is sent.
    */
   messageBytesMax: number;
-  readonly #client: ClientConnection;
+  readonly #client: ClientCallCarrier;
   readonly #listener: CallListener;
   readonly #head: PreparedBlock;
   readonly #timeout: string | undefined;
@@ -77,7 +87,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   #wantsDrain: boolean;
   #windowBytes: number;
 
-  constructor(client: ClientConnection, head: PreparedBlock, timeout: string | undefined, listener: CallListener) {
+  constructor(client: ClientCallCarrier, head: PreparedBlock, timeout: string | undefined, listener: CallListener) {
     super(client, 0);
     this.deadlineMs = undefined;
     this.deadlineSlot = -1;

@@ -10,12 +10,14 @@ import type { TransportLimits } from "../socket/limits.ts";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { SocketOutput } from "../socket/socket-output.ts";
 import { FrameFlag, type Http2ErrorCode } from "./format/frame.ts";
+import type { HpackEncoder } from "./format/hpack-encoder.ts";
 
 /** The connection that carries a stream. */
 export interface StreamCarrier {
   readonly peer: { readonly initialWindowBytes: number };
   readonly limits: TransportLimits;
   readonly output: SocketOutput;
+  readonly encoder: HpackEncoder;
   /**
    * The connection's memory account (memory-account.ts), in which queued bytes are counted. Undefined on the client
    * side.
@@ -33,6 +35,11 @@ export interface StreamCarrier {
   /** Schedules a flush of the buffered output for the end of the current event-loop callback. */
   queueFlush(): void;
   writeWindowUpdate(streamId: number, bytes: number): void;
+  writeHeaderBlock(streamId: number, block: Uint8Array, endStream: boolean): void;
+  /** Writes an empty DATA frame with END_STREAM. */
+  writeDataEnd(streamId: number): void;
+  /** Records that END_STREAM was sent. */
+  streamLocallyEnded(stream: Http2Stream): void;
   /** Schedules the sending of the stream's queued data. */
   schedule(stream: Http2Stream): void;
   /** Resets the stream because the peer violated the protocol, and notifies the stream through `onAborted`. */

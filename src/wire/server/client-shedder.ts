@@ -16,8 +16,9 @@ import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Clock, queueMicrotask, type Timer } from "../../base/io/clock.ts";
 import { Http2ErrorCode } from "../http2/format/frame.ts";
+import type { Http2Settings } from "../http2/format/settings.ts";
+import type { Http2Stream, StreamCarrier } from "../http2/http2-stream.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
-import { GrpcServerCall } from "./grpc-server-call.ts";
 import { HeldDials } from "./held-dials.ts";
 import {
   isEtcdClient,
@@ -31,7 +32,7 @@ import {
   resumesHere,
 } from "./movable-calls.ts";
 import { PING_PAUSE_MS, type Refusal, RefusalProbe } from "./refusal-probe.ts";
-import type { ServerConnection } from "./server-connection.ts";
+import type { RequestHead } from "./request-head.ts";
 
 const PING: Uint8Array = Uint8Array.of(1, 4, 1, 4, 2, 1, 3, 5);
 /** How long a client whose calls came back is served before it is tested again. It doubles with each test. */
@@ -48,9 +49,36 @@ export function movedError(): EtcdError {
   return textError(GrpcCode.Unavailable, "etcdserver: this member cannot keep up; resume the stream at another member");
 }
 
+/** What the shedder needs of a connection. */
+export interface SheddableConnection extends StreamCarrier {
+  readonly info: ConnectionInfo;
+  readonly socket: Socket;
+  readonly peer: Http2Settings;
+  readonly streams: { readonly size: number };
+  readonly ended: boolean;
+  grpcCalls(): SheddableCall[];
+  sendPing(opaque: Uint8Array): void;
+  /** Sends GOAWAY, and closes the connection when its calls have finished. */
+  drain(): void;
+}
+
+/** What the shedder needs of a gRPC call. */
+export interface SheddableCall extends Http2Stream {
+  readonly server: SheddableConnection;
+  readonly head: RequestHead;
+  readonly method: string;
+  readonly finished: boolean;
+  readonly hasResponded: boolean;
+  /** Invokes the handler of a unary call that was held back. */
+  begin(request: Uint8Array): void;
+  fail(error: EtcdError): void;
+  /** Fails the call, and notifies its handler. */
+  interrupt(code: GrpcCode, message: string): void;
+}
+
 interface Client {
   readonly kind: MovableClient;
-  readonly connection: ServerConnection;
+  readonly connection: SheddableConnection;
   probe: RefusalProbe;
   /** "due" during the pause before a PING, and "sent" until its acknowledgement. */
   ping: "none" | "due" | "sent";
@@ -63,7 +91,7 @@ interface Client {
   blindWatchId: number;
   hasLeft: boolean;
   /** Calls that came back while the member hurries. They have not begun, and wait for the verdict. */
-  readonly parked: { readonly call: GrpcServerCall; readonly request: Uint8Array }[];
+  readonly parked: { readonly call: SheddableCall; readonly request: Uint8Array }[];
 }
 
 interface ShedderParts {
@@ -81,13 +109,13 @@ export class ClientShedder {
   /** The calls that were refused before they began. */
   refusedCalls: number;
   /** The connections of the transport that serves gRPC. */
-  connections: Iterable<ServerConnection>;
+  connections: Iterable<SheddableConnection>;
   readonly #clock: Clock;
   readonly #moveWatches: ShedderParts["moveWatches"];
   readonly #dials: HeldDials;
-  readonly #clients: Map<ServerConnection, Client>;
+  readonly #clients: Map<SheddableConnection, Client>;
   /** Each connection's `stays`, which outlasts a period of shedding. */
-  readonly #stays: WeakMap<ServerConnection, number>;
+  readonly #stays: WeakMap<SheddableConnection, number>;
   /** By method and checksum, for all connections: a client may have two endpoints that lead to this member. */
   readonly #refused: Map<string, { readonly refusal: Refusal; readonly client: Client; untilMs: number }>;
   /** The connections whose watches are moved at the end of this turn. */
@@ -159,7 +187,7 @@ export class ClientShedder {
   }
 
   /** Called with a complete unary request, before its handler. Returns true if the call must not begin now. */
-  refuses(call: GrpcServerCall, request: Uint8Array): boolean {
+  refuses(call: SheddableCall, request: Uint8Array): boolean {
     const client = this.#clientOf(call);
     if (client === undefined) return false;
     // A checksum that collides makes a call look like a retry, which errs on the side of serving it.
@@ -193,7 +221,7 @@ export class ClientShedder {
     return true;
   }
 
-  #clientOf({ server: connection, head }: GrpcServerCall): Client | undefined {
+  #clientOf({ server: connection, head }: SheddableCall): Client | undefined {
     let client = this.#clients.get(connection);
     if (client !== undefined) return client;
     const kind = movableClient(connection.peer, head);
@@ -224,7 +252,7 @@ export class ClientShedder {
   }
 
   /** A call was rejected before its request was seen. It may have been a retry, which must not count as gone. */
-  onUnseenCall(connection: ServerConnection): void {
+  onUnseenCall(connection: SheddableConnection): void {
     const client = this.#clients.get(connection);
     if (client?.probe.needsPing === true) this.#keep(client);
   }
@@ -239,11 +267,11 @@ export class ClientShedder {
   }
 
   /** The client has reset a stream that was already closed here. */
-  onLateReset(connection: ServerConnection, streamId: number): void {
+  onLateReset(connection: SheddableConnection, streamId: number): void {
     this.#clients.get(connection)?.probe.onCancelled(streamId);
   }
 
-  onPingAck(connection: ServerConnection, opaque: Uint8Array): void {
+  onPingAck(connection: SheddableConnection, opaque: Uint8Array): void {
     const client = this.#clients.get(connection);
     if (client?.ping !== "sent" || !equalBytes(opaque, PING)) return;
     client.probe.onPingAck(!mayHideRetry(connection));
@@ -275,7 +303,7 @@ export class ClientShedder {
   /** Ends the calls that a client with other endpoints repeats there. Writes that have begun stay. */
   #moveCalls(client: Client): void {
     const { connection, kind } = client;
-    for (const call of callsOf(connection)) {
+    for (const call of connection.grpcCalls()) {
       if (isWatch(call.head)) this.#moveWatchesOf(client);
       else if (isKeepAlive(call.head) && recovers(kind, call.head))
         call.interrupt(GrpcCode.Unavailable, movedError().message);
@@ -287,7 +315,7 @@ export class ClientShedder {
   /** Moves the streams of a client that may reopen them here. */
   #moveBlindly(client: Client): void {
     if (client.probe.hasAnyReturned) return;
-    const calls = callsOf(client.connection);
+    const calls = client.connection.grpcCalls();
     const watchId = calls.reduce((newest, { id, head }) => (isWatch(head) ? Math.max(newest, id) : newest), 0);
     // Streams that could not move unnoticed have not come back, so another attempt does not count.
     if (watchId > 0 && watchId <= client.blindWatchId) this.#moveWatchesOf(client);
@@ -323,7 +351,7 @@ export class ClientShedder {
     }
     for (const connection of this.#clients.keys()) if (connection.ended) this.#clients.delete(connection);
     for (const connection of this.connections) {
-      const [call] = callsOf(connection);
+      const [call] = connection.grpcCalls();
       const client = call === undefined ? undefined : this.#clientOf(call);
       if (client?.hasLeft === true) this.#moveCalls(client);
       else if (client !== undefined && (client.kind === "own" ? nowMs >= client.servedUntilMs : client.stays === 0))
@@ -341,12 +369,8 @@ function serveParked({ parked }: Client): void {
   for (const { call, request } of parked.splice(0)) if (!call.finished) call.begin(request);
 }
 
-function callsOf(connection: ServerConnection): GrpcServerCall[] {
-  return connection.streams.all().filter((stream): stream is GrpcServerCall => stream instanceof GrpcServerCall);
-}
-
 /** True if a retry may wait in the client for a free stream, or may have arrived only in part. */
-function mayHideRetry(connection: ServerConnection): boolean {
+function mayHideRetry(connection: SheddableConnection): boolean {
   if (2 * connection.streams.size >= connection.limits.concurrentStreamsMax) return true;
-  return callsOf(connection).some((call) => call.head.route?.kind === "unary" && !call.remoteEnded);
+  return connection.grpcCalls().some((call) => call.head.route?.kind === "unary" && !call.remoteEnded);
 }

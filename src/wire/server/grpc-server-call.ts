@@ -12,9 +12,8 @@ import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";
 import { type ServerCall, SMALL_REQUEST_BYTES_MAX, type UnaryMethod } from "../grpc/server-call.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { callRefusal } from "./call-refusal.ts";
-import { GrpcServerReply } from "./grpc-server-reply.ts";
+import { GrpcServerReply, type ServerCallCarrier } from "./grpc-server-reply.ts";
 import type { RequestHead } from "./request-head.ts";
-import type { ServerConnection } from "./server-connection.ts";
 
 const CARDINALITY = "cardinality violation";
 /**
@@ -51,7 +50,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   /** The part of this call's buffered bytes that no handler has seen yet. */
   #arriving: number;
 
-  constructor(server: ServerConnection, id: number, head: RequestHead) {
+  constructor(server: ServerCallCarrier, id: number, head: RequestHead) {
     super(server, id, head);
     this.onMessage = undefined;
     this.onHalfClose = undefined;

@@ -4,19 +4,25 @@
  */
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { Clock } from "../../base/io/clock.ts";
 import { GRPC_CONTENT_TYPE } from "../grpc/format/content-type.ts";
 import { ENVELOPE_BYTES } from "../grpc/format/envelope.ts";
 import { encodeStatusMessage, headerText } from "../grpc/format/status.ts";
 import { LentMemory } from "../grpc/lent-memory.ts";
 import { queueMessage, writeMessage, writeRun } from "../grpc/message-writer.ts";
 import { replyWeight } from "../grpc/unsent-replies.ts";
+import type { FanOutPace } from "../http2/fan-out-pace.ts";
 import { Http2ErrorCode } from "../http2/format/frame.ts";
+import type { PreparedBlock } from "../http2/format/hpack-encoder.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
 import type { Charge } from "../socket/charge.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { Span } from "../tracing/span.ts";
 import { endCallSpan } from "../tracing/tracer.ts";
+import type { SheddableConnection } from "./client-shedder.ts";
+import type { ServerConnectionContext } from "./connection-context.ts";
+import type { HeldMemory } from "./held-memory.ts";
 import type { RequestHead } from "./request-head.ts";
-import type { ServerConnection } from "./server-connection.ts";
 
 /**
  * Back-pressure starts at this many queued message batches (see `sendRun`), however small they are. Watch events sent
@@ -32,8 +38,25 @@ function resetCode(path: string): Http2ErrorCode {
   return path === "/etcdserverpb.KV/Range" ? Http2ErrorCode.RefusedStream : Http2ErrorCode.InternalError;
 }
 
+/** What a call needs of its connection, which it also passes to the shedder. */
+export interface ServerCallCarrier extends SheddableConnection {
+  readonly clock: Clock;
+  readonly context: ServerConnectionContext;
+  readonly account: MemoryAccount;
+  readonly held: HeldMemory;
+  readonly pace: FanOutPace;
+  readonly replyHeaders: PreparedBlock;
+  readonly okTrailers: PreparedBlock;
+  /** False if the header list exceeds the client's limit. */
+  fitsPeer(fields: readonly string[]): boolean;
+  /** Counts a call that the client aborted. Returns false if the connection was closed for too many of them. */
+  countAbortedCall(): boolean;
+  /** Schedules `handle` for a request of this size. Unless it runs immediately, returns a function that cancels it. */
+  takeTurn(bytes: number, handle: () => void): (() => void) | undefined;
+}
+
 export abstract class GrpcServerReply extends Http2Stream {
-  readonly server: ServerConnection;
+  readonly server: ServerCallCarrier;
   readonly head: RequestHead;
   onCancel: (() => void) | undefined;
   onFinish: (() => void) | undefined;
@@ -54,7 +77,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   #isHeld: boolean;
   readonly #startedMs: number;
 
-  constructor(server: ServerConnection, id: number, head: RequestHead) {
+  constructor(server: ServerCallCarrier, id: number, head: RequestHead) {
     super(server, id);
     this.server = server;
     this.head = head;

@@ -5,6 +5,7 @@
 
 import { utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import type { Logger } from "../../base/io/logger.ts";
 import { headerText } from "../grpc/format/status.ts";
 import {
   ClientGoneError,
@@ -15,11 +16,11 @@ import {
 } from "../http/http-exchange.ts";
 import { RequestBody } from "../http/request-body.ts";
 import { Http2ErrorCode } from "../http2/format/frame.ts";
-import { Http2Stream } from "../http2/http2-stream.ts";
+import { Http2Stream, type StreamCarrier } from "../http2/http2-stream.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
+import type { HeldMemory } from "./held-memory.ts";
 import type { RequestHead } from "./request-head.ts";
-import type { ServerConnection } from "./server-connection.ts";
 
 /** Connection-specific header fields, which HTTP/2 forbids (RFC 9113 section 8.2.2). */
 const CONNECTION_FIELDS: ReadonlySet<string> = new Set([
@@ -30,6 +31,14 @@ const CONNECTION_FIELDS: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
+/** What an exchange needs of its connection. */
+export interface ExchangeCarrier extends StreamCarrier {
+  readonly context: { readonly logger: Logger };
+  readonly held: HeldMemory;
+  /** Schedules `handle` for a request of this size. Unless it runs immediately, returns a function that cancels it. */
+  takeTurn(bytes: number, handle: () => void): (() => void) | undefined;
+}
+
 export class Http2Exchange extends Http2Stream implements HttpExchange {
   readonly method: string;
   path: string;
@@ -39,7 +48,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   commonHeaders: Readonly<Record<string, string>>;
   cancelled: boolean;
   onCancel: (() => void) | undefined;
-  readonly #server: ServerConnection;
+  readonly #server: ExchangeCarrier;
   readonly #head: RequestHead;
   readonly #handler: HttpHandler | undefined;
   readonly #body: RequestBody;
@@ -54,7 +63,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[];
 
   constructor(
-    server: ServerConnection,
+    server: ExchangeCarrier,
     id: number,
     head: RequestHead,
     info: ConnectionInfo,

@@ -21,8 +21,9 @@ import { TLS_RECORD_BYTES, TlsWriteBuffer } from "../socket/tls-write-buffer.ts"
 import type { ServerConnectionContext } from "./connection-context.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
 import { GrpcServerCall } from "./grpc-server-call.ts";
+import type { ServerCallCarrier } from "./grpc-server-reply.ts";
 import { HeldMemory } from "./held-memory.ts";
-import { Http2Exchange } from "./http2-exchange.ts";
+import { type ExchangeCarrier, Http2Exchange } from "./http2-exchange.ts";
 import { PingReplies } from "./ping-replies.ts";
 import { limitsStreams } from "./preface.ts";
 import { repetitionCost, trailersCost } from "./repetition-cost.ts";
@@ -31,7 +32,10 @@ import { areValidTrailers, type RequestHead } from "./request-head.ts";
 const KEEPALIVE_PING: Uint8Array = new Uint8Array(8);
 const PACE_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);
 
-export class ServerConnection extends Http2Connection implements DrainedConnection, KeepaliveTarget {
+export class ServerConnection
+  extends Http2Connection
+  implements ServerCallCarrier, ExchangeCarrier, DrainedConnection, KeepaliveTarget
+{
   readonly info: ConnectionInfo;
   readonly context: ServerConnectionContext;
   readonly account: MemoryAccount;
@@ -205,6 +209,10 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   get lastPeerStreamId(): number {
     return this.#lastStreamId;
+  }
+
+  grpcCalls(): GrpcServerCall[] {
+    return this.streams.all().filter((stream) => stream instanceof GrpcServerCall);
   }
 
   protected onPeerReset(stream: Http2Stream): boolean {
