@@ -35,11 +35,13 @@ export class PlayedConnection {
   get connection(): Connection {
     return this as unknown as Connection;
   }
-  async open(_path: string, listener: CallListener, _deadline: unknown, metadata: unknown): Promise<FakeCall> {
-    this.call = new FakeCall();
-    this.listener = listener;
-    this.metadata = metadata;
-    return this.call;
+  async connect(_path: string, _deadline: unknown, metadata: unknown): Promise<(listener: CallListener) => FakeCall> {
+    return (listener) => {
+      this.call = new FakeCall();
+      this.listener = listener;
+      this.metadata = metadata;
+      return this.call;
+    };
   }
   async renewToken({ kind }: { readonly kind: unknown }): Promise<boolean> {
     this.renewedAfter.push(kind);

@@ -28,20 +28,21 @@ function world(): {
     onMessage: (message) => heard.push(`message ${message[0]}`),
     onRefused: ({ message }) => heard.push(`refused ${message}`),
   };
-  const open = (_path: string, listener: CallListener): Promise<GrpcClientCall> => {
-    const call = { listener, sent: [] as Uint8Array[], cancelled: false, finished: false };
-    calls.push(call);
-    return Promise.resolve({
-      finished: false,
-      send: (message: Uint8Array) => call.sent.push(message),
-      cancel: () => {
-        call.cancelled = true;
-      },
-    } as unknown as GrpcClientCall);
-  };
+  const connect =
+    async () =>
+    (listener: CallListener): GrpcClientCall => {
+      const call = { listener, sent: [] as Uint8Array[], cancelled: false };
+      calls.push(call);
+      return {
+        send: (message: Uint8Array) => call.sent.push(message),
+        cancel: () => {
+          call.cancelled = true;
+        },
+      } as unknown as GrpcClientCall;
+    };
   const scope = new CallScope({ token: "", requireLeader: false });
-  const upstream = { clock, endpoints: ["a"], open, hasOtherFor: () => false };
-  const stream = new SharedStream(upstream, { path: "/x", scope, retryMinMs: 100, retryMaxMs: 400 }, owner);
+  const upstream = { clock, endpoints: ["a"], connect, hasOtherFor: () => false };
+  const stream = new SharedStream(upstream, { path: "/x", scope, backoff: { minMs: 100, maxMs: 400 } }, owner);
   return { clock, stream, calls, heard, owner: state, settle: () => new Promise((resolve) => setImmediate(resolve)) };
 }
 
@@ -54,16 +55,18 @@ test("a broken stream is reopened with a doubling delay, until a message arrives
     const { length } = calls;
     calls.at(-1)!.listener.onEnd(UNAVAILABLE);
     clock.advance(pauseMs - 1);
+    await settle();
     assert.equal(calls.length, length, `before ${pauseMs} ms`);
     clock.advance(1);
-    assert.equal(calls.length, length + 1, `after ${pauseMs} ms`);
     await settle();
+    assert.equal(calls.length, length + 1, `after ${pauseMs} ms`);
   }
   calls.at(-1)!.listener.onMessage(new Uint8Array([7]));
   calls.at(-1)!.listener.onEnd(UNAVAILABLE);
   clock.advance(100);
+  await settle();
   assert.equal(calls.length, 6);
-  assert.equal(heard.join(), "open,open,open,open,open,message 7");
+  assert.equal(heard.join(), "open,open,open,open,open,message 7,open");
 });
 
 test("a stream that breaks while it is not needed is reopened at the next send", async () => {
@@ -73,8 +76,11 @@ test("a stream that breaks while it is not needed is reopened at the next send",
   owner.isNeeded = false;
   calls[0]!.listener.onEnd(UNAVAILABLE);
   clock.advance(1000);
+  await settle();
   assert.equal(calls.length, 1);
+  owner.isNeeded = true;
   stream.send(new Uint8Array(1));
+  await settle();
   assert.equal(calls.length, 2);
 });
 
@@ -85,15 +91,16 @@ test("a rejection by the cluster closes a stream permanently", async () => {
   calls[0]!.listener.onEnd(DENIED);
   stream.send(new Uint8Array(1));
   clock.advance(1000);
+  await settle();
   assert.deepEqual([calls.length, heard.join()], [1, "open,refused denied"]);
 });
 
-test("a stream closed while it was being opened is cancelled, and its owner gets no callback", async () => {
+test("a stream closed while it was connecting opens no call, and its owner gets no callback", async () => {
   const { stream, calls, heard, settle } = world();
   stream.send(new Uint8Array(1));
   stream.close();
   await settle();
-  assert.deepEqual([calls[0]!.cancelled, heard.length], [true, 0]);
+  assert.deepEqual([calls.length, heard.length], [0, 0]);
 });
 
 test("messages from a replaced stream are ignored", async () => {
@@ -105,6 +112,7 @@ test("messages from a replaced stream are ignored", async () => {
   calls[0]!.listener.onMessage(new Uint8Array([7]));
   calls[0]!.listener.onEnd(DENIED);
   clock.advance(1000);
+  await settle();
   assert.deepEqual([calls.length, heard.join()], [2, "open,open"]);
 });
 
@@ -121,10 +129,10 @@ test("a stream that was replaced is cancelled", async () => {
 });
 
 test("a stream that adds the require-leader flag still sends its clients' token", (t) => {
-  const open = t.mock.fn((..._args: unknown[]) => new Promise<GrpcClientCall>(() => undefined));
-  const upstream = { clock: new HandClock(), endpoints: ["a", "b"], open, hasOtherFor: () => false };
+  const connect = t.mock.fn((..._args: unknown[]) => new Promise<never>(() => undefined));
+  const upstream = { clock: new HandClock(), endpoints: ["a", "b"], connect, hasOtherFor: () => false };
   const scope = new CallScope({ token: "alice", requireLeader: false });
-  const options = { path: "/x", scope, retryMinMs: 100, retryMaxMs: 400, prefersLeader: true };
+  const options = { path: "/x", scope, backoff: { minMs: 100, maxMs: 400 }, prefersLeader: true };
   new SharedStream(upstream, options, { needsStream: () => true } as StreamOwner).wake();
-  assert.deepEqual(open.mock.calls[0]!.arguments[3], { token: "alice", hasleader: "true" });
+  assert.deepEqual(connect.mock.calls[0]!.arguments[2], { token: "alice", hasleader: "true" });
 });

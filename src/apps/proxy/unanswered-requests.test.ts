@@ -12,7 +12,7 @@ import {
   WatchResponse,
   WatchService,
 } from "../../base/proto/generated/rpc.ts";
-import type { CallListener, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
+import type { CallListener } from "../../wire/client/grpc-client-call.ts";
 import type { GrpcMethod } from "../../wire/grpc/server-call.ts";
 import type { KvLayer } from "./kv/kv-layer.ts";
 import { leaseProxy } from "./lease/lease-proxy.ts";
@@ -61,9 +61,9 @@ test("the proxy stops reading a client's keep-alives until the client reads the 
   let listener: CallListener | undefined;
   const upstream = {
     clock: new HandClock(),
-    open: (_path: string, listens: CallListener) => {
+    connect: async () => (listens: CallListener) => {
       listener = listens;
-      return Promise.resolve({ finished: false, send: () => true } as unknown as GrpcClientCall);
+      return { send: () => true };
     },
   } as unknown as Upstream;
   const call = openStream(leaseProxy(upstream, undefined), LeaseService.leaseKeepAlive.path);

@@ -12,6 +12,7 @@ import { ClusterService, KVService } from "../../base/proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../base/proto/message-codec.ts";
 import { ConnectionPool, type PoolOptions } from "../../client/connection/connection-pool.ts";
 import { parseEndpoint } from "../../client/connection/endpoint.ts";
+import type { CallOpener } from "../../client/connection/reopening-stream.ts";
 import { type EtcdError, errorOfText } from "../../client/errors.ts";
 import { dialStep } from "../../wire/client/connection-advice.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../wire/client/dialling.ts";
@@ -129,15 +130,15 @@ export class Upstream {
   }
 
   /** Opens a stream. Rejects with GrpcError if no endpoint is reachable or the client's call was canceled. */
-  async open(
-    path: string,
-    listener: CallListener,
-    scope: CallScope,
-    metadata: CallScope["metadata"] = scope.metadata,
-  ): Promise<GrpcClientCall> {
+  async open(path: string, listener: CallListener, scope: CallScope): Promise<GrpcClientCall> {
+    return (await this.connect(path, scope, scope.metadata))(listener);
+  }
+
+  /** Like {@link open}, but only waits for a connection, and leaves it to the caller to open the stream. */
+  async connect(path: string, scope: CallScope, metadata: CallScope["metadata"]): Promise<CallOpener> {
     const channel = await this.#channel(scope);
     scope.lastChannel = channel;
-    return channel.open(path, listener, { metadata, timeoutMs: scope.timeLeftMs(this.clock) });
+    return (listener) => channel.open(path, listener, { metadata, timeoutMs: scope.timeLeftMs(this.clock) });
   }
 
   /** Returns a connection that is up. The scope's last connection is reused only if no other is up. */

@@ -11,8 +11,8 @@
  * last. So an overdue keep-alive is also sent to another endpoint (a "probe"), and the stream moves there if that
  * endpoint responds first.
  *
- * The proxy's keep-alive-link.ts and etcdctl's lease-keeper.ts are separate because they follow other rules: the proxy
- * schedules no renewals, and etcdctl gives a lease up by its own clock.
+ * The proxy's keep-alive-link.ts and etcdctl's lease-keeper.ts renew by other rules: the proxy schedules no renewals,
+ * and etcdctl gives a lease up by its own clock.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../base/io/clock.ts";
@@ -22,6 +22,7 @@ import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client
 import { checkedNumber } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
+import { type CallOpener, ReopeningStream, type StreamPolicy } from "../connection/reopening-stream.ts";
 import { channelAfterLogin, channelFor, replies } from "../connection/reply-stream.ts";
 import { withRetries, withTimeout } from "../connection/retry.ts";
 import { SuspendAwareClock } from "../connection/suspend-aware-clock.ts";
@@ -42,7 +43,7 @@ const PROBE_TIMEOUT_MS = 2000;
  */
 const METADATA = { hasleader: "true" };
 
-export class LeaseKeeper implements CallListener, LeaseRenewals {
+export class LeaseKeeper implements StreamPolicy, LeaseRenewals {
   readonly #caller: Caller;
   readonly #time: SuspendAwareClock;
   readonly #leases: Map<bigint, Lease>;
@@ -51,7 +52,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
    * the ID may be in use again when they arrive.
    */
   readonly #staleResponses: Map<bigint, number>;
-  #call: GrpcClientCall | undefined;
+  readonly #stream: ReopeningStream;
   /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
   /** The probe in flight: an overdue keep-alive that was sent to another endpoint. */
@@ -62,7 +63,6 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   #token: string | undefined;
   /** The number of responses received, over all streams. */
   #responseCount: number;
-  #opening: boolean;
   #ticker: Timer | undefined;
 
   constructor(caller: Caller) {
@@ -70,13 +70,12 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#time = new SuspendAwareClock(caller.clock);
     this.#leases = new Map();
     this.#staleResponses = new Map();
-    this.#call = undefined;
+    this.#stream = new ReopeningStream(caller.clock, this);
     this.#channel = undefined;
     this.#probe = undefined;
     this.#probed = undefined;
     this.#token = undefined;
     this.#responseCount = 0;
-    this.#opening = false;
     this.#ticker = undefined;
     caller.register(this);
   }
@@ -180,7 +179,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     // The lease may expire before the next tick, and another client could then take its locks, so check at the expiry
     // time. Add a millisecond because timers can fire that much early.
     if (leftMs > 0 && leftMs < TICK_MS) this.#caller.setPause(leftMs + 1, () => lease.checkTime(this.nowMs()));
-    if (this.#call === undefined) this.#open();
+    if (this.#stream.call === undefined) this.#stream.wake();
     else if (lease.oldestSentMs === undefined) this.#renew(lease, now);
     else if (now - lease.oldestSentMs > lease.ttlSeconds * 1000 * OVERDUE_SHARE) this.#onOverdue(lease, now);
   }
@@ -204,7 +203,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     const listener: CallListener = {
       onMessage: () => {
         this.#probe?.cancel();
-        if (lease.oldestSentMs === oldestSentMs) this.#openOn(other);
+        if (lease.oldestSentMs === oldestSentMs) this.#stream.replace(this.#openerOn(other));
       },
       onEnd: (status) => {
         this.#probe = undefined;
@@ -226,43 +225,38 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     // The renewal stays due until a response arrives.
     lease.renewAtMs = now;
     lease.renewalsSentMs.push(now);
-    this.#call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
+    this.#stream.call?.send(LeaseKeepAliveRequest.encode({ id: lease.id }));
   }
 
-  #open(): void {
-    if (this.#opening) return;
-    this.#opening = true;
-    this.#connect().then(
-      () => {
-        this.#opening = false;
-      },
-      (error: unknown) => {
-        this.#opening = false;
-        this.#failed(asEtcdError(error));
-      },
-    );
+  needsStream(): boolean {
+    return this.#leases.size > 0 && !this.#caller.isClosed;
   }
 
-  async #connect(): Promise<void> {
+  async connect(): Promise<CallOpener> {
     const channel = await channelAfterLogin(this.#caller, this.#channel);
-    this.#openOn(channel);
-    const call = this.#call;
-    const responseCount = this.#responseCount;
-    // Keep the stream even if the password is rejected: the old token may still work, and leases end only by their TTL.
-    void reopenAfterLogin(this.#caller, channel, {
-      isSilent: () => call !== undefined && this.#call === call && this.#responseCount === responseCount,
-      reopen: () => this.#openOn(channel),
-    });
+    const open = this.#openerOn(channel);
+    return (listener) => {
+      const call = open(listener);
+      const responseCount = this.#responseCount;
+      // Keep the stream even if the password is rejected: the old token may still work, and leases end only by TTL.
+      void reopenAfterLogin(this.#caller, channel, {
+        isSilent: () => !call.finished && this.#responseCount === responseCount,
+        reopen: () => this.#stream.replace(open),
+      });
+      return call;
+    };
   }
 
-  /** Opens a stream on this channel, replacing the current stream if there is one. */
-  #openOn(channel: GrpcChannel): void {
-    if (this.#leases.size === 0 || this.#caller.isClosed) return;
-    this.#call?.cancel();
-    this.#token = this.#caller.tokens?.token;
-    this.#channel = channel;
-    this.#probed = channel;
-    this.#call = channel.open(LeaseService.leaseKeepAlive.path, this, { metadata: METADATA });
+  #openerOn(channel: GrpcChannel): CallOpener {
+    return (listener) => {
+      this.#token = this.#caller.tokens?.token;
+      this.#channel = channel;
+      this.#probed = channel;
+      return channel.open(LeaseService.leaseKeepAlive.path, listener, { metadata: METADATA });
+    };
+  }
+
+  onOpen(): void {
     this.#staleResponses.clear();
     const now = this.nowMs();
     for (const lease of this.#leases.values()) {
@@ -298,9 +292,12 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   onEnd(status: CallStatus): void {
-    this.#call = undefined;
     if (status.code === GrpcCode.PermissionDenied) this.#putRefusedLast();
     this.#failed(errorOfStatus(status));
+  }
+
+  onOpenFailure(error: unknown): void {
+    this.#failed(asEtcdError(error));
   }
 
   /**
@@ -329,9 +326,7 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
     this.#ticker?.cancel();
     this.#ticker = undefined;
     this.#channel = undefined;
-    const call = this.#call;
-    this.#call = undefined;
-    call?.cancel();
+    this.#stream.stop();
     this.#probe?.cancel();
   }
 

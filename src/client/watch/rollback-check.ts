@@ -10,26 +10,11 @@ import { concatBytes } from "../../base/bytes.ts";
 import type { Clock, Timer } from "../../base/io/clock.ts";
 import type { RangeRequest, RangeResponse } from "../../base/proto/generated/rpc.ts";
 import type { Init } from "../../base/proto/message-codec.ts";
+import type { Rollback, WatchPosition } from "./watch-position.ts";
 
 const RETRY_MS = 500;
 /** The timeout of one read. A member without a quorum does not respond, and the next read may reach another. */
 export const ROLLBACK_READ_MS = 3000;
-
-export interface Rollback {
-  /** The watch resumes after this revision, which the cluster once had. */
-  readonly seenRevision: number;
-  /** The member's revision when it recreated the watch. */
-  readonly createdRevision: number;
-}
-
-/** A watch that a member has just created. */
-export interface CreatedWatch {
-  /** The first key of the watched range. The check reads it, because the user may have no permission for others. */
-  readonly key: Uint8Array;
-  readonly nextRevision: number;
-  /** The highest revision that the cluster has reported to this watch. A start revision may lie in the future. */
-  readonly knownRevision: number;
-}
 
 export interface RollbackHost<Watch> {
   readonly clock: Clock;
@@ -42,9 +27,9 @@ export function rollbackText({ seenRevision, createdRevision }: Rollback): strin
   return `the cluster's revision went back from ${seenRevision} to ${createdRevision}, as after a restore`;
 }
 
-export class RollbackCheck<Watch> {
+export class RollbackCheck<Watch extends { readonly position: WatchPosition }> {
   readonly #host: RollbackHost<Watch>;
-  readonly #suspects: Map<Watch, Rollback & Pick<CreatedWatch, "key">> = new Map();
+  readonly #suspects: Map<Watch, Rollback> = new Map();
   #isReading = false;
   #retry: Timer | undefined = undefined;
 
@@ -52,12 +37,11 @@ export class RollbackCheck<Watch> {
     this.#host = host;
   }
 
-  /** Call it for each successful create response, with the revision in its header. */
-  onCreated(watch: Watch, { key, nextRevision, knownRevision }: CreatedWatch, createdRevision: number): void {
-    const seenRevision = Math.min(knownRevision, nextRevision - 1);
-    // A proxy that has no revision to report sends 0.
-    if (createdRevision >= seenRevision || createdRevision === 0) return;
-    this.#suspects.set(watch, { key, seenRevision, createdRevision });
+  /** Call it for each successful create response, with the revision in its header. It updates the watch's position. */
+  onCreated(watch: Watch, createdRevision: number): void {
+    const suspicion = watch.position.onCreated(createdRevision);
+    if (suspicion === undefined) return;
+    this.#suspects.set(watch, suspicion);
     if (this.#retry === undefined) void this.#read();
   }
 
@@ -74,7 +58,8 @@ export class RollbackCheck<Watch> {
     // A read says nothing about revisions that were seen after it was sent, so later suspects wait for the next one.
     const checked = [...suspects];
     const [first, suspicion] = checked[0]!;
-    const { key } = suspicion;
+    // Read the watch's own key, because the user may have no permission for others.
+    const { key } = first.position;
     this.#isReading = true;
     // A range of one key, because a leasing proxy serves reads of single keys from its cache.
     const request = { key, rangeEnd: concatBytes([key, Uint8Array.of(0)]), countOnly: true };

@@ -1,7 +1,7 @@
 /**
  * Tracks the watches that share one Watch stream: assigns their IDs, sends their create and cancel requests, and
- * matches responses to watches. The client (watch-stream.ts) and the gRPC proxy (upstream-watches.ts) both use it. They
- * open the stream, retry, and track resume revisions themselves.
+ * matches responses to watches. The client (watch-stream.ts) and the gRPC proxy (upstream-watches.ts) both use it. The
+ * stream itself is in reopening-stream.ts, and the revision at which a watch resumes in watch-position.ts.
  *
  * ```
  *   add() -> idle -- create() -> queued -- request sent -> pending -- onCreated() -> running

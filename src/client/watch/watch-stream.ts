@@ -5,7 +5,6 @@
 
 import { ownBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { Timer } from "../../base/io/clock.ts";
 import {
   KVService,
   type WatchRequest,
@@ -15,8 +14,9 @@ import {
 } from "../../base/proto/generated/rpc.ts";
 import type { Init } from "../../base/proto/message-codec.ts";
 import type { GrpcChannel } from "../../wire/client/grpc-channel.ts";
-import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
+import type { CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
 import type { Caller } from "../connection/caller.ts";
+import { type Backoff, type CallOpener, ReopeningStream, type StreamPolicy } from "../connection/reopening-stream.ts";
 import { channelAfterLogin } from "../connection/reply-stream.ts";
 import { isStaleToken, reopenAfterLogin } from "../connection/token-keeper.ts";
 import { asEtcdError, closedError, type EtcdError, errorOfStatus } from "../errors.ts";
@@ -24,35 +24,25 @@ import { ROLLBACK_READ_MS, RollbackCheck } from "./rollback-check.ts";
 import { WatchMultiplexer } from "./watch-multiplexer.ts";
 import type { WatchCarrier, Watcher } from "./watcher.ts";
 
-const BACKOFF_MIN_MS = 20;
-const BACKOFF_MAX_MS = 2000;
+const BACKOFF: Backoff = { minMs: 20, maxMs: 2000 };
 
 export interface WatchStreamOptions {
   /** If true, a member that has lost its leader closes the stream, so that the watches move to another member. */
   readonly requireLeader: boolean;
 }
 
-export class WatchStream implements WatchCarrier, CallListener {
+export class WatchStream implements WatchCarrier, StreamPolicy {
   readonly #caller: Caller;
   readonly #metadata: Readonly<Record<string, string>> | undefined;
   readonly #watchers: WatchMultiplexer<Watcher>;
   readonly #rollbacks: RollbackCheck<Watcher>;
-  #call: GrpcClientCall | undefined;
+  readonly #stream: ReopeningStream;
   /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
   /** The auth token of the most recent stream. */
   #token: string | undefined;
   /** True if the server has rejected the stream's token. The stream then serves only its running watches. */
-  #isTokenStale: boolean;
-  #opening: boolean;
-  #timer: Timer | undefined;
-  #backoffMs: number;
-  /**
-   * The earliest time to reopen the stream, on the monotonic clock. It also applies to watches added since the stream
-   * broke.
-   */
-  #nextOpenMs: number;
-  #closed: boolean;
+  #isTokenStale = false;
 
   constructor(caller: Caller, options: WatchStreamOptions) {
     this.#caller = caller;
@@ -66,15 +56,7 @@ export class WatchStream implements WatchCarrier, CallListener {
       range: (request) => caller.unary(KVService.range, request, "read", { timeoutMs: ROLLBACK_READ_MS }),
       onRollback: (watcher, rollback) => watcher.onRollback(rollback),
     });
-    this.#call = undefined;
-    this.#channel = undefined;
-    this.#token = undefined;
-    this.#isTokenStale = false;
-    this.#opening = false;
-    this.#timer = undefined;
-    this.#backoffMs = 0;
-    this.#nextOpenMs = Number.NEGATIVE_INFINITY;
-    this.#closed = false;
+    this.#stream = new ReopeningStream(caller.clock, this);
     caller.register(this);
   }
 
@@ -87,13 +69,13 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   add(watcher: Watcher): void {
-    if (this.#closed) {
+    if (this.#stream.isClosed) {
       watcher.fail(closedError());
       return;
     }
     this.#watchers.add(watcher);
-    if (this.#call !== undefined) this.#watchers.create(watcher);
-    else this.#open();
+    if (this.#stream.call !== undefined) this.#watchers.create(watcher);
+    else this.#stream.wake();
   }
 
   remove(watcher: Watcher): void {
@@ -107,7 +89,7 @@ export class WatchStream implements WatchCarrier, CallListener {
   }
 
   #send(request: Init<WatchRequest>): void {
-    this.#call?.send(WatchRequestCodec.encode(request));
+    this.#stream.call?.send(WatchRequestCodec.encode(request));
   }
 
   #sendCreate(watcher: Watcher, watchId: number): void {
@@ -117,41 +99,26 @@ export class WatchStream implements WatchCarrier, CallListener {
     this.#send({ createRequest: { ...watcher.createRequest, fragment, watchId } });
   }
 
-  #open(): void {
-    if (this.#opening || this.#call !== undefined || this.#timer !== undefined || this.#closed) return;
-    const { clock } = this.#caller;
-    const waitMs = this.#nextOpenMs - clock.now();
-    if (waitMs > 0) {
-      this.#timer = clock.setTimer(waitMs, () => {
-        this.#timer = undefined;
-        this.#open();
-      });
-      return;
-    }
-    this.#opening = true;
-    this.#connect().catch((error: unknown) => {
-      this.#opening = false;
-      this.#lost(asEtcdError(error));
-    });
+  needsStream(): boolean {
+    return this.#watchers.all.size > 0;
   }
 
-  async #connect(): Promise<void> {
+  async connect(): Promise<CallOpener> {
     const channel = await channelAfterLogin(this.#caller, this.#channel);
-    // Clear the flag before the check below. If this attempt returns early, the next watch must open the stream itself.
-    this.#opening = false;
-    // During the wait, the client may have closed or the last watch may have been removed.
-    if (this.#closed || this.#watchers.all.size === 0) return;
-    const options = this.#metadata === undefined ? undefined : { metadata: this.#metadata };
-    this.#channel = channel;
-    this.#token = this.#caller.tokens?.token;
-    const call = channel.open(WatchService.watch.path, this, options);
-    this.#call = call;
+    return (listener) => {
+      this.#channel = channel;
+      this.#token = this.#caller.tokens?.token;
+      return channel.open(WatchService.watch.path, listener, { metadata: this.#metadata });
+    };
+  }
+
+  onOpen(call: GrpcClientCall): void {
     for (const watcher of this.#watchers.all) this.#watchers.create(watcher);
-    void reopenAfterLogin(this.#caller, channel, {
-      isSilent: () => this.#call === call && this.#watchers.running.size === 0,
+    void reopenAfterLogin(this.#caller, this.#channel!, {
+      isSilent: () => this.#stream.call === call && this.#watchers.running.size === 0,
       reopen: () => {
         this.#stop();
-        this.#open();
+        this.#stream.wake();
       },
       fail: (error) => {
         this.#stop();
@@ -183,11 +150,11 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   #onCreated(response: WatchResponse): void {
     const { canceled } = response;
-    if (!canceled) this.#backoffMs = 0;
+    if (!canceled) this.#stream.resetBackoff();
     const watcher = this.#watchers.onCreated(response);
     if (watcher === undefined) return;
     if (!canceled) {
-      this.#rollbacks.onCreated(watcher, watcher.position, response.header?.revision ?? 0);
+      this.#rollbacks.onCreated(watcher, response.header?.revision ?? 0);
       watcher.onCreated(response);
     } else if (watcher.onCanceled(response)) this.#watchers.create(watcher);
   }
@@ -208,46 +175,39 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   renewToken(error: EtcdError): boolean {
     if (this.#caller.tokens === undefined) return false;
-    const call = this.#call;
-    this.#call = undefined;
+    this.#stream.stop();
     this.#lost(error);
-    call?.cancel();
     return true;
   }
 
   onEnd(status: CallStatus): void {
-    // Ignore the end of a stream that this object canceled.
-    if (this.#call === undefined) return;
-    this.#call = undefined;
     this.#lost(errorOfStatus(status));
+  }
+
+  onOpenFailure(error: unknown): void {
+    this.#lost(asEtcdError(error));
   }
 
   #lost(error: EtcdError): void {
     this.#resetStreamState();
-    if (this.#closed || this.#watchers.all.size === 0) return;
-    const { tokens, clock, pool } = this.#caller;
+    if (!this.needsStream()) return;
+    const { tokens, pool } = this.#caller;
     if (tokens !== undefined && isStaleToken(error)) tokens.forget(this.#token);
     else if (!isTransient(error) && !pool.hasOtherFor(error)) {
       // Iterate over a copy. Watches that the error listeners start get a new stream and must not fail.
       for (const watcher of [...this.#watchers.all]) watcher.fail(error);
       return;
     }
-    if (error.kind === "NotConnected" && this.#backoffMs === BACKOFF_MAX_MS) this.#caller.warn(error);
-    this.#backoffMs = Math.min(BACKOFF_MAX_MS, Math.max(BACKOFF_MIN_MS, this.#backoffMs * 2));
-    this.#nextOpenMs = clock.now() + this.#backoffMs;
-    this.#open();
+    if (error.kind === "NotConnected" && this.#stream.delayMs === BACKOFF.maxMs) this.#caller.warn(error);
+    this.#stream.retry(BACKOFF);
     // Iterate over a copy, or a listener that restarts its watch would be notified of this disconnect forever.
     for (const watcher of [...this.#watchers.all]) if (!watcher.isEnded) watcher.onDisconnected(error);
   }
 
   #stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#stream.stop();
     this.#channel = undefined;
-    const call = this.#call;
-    this.#call = undefined;
     this.#resetStreamState();
-    call?.cancel();
   }
 
   #resetStreamState(): void {
@@ -257,7 +217,7 @@ export class WatchStream implements WatchCarrier, CallListener {
 
   /** Fails all watches when the client closes. */
   closeWith(error: EtcdError): void {
-    this.#closed = true;
+    this.#stream.close();
     for (const watcher of this.#watchers.all) watcher.fail(error);
     this.#stop();
   }

@@ -24,6 +24,7 @@ function watching(options: WatchOptions) {
     renewToken: () => false,
   };
   const watcher = new Watcher(carrier, new KeyPrefix(utf8("")), "k", options);
+  watcher.position.onCreated(20);
   watcher.onCreated(answer([]));
   const listen = async (): Promise<number[]> => {
     const told: number[] = [];

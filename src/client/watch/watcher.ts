@@ -16,7 +16,8 @@ import type { KeyPrefix, KeySelector } from "../kv/key-range.ts";
 import { copiedBytes, type Header, headerOf, KeyValue, NO_HEADER } from "../kv/key-value.ts";
 import { emitSafely, forgetAborted, whenAborted } from "../listeners.ts";
 import { EventQueue } from "./event-queue.ts";
-import { type CreatedWatch, type Rollback, rollbackText } from "./rollback-check.ts";
+import { rollbackText } from "./rollback-check.ts";
+import { type Rollback, WatchPosition } from "./watch-position.ts";
 import type { WatchEvent, WatcherEventMap, WatchOptions } from "./watch-types.ts";
 
 const QUEUE_MAX = 10_000;
@@ -44,16 +45,13 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   readonly #options: WatchOptions;
   readonly #queue: EventQueue;
   readonly #onAbort: (() => void) | undefined;
-  #nextRevision: number;
-  #revision: number;
+  readonly #position: WatchPosition;
   /** The header of the last response that had events. */
   #header: Header;
   /** True once events are emitted to listeners. Until there is a listener or a reader, events are queued. */
   #emits: boolean;
   /** The store's revision when the server created the watch. */
   #createdRevision: number;
-  /** The highest revision in any create response. */
-  #knownRevision: number;
   #fragments: Event[] | undefined;
   #established: PromiseWithResolvers<number>;
   /** True once {@link established} has been accessed. */
@@ -75,12 +73,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       pause: () => carrier.remove(this),
       resume: () => carrier.add(this),
     });
-    this.#nextRevision = options.startRevision ?? 0;
-    this.#revision = 0;
+    this.#position = new WatchPosition(this.#request.key!, options.startRevision ?? 0);
     this.#header = NO_HEADER;
     this.#emits = false;
     this.#createdRevision = 0;
-    this.#knownRevision = 0;
     this.#fragments = undefined;
     this.#established = Promise.withResolvers();
     this.#isAwaited = false;
@@ -98,12 +94,12 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
 
   /** All events up to this revision have been delivered or queued. It is 0 before the watch starts. */
   get revision(): number {
-    return this.#revision;
+    return this.#position.revision;
   }
 
   /** The revision from which the watch would resume. It is 0 until the server has chosen the start revision. */
   get nextRevision(): number {
-    return this.#nextRevision;
+    return this.#position.nextRevision;
   }
 
   get isEnded(): boolean {
@@ -181,13 +177,12 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
 
   /** @internal */
   get createRequest(): Init<WatchCreateRequest> {
-    return { ...this.#request, startRevision: this.#nextRevision };
+    return { ...this.#request, startRevision: this.#position.nextRevision };
   }
 
   /** @internal */
-  get position(): CreatedWatch {
-    const knownRevision = Math.max(this.#revision, this.#knownRevision);
-    return { key: this.#request.key!, nextRevision: this.#nextRevision, knownRevision };
+  get position(): WatchPosition {
+    return this.#position;
   }
 
   /** @internal Called when the cluster's revision is known to be below this watch's position. */
@@ -198,25 +193,18 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       return;
     }
     this.#carrier.remove(this);
-    this.#revision = this.#knownRevision = rollback.createdRevision;
-    this.#nextRevision = nextRevision;
+    this.#position.rewind(rollback);
     this.#emit("compacted", nextRevision);
     if (!this.isEnded) this.#carrier.add(this);
   }
 
-  /** @internal Called when the server has created the watch. */
+  /** @internal Called when the server has created the watch, and its position has been updated. */
   onCreated(response: WatchResponse): void {
     const { revision } = headerOf(response);
     this.#fragments = undefined;
     this.#createdRevision = revision;
-    this.#knownRevision = Math.max(this.#knownRevision, revision);
-    if (this.#nextRevision === 0) {
-      // The watch starts after the revision in the create response.
-      this.#nextRevision = revision + 1;
-      this.#revision = revision;
-    }
     this.#established.resolve(revision);
-    this.#emit("connected", this.#nextRevision);
+    this.#emit("connected", this.#position.nextRevision);
   }
 
   /** @internal Called when the stream broke and will be reopened. */
@@ -243,11 +231,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       this.onProgress(revision);
       return;
     }
-    const fresh = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= this.#nextRevision);
+    const fresh = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= this.#position.nextRevision);
     if (fresh.length === 0) return;
     const converted = fresh.map((event) => this.#eventOf(event));
-    this.#revision = fresh.at(-1)!.kv!.modRevision;
-    this.#nextRevision = this.#revision + 1;
+    this.#position.advancePast(fresh.at(-1)!.kv!.modRevision);
     this.#header = headerOf(response);
     if (this.#emits) this.#emitBatch(converted);
     if (!this.#emits || this.#queue.isRead) this.#queue.push(converted);
@@ -259,24 +246,21 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
    * this watch has yet to receive.
    */
   onProgressOfAll(revision: number): void {
-    const isCatchingUp = this.#nextRevision <= this.#createdRevision;
+    const isCatchingUp = this.#position.nextRevision <= this.#createdRevision;
     if (isCatchingUp && revision <= this.#createdRevision) return;
     this.onProgress(revision);
   }
 
   /** @internal Records that there are no more events up to this revision. */
   onProgress(revision: number): void {
-    if (this.isEnded || revision + 1 < this.#nextRevision) return;
-    this.#revision = revision;
-    this.#nextRevision = revision + 1;
-    this.#emit("progress", revision);
+    if (!this.isEnded && this.#position.advancePast(revision)) this.#emit("progress", revision);
   }
 
   /** @internal Called when the server cancels the watch. Returns true if the stream should create it again. */
   onCanceled(response: WatchResponse): boolean {
     if (response.compactRevision !== 0) {
       if (this.#options.onCompaction === "skip") {
-        this.#nextRevision = response.compactRevision;
+        this.#position.restartAt(response.compactRevision);
         this.#emit("compacted", response.compactRevision);
         return !this.isEnded;
       }

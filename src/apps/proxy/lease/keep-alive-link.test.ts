@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { LeaseKeepAliveResponse } from "../../../base/proto/generated/rpc.ts";
-import type { CallListener, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import type { CallListener } from "../../../wire/client/grpc-client-call.ts";
 import { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 import { KeepAliveLink, type Renewer } from "./keep-alive-link.ts";
@@ -21,14 +21,14 @@ function world(endpoints = ["one"]): {
   const clock = new HandClock();
   let asked = 0;
   let listener: CallListener | undefined;
-  const open = (_path: string, listens: CallListener): Promise<GrpcClientCall> => {
+  const connect = async () => (listens: CallListener) => {
     listener = listens;
     const send = (): number => asked++;
-    return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
+    return { send, cancel: () => undefined };
   };
   const scope = new CallScope({ token: "", requireLeader: false });
   const link = new KeepAliveLink(
-    { clock, endpoints, open, hasOtherFor: () => false } as unknown as Upstream,
+    { clock, endpoints, connect, hasOtherFor: () => false } as unknown as Upstream,
     scope,
     () => undefined,
   );

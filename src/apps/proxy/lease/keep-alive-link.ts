@@ -51,7 +51,7 @@ interface Waiting {
   readonly next: Renewer[];
 }
 
-const RETRY_MS = 500;
+const BACKOFF = { minMs: 500, maxMs: 500 };
 /**
  * A response is late after this long. The value is below half of the shortest TTL, and above the half second after
  * which clientv3 resends.
@@ -100,8 +100,7 @@ export class KeepAliveLink implements StreamOwner {
 
   #newStream(): SharedStream {
     const { path } = LeaseService.leaseKeepAlive;
-    const options = { path, scope: this.#scope, retryMinMs: RETRY_MS, retryMaxMs: RETRY_MS };
-    return new SharedStream(this.#upstream, options, this);
+    return new SharedStream(this.#upstream, { path, scope: this.#scope, backoff: BACKOFF }, this);
   }
 
   join(renewer: Renewer): void {

@@ -11,11 +11,11 @@ import { leaseProxy } from "./lease-proxy.ts";
 /** The open streams to the cluster, and clients that each send one keep-alive. */
 function world() {
   const streams = new Set<CallListener>();
-  const open = async (_path: string, listener: CallListener) => {
+  const connect = async () => (listener: CallListener) => {
     streams.add(listener);
-    return { finished: false, send: () => true, cancel: () => streams.delete(listener) };
+    return { send: () => true, cancel: () => streams.delete(listener) };
   };
-  const upstream = { clock: new HandClock(), open } as unknown as Upstream;
+  const upstream = { clock: new HandClock(), connect } as unknown as Upstream;
   const method = leaseProxy(upstream, undefined).get(LeaseService.leaseKeepAlive.path);
   assert.ok(method?.kind === "stream");
   const client = async (metadata: Readonly<Record<string, string>> = {}): Promise<FakeCall> => {

@@ -5,7 +5,7 @@ import { utf8, utf8Text } from "../../../base/bytes.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { EventType } from "../../../base/proto/generated/kv.ts";
 import { WatchRequest, WatchResponse } from "../../../base/proto/generated/rpc.ts";
-import type { CallListener, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import type { CallListener } from "../../../wire/client/grpc-client-call.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 import { type UpstreamWatch, UpstreamWatches } from "./upstream-watches.ts";
@@ -38,13 +38,13 @@ class Server {
       } else this.requests.push(`cancel ${this.#keys.get(cancelRequest!.watchId)}`);
       return true;
     };
-    const open = (_path: string, listener: CallListener): Promise<GrpcClientCall> => {
+    const connect = async () => (listener: CallListener) => {
       this.#listener = listener;
-      return Promise.resolve({ finished: false, send, cancel: () => undefined } as unknown as GrpcClientCall);
+      return { send, cancel: () => undefined };
     };
     // The member lags, and the cluster is ahead of every watch.
     const call = () => Promise.resolve({ header: { revision: 100 } });
-    const upstream = { clock: this.#clock, endpoints: ["a"], open, call, hasOtherFor: () => false };
+    const upstream = { clock: this.#clock, endpoints: ["a"], connect, call, hasOtherFor: () => false };
     this.watches = new UpstreamWatches(upstream as unknown as Upstream);
   }
 
@@ -203,8 +203,8 @@ test("a watch resumes after the last revision it received, and its listener sees
 
 test("watches of different tokens share no stream", () => {
   const tokens: string[] = [];
-  const open = (_path: string, _listener: CallListener, { token }: CallScope) => new Promise(() => tokens.push(token));
-  const watches = new UpstreamWatches({ endpoints: ["a"], open } as unknown as Upstream);
+  const connect = (_path: string, { token }: CallScope) => new Promise(() => tokens.push(token));
+  const watches = new UpstreamWatches({ clock: new HandClock(), endpoints: ["a"], connect } as unknown as Upstream);
   for (const token of ["alice", "bob", "alice"])
     watches.watch(
       { key: utf8("a"), rangeEnd: new Uint8Array(0), startRevision: 0, token, requireLeader: false },

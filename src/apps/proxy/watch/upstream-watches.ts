@@ -3,13 +3,14 @@
  * reopened and each watch resumes at its next revision (etcd client/v3/watch.go). Every watch requests progress
  * notifications and previous values, and listeners drop what they do not need.
  *
- * Watch IDs are tracked by the client's {@link WatchMultiplexer}. Reconnecting is not shared with the client, which
- * logs in again when a token expires: the proxy only forwards its callers' tokens, and must pass a rejection on.
+ * Watch IDs are tracked by the client's {@link WatchMultiplexer}. The client logs in again when a token expires, but
+ * the proxy only forwards its callers' tokens, and must pass a rejection on.
  */
 import type { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { KVService, WatchRequest, WatchResponse, WatchService } from "../../../base/proto/generated/rpc.ts";
-import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
+import { ROLLBACK_READ_MS, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
 import { WatchMultiplexer } from "../../../client/watch/watch-multiplexer.ts";
+import { type Rollback, WatchPosition } from "../../../client/watch/watch-position.ts";
 import { CallScope } from "../call-scope.ts";
 import { SharedLinks } from "../shared-links.ts";
 import { SharedStream, type StreamOwner } from "../shared-stream.ts";
@@ -57,15 +58,11 @@ export class UpstreamWatches {
 interface LinkedWatch {
   readonly options: UpstreamWatchOptions;
   readonly listener: UpstreamListener;
-  /** The revision to resume from if the stream breaks. 0 means after the current revision. */
-  nextRevision: number;
-  /** The highest revision in the header of any response. */
-  knownRevision: number;
+  readonly position: WatchPosition;
   wasCreated: boolean;
 }
 
-const RETRY_MIN_MS = 25;
-const RETRY_MAX_MS = 1000;
+const BACKOFF = { minMs: 25, maxMs: 1000 };
 
 class WatchLink implements StreamOwner {
   readonly #stream: SharedStream;
@@ -79,7 +76,7 @@ class WatchLink implements StreamOwner {
       upstream,
       // DIVERGES from etcd: prefer a member with a leader. A partitioned member would stall all watches on this stream,
       // and all that join them later (ADR 0040).
-      { path, scope, retryMinMs: RETRY_MIN_MS, retryMaxMs: RETRY_MAX_MS, prefersLeader: true },
+      { path, scope, backoff: BACKOFF, prefersLeader: true },
       this,
     );
     this.#onUnused = onUnused;
@@ -98,13 +95,18 @@ class WatchLink implements StreamOwner {
   }
 
   add(options: UpstreamWatchOptions, listener: UpstreamListener): UpstreamWatch {
-    const watch = { options, listener, nextRevision: options.startRevision, knownRevision: 0, wasCreated: false };
+    const watch = {
+      options,
+      listener,
+      position: new WatchPosition(options.key, options.startRevision),
+      wasCreated: false,
+    };
     this.#watches.add(watch);
     this.#watches.create(watch);
     return { cancel: () => this.#cancel(watch) };
   }
 
-  #sendCreate({ options: { key, rangeEnd }, nextRevision }: LinkedWatch, watchId: number): void {
+  #sendCreate({ options: { key, rangeEnd }, position: { nextRevision } }: LinkedWatch, watchId: number): void {
     const createRequest = { key, rangeEnd, startRevision: nextRevision, progressNotify: true, prevKv: true, watchId };
     this.#stream.send(WatchRequest.encode({ createRequest }));
   }
@@ -149,7 +151,6 @@ class WatchLink implements StreamOwner {
     if (response.created && !this.#watches.hasPending) return;
     const watch = response.created ? this.#watches.onCreated(response) : this.#watches.running.get(response.watchId);
     if (watch === undefined) return;
-    const revision = response.header?.revision ?? 0;
     if (response.canceled) {
       this.#watches.onCanceled(watch, response);
       this.#remove(watch);
@@ -160,19 +161,14 @@ class WatchLink implements StreamOwner {
       this.#closeWhenUnused();
       return;
     }
-    if (response.created) this.#rollbacks.onCreated(watch, { ...watch, key: watch.options.key }, revision);
-    watch.knownRevision = Math.max(watch.knownRevision, revision);
     if (response.created) {
-      if (watch.nextRevision === 0) watch.nextRevision = revision + 1;
+      this.#rollbacks.onCreated(watch, response.header?.revision ?? 0);
       if (watch.wasCreated) {
         watch.listener.onResumed?.();
         return;
       }
       watch.wasCreated = true;
-    } else if (response.events.length > 0) {
-      const last = response.events.at(-1)!.kv?.modRevision ?? 0;
-      watch.nextRevision = Math.max(watch.nextRevision, last + 1);
-    } else watch.nextRevision = Math.max(watch.nextRevision, revision + 1);
+    } else watch.position.onResponse(response);
     watch.listener.onResponse(response);
   }
 

@@ -13,6 +13,7 @@ import { type Clock, sleep } from "../../../base/io/clock.ts";
 import { AuthAuthenticateMethod } from "../../../base/proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../../base/proto/message-codec.ts";
 import { hasRawBytes } from "../../../base/text/raw-text.ts";
+import type { CallOpener } from "../../../client/connection/reopening-stream.ts";
 import type { GrpcChannel } from "../../../wire/client/grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
 import { GrpcError } from "../../../wire/client/grpc-error.ts";
@@ -174,12 +175,21 @@ export class Connection {
      */
     timeoutMs?: number,
   ): Promise<GrpcClientCall> {
+    return (await this.connect(path, deadline, metadata, timeoutMs))(listener);
+  }
+
+  /** Like {@link open}, but only waits for a connection and a login, and leaves it to the caller to open the stream. */
+  async connect(
+    path: string,
+    deadline: Deadline,
+    metadata?: Readonly<Record<string, string>>,
+    timeoutMs?: number,
+  ): Promise<CallOpener> {
     const channel = await this.#channelForToken(deadline, "stream");
     const end = timeoutMs === undefined ? deadline : Math.min(deadline ?? Infinity, this.clock.now() + timeoutMs);
-    const open = (callListener: CallListener): GrpcClientCall =>
-      channel.open(path, callListener, this.#callOptions(path, end, metadata));
-    if (deadline !== undefined || !this.#login.isTokenInDoubt) return open(listener);
-    return openUntilLogin(open, listener, () => this.#login.replaceToken());
+    const open: CallOpener = (listener) => channel.open(path, listener, this.#callOptions(path, end, metadata));
+    if (deadline !== undefined || !this.#login.isTokenInDoubt) return open;
+    return (listener) => openUntilLogin(open, listener, () => this.#login.replaceToken());
   }
 
   /** Closes the current connections. The next call redials. */

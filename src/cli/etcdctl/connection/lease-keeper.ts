@@ -5,16 +5,17 @@
  * This is separate from the client's lease-keeper.ts because, like Go's client, it gives the lease up when a whole TTL
  * passes without a response, whereas the client keeps renewing until the server reports that the lease is gone.
  */
+
 import type { Timer } from "../../../base/io/clock.ts";
-import { sleep } from "../../../base/io/clock.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseService } from "../../../base/proto/generated/rpc.ts";
-import type { GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
+import { type CallOpener, ReopeningStream, type StreamPolicy } from "../../../client/connection/reopening-stream.ts";
+import type { CallStatus } from "../../../wire/client/grpc-client-call.ts";
 import { GrpcError } from "../../../wire/client/grpc-error.ts";
 import { ClientError, clientError } from "./client-error.ts";
 import type { Connection } from "./connection.ts";
 import { TOKEN_REPLACED } from "./doubted-stream.ts";
 
-const RETRY_MS = 500;
+const BACKOFF = { minMs: 500, maxMs: 500 };
 /**
  * The TTL that is assumed until the first response. As in Go's client, a long --dial-timeout extends it, since that
  * implies a distant cluster.
@@ -30,24 +31,21 @@ export function keepLease(
   id: bigint,
   onReply: (reply: LeaseKeepAliveResponse) => void,
 ): Promise<LeaseEnd> {
-  const keeper = new LeaseKeeper(connection, id, onReply);
-  void keeper.open();
-  return keeper.expired;
+  return new LeaseKeeper(connection, id, onReply).expired;
 }
 
-class LeaseKeeper {
+class LeaseKeeper implements StreamPolicy {
   readonly expired: Promise<LeaseEnd>;
   readonly #connection: Connection;
   readonly #id: bigint;
   readonly #onReply: (reply: LeaseKeepAliveResponse) => void;
   readonly #expire: (end: LeaseEnd) => void;
+  readonly #stream: ReopeningStream;
   /** Fires when a whole TTL has passed without a response. */
   #expiry: Timer;
-  #call: GrpcClientCall | undefined;
   #timer: Timer | undefined;
   /** True while a keep-alive awaits its response. A new stream then resends it at once. */
-  #isDue: boolean;
-  #over: boolean;
+  #isDue = true;
 
   constructor(connection: Connection, id: bigint, onReply: (reply: LeaseKeepAliveResponse) => void) {
     const { promise, resolve } = Promise.withResolvers<LeaseEnd>();
@@ -58,42 +56,41 @@ class LeaseKeeper {
     this.#expire = resolve;
     const firstTtlMs = Math.max(FIRST_TTL_MS_MIN, connection.config.dialTimeoutMs + 1000);
     this.#expiry = connection.clock.setTimer(firstTtlMs, () => this.#end());
-    this.#call = undefined;
-    this.#timer = undefined;
-    this.#isDue = true;
-    this.#over = false;
+    this.#stream = new ReopeningStream(connection.clock, this);
+    this.#stream.wake();
   }
 
-  async open(): Promise<void> {
-    try {
-      this.#call = await this.#connection.open(
-        LeaseService.leaseKeepAlive.path,
-        {
-          onMessage: (bytes) => this.#onMessage(LeaseKeepAliveResponse.decode(bytes)),
-          onEnd: (status) => {
-            if (this.#over) return;
-            // The stream was canceled only to use a new auth token. Reopen it without a delay, because the login has
-            // already used up part of the TTL.
-            if (status === TOKEN_REPLACED) void this.open();
-            else void this.#again(clientError(new GrpcError(status), false));
-          },
-        },
-        undefined,
-      );
-      if (this.#isDue) this.#send();
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-      this.#end();
-    }
+  needsStream(): boolean {
+    return true;
+  }
+
+  connect(): Promise<CallOpener> {
+    return this.#connection.connect(LeaseService.leaseKeepAlive.path, undefined);
+  }
+
+  onOpen(): void {
+    if (this.#isDue) this.#send();
+  }
+
+  onOpenFailure(error: unknown): void {
+    if (!(error instanceof ClientError)) throw error;
+    this.#end();
+  }
+
+  onEnd(status: CallStatus): void {
+    // The stream was canceled only to use a new auth token. Reopen it without a delay, because the login has already
+    // used up part of the TTL.
+    if (status === TOKEN_REPLACED) this.#stream.reopen();
+    else void this.#again(clientError(new GrpcError(status), false));
   }
 
   #send(): void {
     this.#isDue = true;
-    this.#call?.send(LeaseKeepAliveRequest.encode({ id: this.#id }));
+    this.#stream.call?.send(LeaseKeepAliveRequest.encode({ id: this.#id }));
   }
 
-  #onMessage(reply: LeaseKeepAliveResponse): void {
-    if (this.#over) return;
+  onMessage(message: Uint8Array): void {
+    const reply = LeaseKeepAliveResponse.decode(message);
     if (reply.ttl <= 0) {
       this.#end("gone");
       return;
@@ -112,22 +109,18 @@ class LeaseKeeper {
    * failed. An error never ends the lease; only a whole TTL without a response does.
    */
   async #again(failure: ClientError): Promise<void> {
-    this.#call = undefined;
     try {
       await this.#connection.renewToken(failure, undefined);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
     }
-    await sleep(this.#connection.clock, RETRY_MS);
-    if (!this.#over) await this.open();
+    this.#stream.retry(BACKOFF);
   }
 
   #end(end: LeaseEnd = "unanswered"): void {
-    if (this.#over) return;
-    this.#over = true;
     this.#expiry.cancel();
     this.#timer?.cancel();
-    this.#call?.cancel();
+    this.#stream.close();
     this.#expire(end);
   }
 }

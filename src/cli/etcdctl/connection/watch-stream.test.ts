@@ -71,16 +71,23 @@ test("without a leader, watches end if endsWithoutLeader is set, and otherwise r
   );
   await using client = new EtcdClient({ endpoints: etcd.clientUrl });
   await client.put("a", "1");
-  const open = connection.open.bind(connection);
+  const connect = connection.connect.bind(connection);
   const told: string[] = [];
   try {
     for (const endsWithoutLeader of [true, false]) {
-      connection.open = async (...args) => {
-        connection.open = open;
-        const call = await open(...args);
-        const message = "etcdserver: no leader";
-        args[1].onEnd({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: false });
-        return call;
+      connection.connect = async (...args) => {
+        connection.connect = connect;
+        const open = await connect(...args);
+        const status = {
+          code: GrpcCode.Unavailable,
+          message: "etcdserver: no leader",
+          trailers: [],
+          unprocessed: false,
+        };
+        return (listener) => {
+          queueMicrotask(() => listener.onEnd(status));
+          return open(listener);
+        };
       };
       const stream = new WatchStream(connection, { endsWithoutLeader });
       watchInto(stream, "a", told, 1);

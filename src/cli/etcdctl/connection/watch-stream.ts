@@ -9,7 +9,6 @@
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
-import { sleep } from "../../../base/io/clock.ts";
 import {
   KVService,
   type ResponseHeader,
@@ -19,7 +18,9 @@ import {
   WatchService,
 } from "../../../base/proto/generated/rpc.ts";
 import type { Init } from "../../../base/proto/message-codec.ts";
-import { ROLLBACK_READ_MS, type Rollback, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
+import { type CallOpener, ReopeningStream, type StreamPolicy } from "../../../client/connection/reopening-stream.ts";
+import { ROLLBACK_READ_MS, RollbackCheck, rollbackText } from "../../../client/watch/rollback-check.ts";
+import { type Rollback, WatchPosition } from "../../../client/watch/watch-position.ts";
 import type { CallStatus, GrpcClientCall } from "../../../wire/client/grpc-client-call.ts";
 import { GrpcError } from "../../../wire/client/grpc-error.ts";
 import type { WatchResult } from "../../print/results.ts";
@@ -42,32 +43,26 @@ export interface WatchListener {
 interface Watch {
   readonly request: Init<WatchCreateRequest>;
   readonly listener: WatchListener;
-  nextRevision: number;
-  /** The highest revision in the header of any response. */
-  knownRevision: number;
+  readonly position: WatchPosition;
   id: number | undefined;
   over: boolean;
 }
 
-const RETRY_MS = 100;
+const BACKOFF = { minMs: 100, maxMs: 100 };
 const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
-export class WatchStream {
+export class WatchStream implements StreamPolicy {
   readonly #connection: Connection;
   readonly #endsWithoutLeader: boolean;
   readonly #watches: Set<Watch>;
   /** The created watches, by their ID on the current stream. */
   readonly #byId: Map<number, Watch>;
   readonly #rollbacks: RollbackCheck<Watch>;
+  readonly #stream: ReopeningStream;
   /** The watches that await their create response, in the order of their requests. */
   #creating: Fifo<Watch>;
-  #call: GrpcClientCall | undefined;
-  #opening: boolean;
-  #closed: boolean;
-  #wantsProgress: boolean;
-  #isPaused: boolean;
-  /** Set when the stream is canceled because the server rejected its token. */
-  #staleToken: ClientError | undefined;
+  #wantsProgress = false;
+  #isPaused = false;
 
   /**
    * With `endsWithoutLeader`, the watches end when the cluster has had no leader for a while. Otherwise they wait for a
@@ -84,86 +79,78 @@ export class WatchStream {
       onRollback: (watch, rollback) => this.#rolledBack(watch, rollback),
     });
     this.#creating = new Fifo();
-    this.#call = undefined;
-    this.#opening = false;
-    this.#closed = false;
-    this.#wantsProgress = false;
-    this.#isPaused = false;
-    this.#staleToken = undefined;
+    this.#stream = new ReopeningStream(connection.clock, this);
   }
 
   /** Starts a watch. Returns a function that cancels it without notifying the listener. */
   watch(request: Init<WatchCreateRequest>, listener: WatchListener): () => void {
-    const nextRevision = request.startRevision ?? 0;
-    const watch: Watch = { request, listener, nextRevision, knownRevision: 0, id: undefined, over: false };
+    const position = new WatchPosition(request.key!, request.startRevision ?? 0);
+    const watch: Watch = { request, listener, position, id: undefined, over: false };
     this.#watches.add(watch);
-    if (this.#call === undefined) void this.#open();
+    if (this.#stream.call === undefined) this.#stream.reopen();
     else this.#create(watch);
     return () => this.#forget(watch);
   }
 
   /** Requests a progress notification for all watches. */
   requestProgress(): void {
-    if (this.#call === undefined) {
+    if (this.#stream.call === undefined) {
       this.#wantsProgress = true;
-      void this.#open();
-    } else this.#call.send(WatchRequest.encode({ progressRequest: {} }));
+      this.#stream.reopen();
+    } else this.#stream.call.send(WatchRequest.encode({ progressRequest: {} }));
   }
 
   /** Applies back-pressure. The server stops sending, apart from a few megabytes already in flight. */
   pause(): void {
     this.#isPaused = true;
-    this.#call?.pauseReceiving();
+    this.#stream.call?.pauseReceiving();
   }
 
   resume(): void {
     this.#isPaused = false;
-    this.#call?.resumeReceiving();
+    this.#stream.call?.resumeReceiving();
   }
 
   close(): void {
-    this.#closed = true;
     for (const watch of this.#watches) this.#rollbacks.forget(watch);
-    this.#call?.cancel();
+    this.#stream.close();
   }
 
-  async #open(): Promise<void> {
-    // A new watch may have opened the stream during the retry delay.
-    if (this.#opening || this.#closed || this.#call !== undefined) return;
-    this.#opening = true;
-    try {
-      const call = await this.#connection.open(
-        WatchService.watch.path,
-        {
-          onMessage: (bytes) => this.#onMessage(WatchResponse.decode(bytes)),
-          onEnd: (status) => this.#onStreamEnd(status),
-        },
-        undefined,
-        { hasleader: "true" },
-      );
-      this.#opening = false;
-      this.#call = call;
-      this.#byId.clear();
-      this.#creating = new Fifo();
-      if (this.#isPaused) call.pauseReceiving();
-      for (const watch of this.#watches) this.#create(watch);
-      if (this.#wantsProgress) this.requestProgress();
-      this.#wantsProgress = false;
-    } catch (error) {
-      this.#opening = false;
-      if (!(error instanceof ClientError)) throw error;
-      this.#endAll(error.message);
-    }
+  /** The stream stays open without watches, since `watch -i` may request progress at any time. */
+  needsStream(): boolean {
+    return true;
+  }
+
+  connect(): Promise<CallOpener> {
+    return this.#connection.connect(WatchService.watch.path, undefined, { hasleader: "true" });
+  }
+
+  onOpen(call: GrpcClientCall): void {
+    this.#byId.clear();
+    this.#creating = new Fifo();
+    if (this.#isPaused) call.pauseReceiving();
+    for (const watch of this.#watches) this.#create(watch);
+    if (this.#wantsProgress) this.requestProgress();
+    this.#wantsProgress = false;
+  }
+
+  onOpenFailure(error: unknown): void {
+    if (!(error instanceof ClientError)) throw error;
+    this.#endAll(error.message);
   }
 
   #create(watch: Watch): void {
     watch.id = undefined;
-    if (watch.listener.onCreated !== undefined) watch.nextRevision = watch.request.startRevision ?? 0;
+    const { request, listener, position } = watch;
+    if (listener.onCreated !== undefined) position.restartAt(request.startRevision ?? 0);
     this.#creating.push(watch);
-    this.#call!.send(WatchRequest.encode({ createRequest: { ...watch.request, startRevision: watch.nextRevision } }));
+    this.#stream.call!.send(
+      WatchRequest.encode({ createRequest: { ...request, startRevision: position.nextRevision } }),
+    );
   }
 
-  #onMessage(reply: WatchResponse): void {
+  onMessage(message: Uint8Array): void {
+    const reply = WatchResponse.decode(message);
     const header = reply.header ?? NO_HEADER;
     if (reply.created) {
       const watch = this.#creating.shift();
@@ -172,10 +159,9 @@ export class WatchStream {
       else {
         watch.id = reply.watchId;
         this.#byId.set(watch.id, watch);
-        if (!watch.over) this.#rollbacks.onCreated(watch, { ...watch, key: watch.request.key! }, header.revision);
-        watch.knownRevision = Math.max(watch.knownRevision, header.revision);
-        if (watch.nextRevision === 0) watch.nextRevision = header.revision + 1;
-        if (!watch.over) watch.listener.onCreated?.();
+        if (watch.over) return;
+        this.#rollbacks.onCreated(watch, header.revision);
+        watch.listener.onCreated?.();
       }
       return;
     }
@@ -186,9 +172,7 @@ export class WatchStream {
         this.#cancelled(watch, header, reply.cancelReason, reply.compactRevision);
         continue;
       }
-      const last = reply.events.at(-1)?.kv?.modRevision;
-      watch.nextRevision = Math.max(watch.nextRevision, (last ?? header.revision) + 1);
-      watch.knownRevision = Math.max(watch.knownRevision, header.revision);
+      watch.position.onResponse(reply);
       const { events } = reply;
       watch.listener.onResult({
         header,
@@ -205,8 +189,8 @@ export class WatchStream {
     const { kind } = refusal(reason.replace(/^rpc error: code = \w+ desc = /, ""));
     if (kind === "InvalidAuthToken" || kind === "AuthOldRevision" || kind === "UserEmpty") {
       // Cancel the stream, so that all watches are recreated on a new one with a new token.
-      this.#staleToken = new ClientError(reason, GrpcCode.Unauthenticated, kind);
-      this.#call?.cancel();
+      this.#stream.stop();
+      void this.#recover(new ClientError(reason, GrpcCode.Unauthenticated, kind));
       return;
     }
     this.#remove(watch);
@@ -231,31 +215,19 @@ export class WatchStream {
     watch.listener.onEnd(rollbackText(rollback));
   }
 
-  #onStreamEnd(status: CallStatus): void {
-    this.#call = undefined;
-    this.#creating = new Fifo();
-    const failure = this.#staleToken ?? clientError(new GrpcError(status), false);
-    this.#staleToken = undefined;
-    if (!this.#closed) void this.#recover(failure);
+  onEnd(status: CallStatus): void {
+    void this.#recover(clientError(new GrpcError(status), false));
   }
 
   async #recover(failure: ClientError): Promise<void> {
     try {
-      if (this.#endsWithoutLeader && failure.kind === "NoLeader") {
-        this.#endAll(failure.message);
-        return;
-      }
-      if (!isTransient(failure) && !(await this.#connection.renewToken(failure, undefined))) {
-        this.#endAll(failure.message);
-        return;
-      }
+      if (this.#endsWithoutLeader && failure.kind === "NoLeader") this.#endAll(failure.message);
+      else if (isTransient(failure) || (await this.#connection.renewToken(failure, undefined)))
+        this.#stream.retry(BACKOFF);
+      else this.#endAll(failure.message);
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-      this.#endAll(error.message);
-      return;
+      this.onOpenFailure(error);
     }
-    await sleep(this.#connection.clock, RETRY_MS);
-    await this.#open();
   }
 
   #endAll(reason: string): void {
@@ -275,7 +247,7 @@ export class WatchStream {
   #forget(watch: Watch): void {
     if (watch.over) return;
     this.#remove(watch);
-    if (watch.id !== undefined) this.#call?.send(WatchRequest.encode({ cancelRequest: { watchId: watch.id } }));
+    if (watch.id !== undefined) this.#stream.call?.send(WatchRequest.encode({ cancelRequest: { watchId: watch.id } }));
   }
 }
 

@@ -6,20 +6,19 @@ import { PLAIN_CONNECTION } from "../../../../../test/support/etcdctl-connection
 import { utf8Text } from "../../../../base/bytes.ts";
 import { NodeClock } from "../../../../base/io/node/clock.ts";
 import { WatchService } from "../../../../base/proto/generated/rpc.ts";
+import type { CallOpener } from "../../../../client/connection/reopening-stream.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
 import { startEtcd } from "../../../../start/index.ts";
 import { SimplePrinter } from "../../../print/simple-printer.ts";
 import { Connection } from "../../connection/connection.ts";
 import { observe } from "./elect.ts";
 
-type Open = Connection["open"];
-
 /**
  * Observes an election and returns the printed leaders. A second leader is elected once the first is printed. `opened`
  * replaces the call that opens the first watch.
  */
 async function printedLeaders(
-  opened: (open: Open, args: Parameters<Open>, electAndResign: () => Promise<void>) => ReturnType<Open>,
+  opened: (open: CallOpener, electAndResign: () => Promise<void>) => Promise<CallOpener>,
 ): Promise<string[]> {
   const etcd = await startEtcd();
   const client = new EtcdClient({ endpoints: etcd.clientUrl });
@@ -31,11 +30,11 @@ async function printedLeaders(
     await client.put("office/1", "brief");
     await client.delete("office/1");
   };
-  const open = connection.open.bind(connection);
-  connection.open = (...args) => {
-    if (args[0] !== WatchService.watch.path) return open(...args);
-    connection.open = open;
-    return opened(open, args, electAndResign);
+  const connect = connection.connect.bind(connection);
+  connection.connect = async (...args) => {
+    if (args[0] !== WatchService.watch.path) return await connect(...args);
+    connection.connect = connect;
+    return await opened(await connect(...args), electAndResign);
   };
   const printed: string[] = [];
   let second: Promise<unknown> | undefined;
@@ -61,15 +60,15 @@ async function printedLeaders(
 }
 
 test("elect -l moves on to the next leader when one response has both the election and the resignation of the first", async () => {
-  const printed = await printedLeaders(async (open, args, electAndResign) => {
+  const printed = await printedLeaders(async (open, electAndResign) => {
     await electAndResign();
-    return open(...args);
+    return open;
   });
   assert.deepEqual(printed, ["brief", "next"]);
 });
 
 test("elect -l moves on to the next leader when the first one's election and resignation arrive together in two responses", async () => {
-  const printed = await printedLeaders(async (open, [path, listener, ...rest], electAndResign) => {
+  const printed = await printedLeaders(async (open, electAndResign) => (listener) => {
     const held: Uint8Array[] = [];
     let count = 0;
     const onMessage = (bytes: Uint8Array): void => {
@@ -78,7 +77,7 @@ test("elect -l moves on to the next leader when the first one's election and res
       if (++count === 1) void electAndResign();
       if (count >= 3) for (const each of held.splice(0)) listener.onMessage(each);
     };
-    return open(path, { onMessage, onEnd: (status) => listener.onEnd(status) }, ...rest);
+    return open({ onMessage, onEnd: (status) => listener.onEnd(status) });
   });
   assert.deepEqual(printed, ["brief", "next"]);
 });
